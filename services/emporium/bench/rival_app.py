@@ -30,7 +30,8 @@ RECORD = """INSERT INTO orders (item, quantity, request_id) VALUES (%s, %s, %s)
 def create_app() -> Flask:
     """The app over the database and the cache that the environment names."""
     pool = importlib.import_module("psycopg2.pool")
-    connections = pool.ThreadedConnectionPool(1, CONNECTIONS, os.environ[DATABASE])
+    # psycopg2 closes every returned connection above the minimum, so the pool has a fixed size.
+    connections = pool.ThreadedConnectionPool(CONNECTIONS, CONNECTIONS, os.environ[DATABASE])
     cache = importlib.import_module("redis").Redis(port=int(os.environ[CACHE]))
     app = Flask(__name__, static_folder=None)
 
