@@ -20,7 +20,10 @@ from emporium.contracts.order_requests import OrderPage, OrdersSince
 from emporium.contracts.tables import Table, item_lines, order_lines
 from emporium.ops import logs
 from emporium.ops.clock import SYSTEM
+from emporium.ops.csv_directory import csv_directory, output_directory
 from emporium.ops.errors import EmporiumError
+from emporium.ops.lifecycle import Lifecycle
+from emporium.ops.settings import ReplicaSettings
 from emporium.ops.ticker import Ticker
 
 INTERVAL_MS = 1_000.0
@@ -106,14 +109,24 @@ class OrdersFile:
 
 
 class TableWriter:
-    """The thread of one replica. `folder` is that of the activity logs."""
+    """The thread of one replica. `folder` is that of the activity logs, or with `direct` the
+    directory of the file itself."""
 
     def __init__(
-        self, replica: Askable, role: str, number: int, edition: Edition, folder: Path
+        self,
+        replica: Askable,
+        role: str,
+        number: int,
+        edition: Edition,
+        folder: Path,
+        *,
+        direct: bool = False,
     ) -> None:
         self._table = edition.items_table if role == "catalog" else edition.orders_table
         self._replica = replica
-        self._path = folder / f"{role}{number}" / self._table.file
+        directory = folder if direct else output_directory(folder, f"{role}-{number}")
+        self._path = directory / self._table.file
+        self._make_parents = not direct  # a deleted data directory must stay deleted
         self._kind: Callable[[Path, Table], TableFile]
         self._kind = ItemsFile if role == "catalog" else OrdersFile
         self._file: TableFile = self._kind(self._path, self._table)
@@ -135,7 +148,7 @@ class TableWriter:
         started = SYSTEM.processor_ms()
         try:
             if not self._path.exists():
-                self._path.parent.mkdir(parents=True, exist_ok=True)
+                self._path.parent.mkdir(parents=self._make_parents, exist_ok=True)
                 _write(self._path, self._table.header)
             self._file.update(lambda payload: self._replica.ask(payload, ASK_MS)[0])
             self._troubled = False
@@ -147,6 +160,19 @@ class TableWriter:
                 _log.warning("the table can't be written", extra=logs.fields(detail=str(error)))
             self._troubled = True
         return max(INTERVAL_MS, SHARE * (SYSTEM.processor_ms() - started))
+
+
+def start_tables(
+    replica: Askable, settings: ReplicaSettings, edition: Edition, lifecycle: Lifecycle
+) -> None:
+    """Keep the replica's CSV file up to date until the process stops, if it has a place for one."""
+    direct = not settings.output_dir
+    folder = csv_directory(Path(settings.data_dir)) if direct else Path(settings.output_dir)
+    if direct and not folder.is_dir():
+        return
+    writer = TableWriter(replica, settings.role, settings.replica, edition, folder, direct=direct)
+    writer.start()
+    lifecycle.on_stop(writer.stop)
 
 
 def _hidden(path: Path) -> Path:
