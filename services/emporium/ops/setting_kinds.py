@@ -60,10 +60,11 @@ class Kind(Generic[T]):
 
 def whole(low: int, high: int) -> Kind[int]:
     """A whole number from `low` to `high`."""
+    form = r"-?[0-9]{1,15}" if low < 0 else r"[0-9]{1,15}"
 
     def parse(text: str) -> int:
-        """Digits alone: no sign, no underscore, no space."""
-        if not re.fullmatch(r"[0-9]{1,15}", text) or not low <= int(text) <= high:
+        """Digits alone, and a minus sign only if the range has negative numbers."""
+        if not re.fullmatch(form, text) or not low <= int(text) <= high:
             raise ValueError(text)
         return int(text)
 
