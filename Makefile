@@ -154,10 +154,13 @@ page-pictures: $(READY) build/page/installed ## Make the page's pictures in READ
 	@cd services && PYTHONPATH=.:../build/page ../$(RUN) -m tests.page.pictures
 
 .PHONY: page-packages
-page-packages: ## Install Debian's Chromium where there is none; needs root
+page-packages: ## Install Debian's Chromium and nginx if they are missing; needs root
 	@command -v chromium >/dev/null || command -v chromium-browser >/dev/null || { \
 	  echo "Installing chromium ..."; apt-get -qq update && DEBIAN_FRONTEND=noninteractive \
 	  apt-get -qq install -y --no-install-recommends chromium fonts-dejavu-core >/dev/null; }
+	@command -v nginx >/dev/null || [ "$$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null || { \
+	  echo "Installing nginx ..."; apt-get -qq update && DEBIAN_FRONTEND=noninteractive \
+	  apt-get -qq install -y --no-install-recommends nginx-light >/dev/null; }
 
 build/page/installed: requirements/page.txt $(READY)
 	@rm -rf build/page

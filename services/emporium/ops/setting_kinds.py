@@ -170,6 +170,15 @@ def _parse_failing_store(text: str) -> tuple[int, ...]:
     return tuple(map(int, match.groups())) if match else ()
 
 
+def _parse_host_names(text: str) -> tuple[str, ...]:
+    """Host names or IP addresses without ports, separated by commas."""
+    names = tuple(part.strip().lower().rstrip(".") for part in text.split(",")) if text else ()
+    if not all(re.fullmatch(r"[a-z0-9._-]{1,253}|\[[0-9a-f:.]+\]", name) for name in names):
+        raise ValueError(text)
+    return names
+
+
+HOST_NAMES: Final = Kind(_parse_host_names, "comma-separated host names without scheme or port")
 TEXT: Final = Kind(str, "any text")
 CURRENCY: Final = _name(r"[^\s\x00-\x1f]{0,4}", "at most four characters, such as $ or CHF")
 FLAG: Final = Kind(_parse_flag, "true or false")

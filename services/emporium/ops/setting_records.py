@@ -16,6 +16,7 @@ from emporium.ops.setting_kinds import (
     DATA_DIR,
     FAILING_STORE,
     FLAG,
+    HOST_NAMES,
     MODULE,
     OFFSET,
     ORDINAL,
@@ -103,6 +104,9 @@ class CommonSettings:
         ORDINAL, "0", "its id among those of its role: the StatefulSet ordinal", name="ID"
     )
     host: str = _setting(TEXT, "127.0.0.1", "the address to listen on")
+    allowed_hosts: tuple[str, ...] = _setting(
+        HOST_NAMES, "", "extra Host names accepted on loopback, for a reverse proxy", optional=True
+    )
     catalog: tuple[Address, ...] = _addresses("catalog", 3)
     order: tuple[Address, ...] = _addresses("order", 3)
     cache: tuple[Address, ...] = _addresses("cache", 1)  # none unless the cache mode is server
