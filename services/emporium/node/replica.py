@@ -30,7 +30,7 @@ from emporium.node.driver import DrivenNode, Driver, DriverSettings
 from emporium.node.node import Node, Service
 from emporium.node.row_copying import copy_rows, lacks_many
 from emporium.node.store_delay import DelayedService
-from emporium.node.table_writer import TableWriter
+from emporium.node.table_writer import start_tables
 from emporium.node.traced_node import TracedNode
 from emporium.ops import errors, logs, tracing
 from emporium.ops.activity_log import ActivityLog, open_log
@@ -41,7 +41,7 @@ from emporium.ops.lifecycle import PROCESS, Lifecycle, leave_at_once
 from emporium.ops.metrics import ReplicaMetrics
 from emporium.ops.settings import ReplicaSettings
 from emporium.replication.core import Core
-from emporium.replication.effects import Request, ShutDown
+from emporium.replication.effects import Nominated, Request, ShutDown
 from emporium.replication.messages import (
     NO_MAJORITY,
     NOT_LEADING,
@@ -201,6 +201,12 @@ class ReplicaHandle:
         refusal = errors.NoMajority if answer.reason == NO_MAJORITY else errors.VotersBusy
         raise refusal(answer.detail)
 
+    def nominate(self, replica: int, epoch: int) -> None:
+        """Deliver a nomination (PROTOCOL 2.5). Raises NotServing."""
+        running = self._running
+        if running is None or not running.driver.submit(Nominated(replica, epoch)):
+            raise errors.NotServing("this replica is shut down or overloaded")
+
     # --- status ---
 
     def status(self) -> dict[str, Any]:
@@ -358,12 +364,12 @@ def build_replica(
     edition: Edition,
     machine: Callable[[RowTable], Machine],
     service: Callable[[Machine], Service],
-    data: str = "",
+    data: str | Callable[[], str] = "",
     lifecycle: Lifecycle = PROCESS,
 ) -> ReplicaHandle:
     """A replica of the role, running: `machine` makes its state machine over the rows on the disk,
     and `service` the rule over that, once at each start; `data` is the data set of a group that
-    forms here (JSON text).
+    forms here (JSON text), or a function that is called for it only if a group can form.
 
     Serves the health port and shuts down gracefully at SIGTERM by itself. Raises FatalError."""
     faults = FaultTable(settings.name)
@@ -394,11 +400,7 @@ def build_replica(
     threading.Thread(target=_copy_late, args=(handle,), name="late-rows", daemon=True).start()
     lifecycle.on_leave(handle.leave)
     lifecycle.on_stop(handle.close)
-    if settings.output_dir:
-        place = Path(settings.output_dir)
-        tables = TableWriter(handle, settings.role, settings.replica, edition, place)
-        tables.start()
-        lifecycle.on_stop(tables.stop)
+    start_tables(handle, settings, edition, lifecycle)
     return handle
 
 
@@ -416,7 +418,7 @@ def _assemble(
     settings: ReplicaSettings,
     make_machine: Callable[[RowTable], Machine],
     service: Callable[[Machine], Service],
-    data: str,
+    data: str | Callable[[], str],
     faults: FaultTable,
     metrics: ReplicaMetrics,
     activity: ActivityLog,
@@ -427,12 +429,14 @@ def _assemble(
     folder = DataFolder(place, settings.lock_wait_ms, journal=journal, copy_rows=copy)
     opened = folder.open()
     _log.log(logging.WARNING if opened.outcome == AMNESIAC else logging.INFO, opened.sentence)
-    machine, own = make_machine(opened.journal.table), settings.core(data)
+    machine, own = make_machine(opened.journal.table), settings.core("" if callable(data) else data)
     try:
         if opened.durable.bootstrap is None and (backup := placed_backup(place, settings.role)):
             # The first entry names the digest alone: a replica that joins later lacks the rows.
             data = restore_bootstrap(backup, opened.journal.table)
             own = replace(own, data=data, bootstrap_bytes=0)
+        elif opened.durable.bootstrap is None and callable(data):
+            own = settings.core(data())
         core = Core(own, machine, opened.durable, SYSTEM.now_ms(), LeaseManager)
     except ValueError as error:
         folder.close()
