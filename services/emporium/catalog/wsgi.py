@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
 from functools import partial
 
 from flask import Flask
@@ -9,6 +10,7 @@ from flask import Flask
 from emporium.catalog.restocker import RestockPlan
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState, data_set
+from emporium.contracts.activity import InitialItem
 from emporium.contracts.catalog_requests import AskDigest
 from emporium.contracts.edition import Edition
 from emporium.node.app import create_app, dependencies_of
@@ -16,15 +18,24 @@ from emporium.node.replica import build_replica
 from emporium.ops.settings import AS_THE_EDITION, CatalogSettings
 
 
-def build(settings: CatalogSettings, edition: Edition) -> Flask:
-    """The running replica behind its app. Raises SettingsError, FatalError."""
+def build(
+    settings: CatalogSettings,
+    edition: Edition,
+    items: Callable[[], Sequence[InitialItem]] | None = None,
+) -> Flask:
+    """The running replica behind its app. `items` supplies the items of a new group in place of
+    the edition's. Raises SettingsError, FatalError."""
     service = partial(
         CatalogService,
         sides=edition.sides,
         refusal_bytes=settings.refusals_mib << 20,
         restock=restock_plan(settings, edition),
     )
-    data = data_set(edition.items, sells_within_stock=edition.sells_within_stock)
+
+    def data() -> str:
+        initial = items() if items else edition.items
+        return data_set(initial, sells_within_stock=edition.sells_within_stock)
+
     replica = build_replica(settings, edition, CatalogState, service, data)
     return create_app(dependencies_of(settings, replica), edition, AskDigest())
 

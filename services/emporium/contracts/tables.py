@@ -7,11 +7,14 @@ from __future__ import annotations
 
 import csv
 import io
+import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
 from emporium.contracts.catalog_requests import ItemView, Sale
+
+_FORMULA: Final = re.compile(r"'*\s*[=+@-]")
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,14 +31,25 @@ class Table:
         return _lines([self.columns])
 
 
+def for_spreadsheet(text: str) -> str:
+    """The text, behind an apostrophe if a spreadsheet would evaluate it as a formula. Text that
+    already looks escaped gets another one, so that `from_spreadsheet` restores every text."""
+    return f"'{text}" if _FORMULA.match(text) else text
+
+
+def from_spreadsheet(cell: str) -> str:
+    """The inverse of `for_spreadsheet`."""
+    return cell[1:] if cell.startswith("'") and _FORMULA.match(cell) else cell
+
+
 def _price(record: ItemView | Sale) -> str:
     return f"{record.price // 100}.{record.price % 100:02d}"
 
 
 ITEM_COLUMNS: Final[Mapping[str, Callable[[ItemView], object]]] = {
     "name": lambda view: view.item,
-    "title": lambda view: view.title,
-    "topic": lambda view: view.topic,
+    "title": lambda view: for_spreadsheet(view.title),
+    "topic": lambda view: for_spreadsheet(view.topic),
     "price": _price,
     "stock": lambda view: view.stock,
 }

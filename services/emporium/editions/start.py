@@ -2,14 +2,26 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from functools import partial
 from importlib import import_module
+from typing import NoReturn
 
+import msgspec
 from flask import Flask
 
+from emporium.contracts.activity import InitialItem
+from emporium.contracts.edition import Edition
 from emporium.editions import EditionError, find_edition
-from emporium.editions.files import FileError, read_items
+from emporium.editions.item_files import reader
+from emporium.editions.item_files.columns import checked_choices
+from emporium.editions.item_files.drafts import ReadOptions
+from emporium.ops import logs
 from emporium.ops.errors import SettingsError
 from emporium.ops.settings import CatalogSettings, Settings
+
+_log = logs.logger("items")
 
 
 def build(settings: Settings) -> Flask:
@@ -17,11 +29,47 @@ def build(settings: Settings) -> Flask:
     FatalError."""
     try:
         edition = find_edition(settings.edition, dialect=settings.dialect)
-        if isinstance(settings, CatalogSettings) and settings.items_file:
-            edition.items = read_items(settings.items_file, edition.name)
     except EditionError as error:
         raise SettingsError(str(error)) from error
-    except FileError as error:
-        raise SettingsError(f"the items can't be used: {error}") from error
-    app: Flask = import_module(f"emporium.{settings.role}.wsgi").build(settings, edition)
+    build_role = import_module(f"emporium.{settings.role}.wsgi").build
+    if isinstance(settings, CatalogSettings):
+        build_role = partial(build_role, items=_initial_items(settings, edition))
+    app: Flask = build_role(settings, edition)
     return app
+
+
+def _initial_items(
+    settings: CatalogSettings, edition: Edition
+) -> Callable[[], Sequence[InitialItem]]:
+    """Read the items into the edition. An error is raised only when the result is called: a replica
+    that has its catalog in the journal must start whatever has become of the file."""
+    try:
+        edition.items = _read_items(settings, edition)
+    except ValueError as error:
+        cause = f"the items can't be used: {error}"
+        _log.warning(cause)
+
+        def fail() -> NoReturn:
+            raise ValueError(cause)
+
+        return fail
+    return lambda: edition.items
+
+
+def _read_items(settings: CatalogSettings, edition: Edition) -> tuple[InitialItem, ...]:
+    stock = settings.items_stock if settings.items_stock >= 0 else None
+    if not settings.items_file:
+        return tuple(
+            each if stock is None else replace(each, stock=stock) for each in edition.items
+        )
+    try:
+        columns = checked_choices(msgspec.json.decode(settings.items_columns or "{}", type=dict))
+    except (ValueError, msgspec.DecodeError) as error:
+        raise ValueError(
+            f"EMPORIUM_ITEMS_COLUMNS is {settings.items_columns!r}: {error}; it must be a JSON"
+            ' object such as {"price": "Retail EUR"}'
+        ) from None
+    found = reader.read(settings.items_file, ReadOptions(edition.name, columns, stock))
+    for line in found.summary():
+        (_log.warning if found.warnings else _log.info)(line.strip())
+    return found.items

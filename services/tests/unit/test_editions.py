@@ -93,8 +93,7 @@ def test_a_table_of_items_is_read(head: str) -> None:
 @pytest.mark.parametrize(
     ("row", "said"),
     [
-        ("Tux,1.99", "t.csv:2: expected name,price,quantity"),
-        ("Big Tux,1.99,1", "t.csv:2: name: 'Big Tux'"),
+        ("Tux,1.99", "t.csv:2: quantity"),
         ("Tux,cheap,1", "t.csv:2: price: 'cheap'"),
         ("Tux,1.99,-1", "t.csv:2: quantity: '-1'"),
         ("Tux,1,1\nTux,1,1", "t.csv:3: name: Tux is there twice"),
@@ -164,8 +163,8 @@ def test_a_title_may_have_commas() -> None:
     ("text", "said"),
     [
         ("", "no item in it"),
-        ("sell,1,3,10,t,x", ":1: operation: expected init"),
-        ("name,cost\nTux,1", "a table under name,price,stock or name,price,quantity; got 'name'"),
+        ("sell,1,3,10,t,x", ":1: expected"),
+        ("sell,1,3,10,t,x\ninit,1,3,10,t,x", ":1: operation"),
         ("init,1,3,10,t", ":1: expected init,number"),
         ("\n\ninit,,3,10,t,x", ":3: number"),
         ("init,1 2,3,10,t,x", ":1: number"),
@@ -230,7 +229,7 @@ def test_files_are_read_from_disk(tmp_path: Path) -> None:
     path.write_text(LINE, encoding="utf-8")
     assert read_items(path) == parse_items(LINE)
     path.write_bytes(b"\xff\xfe\xff")
-    with pytest.raises(FileError, match="no UTF-8"):
+    with pytest.raises(FileError, match=r"items:1: .*UTF-8"):
         read_items(path)
     with pytest.raises(FileError, match="missing: No such file"):
         read_config(tmp_path / "missing")

@@ -1,0 +1,17 @@
+"""The reader of item files, for every edition and every way to start a store (docs/ITEMS.md).
+
+Each format turns its rows into drafts, whose values are still text. `reader` validates all drafts
+by the same rules.
+
+| module | job |
+|---|---|
+| `reader` | detects the format, validates the items |
+| `drafts` | the records that the modules share |
+| `init_lines` | `init,number,stock,cost,topic,title` |
+| `sheet`, `columns` | the header and rows of a CSV file; which column holds which field |
+| `plain_table`, `shopify`, `woocommerce`, `shop_values` | the kinds of CSV file |
+| `amounts`, `ids` | numbers as spreadsheets format them; ids derived from names |
+
+The result depends only on the file and the options, never on the date or locale: every catalog
+replica must read the same items.
+"""

@@ -1,0 +1,124 @@
+"""Prices and quantities as spreadsheets format them.
+
+A number has up to two readings, one for each decimal mark. `1,299.00` and `9,50` have one.
+`1,299` has two, and is accepted only if the file's other numbers or the user choose the mark.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from decimal import Decimal
+from typing import Final
+
+from emporium.contracts.catalog_requests import MOST_STOCK
+from emporium.editions.item_files.drafts import CellError, FileCell
+from emporium.editions.money import LARGEST_CENTS, cents_as_text
+
+# Only known names count, so that "12 k", "50 ct" and "3 pcs" are not mistaken for prices.
+_CODES: Final = (
+    "AED ARS AUD BGN BRL CAD CHF CLP CNY COP CZK DKK EGP EUR GBP HKD HUF IDR ILS INR ISK JPY KES"
+    " KRW MXN MYR NGN NOK NZD PHP PKR PLN RON RUB SAR SEK SGD THB TRY TWD UAH USD VND ZAR"
+    " euro kr zł Kč Ft Fr Rs Rp RM lei".split()
+)
+CURRENCY: Final = (
+    rf"(?i:(?<![a-z])(?:[a-z]{{0,2}}\$|(?:{'|'.join(_CODES)})(?![a-z])\.?)"
+    r"|[£¥￥฿円元\u20a0-\u20c0])"
+)
+_SIGNS: Final = {"eur": "€", "euro": "€", "usd": "$", "us$": "$", "gbp": "£", "jpy": "¥"}
+_AROUND: Final = re.compile(rf"^{CURRENCY}|{CURRENCY}$")
+_MAX_LENGTH: Final = 40
+_FLOAT_NOISE: Final = Decimal("1e-6")  # of a cent: 19.990000000000002 is 19.99
+
+
+def _pattern(mark: str, other: str) -> re.Pattern[str]:
+    separator = rf"[{other}'\u2019 \u00a0\u2009\u202f]"
+    grouped = (
+        rf"[1-9]\d{{0,2}}(?:{separator}\d{{3}})+|[1-9]\d?(?:{separator}\d\d)+{separator}\d{{3}}"
+    )
+    return re.compile(rf"\+?(?=.*\d)(\d*|{grouped})(?:[{mark}](\d*)|[{mark}]--?)?", re.ASCII)
+
+
+_PATTERNS: Final = {".": _pattern(".", ","), ",": _pattern(",", ".")}
+
+
+def readings(text: str) -> dict[str, Decimal]:
+    """The value of a number under each decimal mark that fits it, without its currency."""
+    if len(text) > _MAX_LENGTH:
+        return {}
+    number = _AROUND.sub("", text.strip()).strip()
+    return {
+        mark: Decimal(f"0{re.sub('[^0-9]', '', match[1])}.{match[2] or 0}")
+        for mark, pattern in _PATTERNS.items()
+        if (match := pattern.fullmatch(number))
+    }
+
+
+def decimal_mark(texts: Iterable[str]) -> str:
+    """The mark that all unambiguous numbers use; empty if there are none or they disagree."""
+    marks = {next(iter(found)) for found in map(readings, set(texts)) if len(found) == 1}
+    return marks.pop() if len(marks) == 1 else ""
+
+
+def could_be_one_number(left: str, right: str, places: int) -> bool:
+    """Whether two adjacent values could be a number of at most `places` decimal places, split at
+    an unquoted comma."""
+    found = readings(f"{left},{right}") if left and right else {}
+    return any(_is_whole(value.scaleb(places)) for value in found.values())
+
+
+def check_one_currency(prices: Iterable[FileCell]) -> None:
+    """Raise CellError at the first price in a second currency."""
+    seen: dict[str, FileCell] = {}
+    for cell in prices:
+        if names := _AROUND.findall(cell.text.strip()):
+            name = max(names, key=len).lower().rstrip(".")  # "$5 CAD" is in CAD
+            seen.setdefault(_SIGNS.get(name, name), cell)
+        if len(seen) > 1:
+            first = next(iter(seen.values()))
+            raise CellError(
+                cell,
+                f"{cell.text!r} is not in the currency of {first.text!r} on line {first.line};"
+                " a store has one currency",
+            )
+
+
+def price_of(cell: FileCell, mark: str) -> int:
+    """The price in cents. Raises CellError."""
+    cents = _only(cell, _candidates(cell, mark)) * 100
+    if not _is_whole(cents) or not 0 <= cents <= LARGEST_CENTS:
+        raise CellError(
+            cell,
+            f"{cell.text[:40]!r} must be an amount from 0 to {cents_as_text(LARGEST_CENTS)}"
+            " with at most two decimal places, such as 10 or 10.50",
+        )
+    return round(cents)
+
+
+def stock_of(cell: FileCell, mark: str) -> int:
+    """The quantity. Raises CellError."""
+    stock = _only(cell, set(filter(_is_whole, _candidates(cell, mark))))
+    if not 0 <= stock <= MOST_STOCK or _AROUND.search(cell.text):
+        raise CellError(cell, f"{cell.text[:40]!r} must be an integer from 0 to {MOST_STOCK}")
+    return round(stock)
+
+
+def _candidates(cell: FileCell, mark: str) -> set[Decimal]:
+    found = readings(cell.text)
+    return {found[mark]} if mark in found else set(found.values())
+
+
+def _only(cell: FileCell, values: set[Decimal]) -> Decimal:
+    """The one value, or -1, which is out of every range. Raises CellError for two."""
+    if len(values) > 1:
+        small, large = (f"{value.normalize():f}" for value in sorted(values))
+        raise CellError(
+            cell,
+            f"{cell.text!r} is ambiguous: it could be {large} or {small}; write it without a"
+            " thousands separator and with at most two decimal places, or use --decimal-mark",
+        )
+    return next(iter(values), Decimal(-1))
+
+
+def _is_whole(value: Decimal) -> bool:
+    return abs(value - round(value)) < _FLOAT_NOISE

@@ -1,0 +1,146 @@
+"""Which column of a table holds which field of an item."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from emporium.editions.item_files.amounts import CURRENCY
+
+Synonyms = Mapping[str, Sequence[str]]
+"""For each field, ranks of space-separated column keys. The first rank with a match wins, and two
+matches in one rank are ambiguous."""
+
+SYNONYMS: Final[Synonyms] = {
+    "id": (
+        "sku variantsku itemsku productsku sellersku",
+        (
+            "id itemid productid code itemcode productcode stockcode itemnumber itemno"
+            " productnumber articlenumber articleno partnumber partno symbol ticker artikelnummer"
+        ),
+        "number isbn ean upc gtin barcode",
+    ),
+    "title": (
+        "title producttitle itemtitle booktitle titel",
+        "name productname itemname stockname toyname bezeichnung nom nombre",
+        "product article book toy artikel produkt produit producto",
+        "item",
+        "description itemdescription productdescription",
+    ),
+    "price": (
+        (
+            "price unitprice priceperunit priceeach itemprice productprice variantprice retailprice"
+            " sellingprice sellprice saleprice salesprice regularprice preis prix precio"
+        ),
+        "listprice",
+        "cost",
+    ),
+    "stock": (
+        (
+            "stock quantity qty inventory stockquantity stockqty stocklevel stockcount"
+            " inventoryquantity inventoryqty variantinventoryqty quantityinstock qtyinstock"
+            " unitsinstock quantityavailable qtyavailable availablequantity bestand menge quantité"
+            " cantidad"
+        ),
+        "instock available onhand quantityonhand qtyonhand stockonhand",
+        "units count",
+    ),
+    "topic": (
+        "topic",
+        "category categories productcategory categoryname kategorie catégorie categoría",
+        "type producttype",
+        "genre",
+        "department",
+    ),
+}
+FIELDS: Final = tuple(SYNONYMS)
+_CURRENCY: Final = re.compile(rf"(?i:\bin )?{CURRENCY}")
+_PRICE_WORDS: Final = re.compile("price|retail|sell|rrp|msrp")
+
+
+def key_of(name: str) -> str:
+    """A column name without case, spacing, punctuation and currency: "Unit_Price (€)" is
+    "unitprice"."""
+    return re.sub(r"[\W_]", "", _CURRENCY.sub("", name).casefold())
+
+
+def checked_choices(chosen: Mapping[str, object]) -> dict[str, str]:
+    """The user's choice of columns by field; a synonym can stand for its field. Raises
+    ValueError."""
+    result = {}
+    for name, column in chosen.items():
+        field = next((each for each in FIELDS if _matches([name], SYNONYMS[each])), None)
+        if field is None:
+            raise ValueError(f"unknown field {name!r}; the fields are {', '.join(FIELDS)}")
+        if not isinstance(column, str) or not column.strip():
+            raise ValueError(f"{name} needs the name of a column, got {column!r}")
+        result[field] = column
+    return result
+
+
+def fields_in(header: Sequence[str], chosen: Mapping[str, str]) -> set[str]:
+    """The fields for which a row has a column name."""
+    known = {field for field, ranks in SYNONYMS.items() if _matches(header, ranks)}
+    return known | {field for field, name in chosen.items() if _named(header, name)}
+
+
+def positions(
+    header: Sequence[str], chosen: Mapping[str, str], synonyms: Synonyms
+) -> dict[str, int]:
+    """The position of each field that has a column. Raises ValueError."""
+    found = {
+        field: _one(header, field, _named(header, name), name) for field, name in chosen.items()
+    }
+    rest = ["" if index in found.values() else name for index, name in enumerate(header)]
+    for field, ranks in synonyms.items():
+        if field not in found and (matches := _matches(rest, ranks)):
+            found[field] = _one(header, field, matches)
+    if "id" not in found and "title" in found:
+        # Beside a title, `name` or `item` is the id. `emporium export` writes such files.
+        rest[found["title"]] = ""
+        if matches := _matches(rest, ("name", "item")):
+            found["id"] = _one(header, "id", matches)
+    if not {"id", "title"} & found.keys():
+        raise _missing(header, "title")
+    if "price" not in found:
+        raise _missing(header, "price")
+    if "price" not in chosen and key_of(header[found["price"]]) in {"cost", "listprice"}:
+        others = {index for index, name in enumerate(rest) if _PRICE_WORDS.search(name.lower())}
+        _one(header, "price", sorted({found["price"], *others}))
+    if re.search(r"(?i)(?<![a-z])(cents|pence)\b", header[found["price"]]):
+        raise ValueError(f"{header[found['price']]}: prices must be in whole units, such as 10.50")
+    return {field: found[field] for field in FIELDS if field in found}
+
+
+def _matches(header: Sequence[str], ranks: Sequence[str]) -> list[int]:
+    keys = [key_of(name) for name in header]
+    for rank in map(str.split, ranks):
+        if found := [index for index, key in enumerate(keys) if key in rank]:
+            return found
+    return []
+
+
+def _named(header: Sequence[str], name: str) -> list[int]:
+    words = name.casefold().split()
+    return [index for index, each in enumerate(header) if each.casefold().split() == words]
+
+
+def _one(header: Sequence[str], field: str, matches: list[int], name: str = "") -> int:
+    if not matches:
+        raise _missing(header, field, name)
+    if len(matches) > 1:
+        names = " or ".join(f"{header[index]!r} (column {index + 1})" for index in matches)
+        raise ValueError(
+            f"{field} is ambiguous: it could be {names}; rename a column, or choose one with"
+            f" --column {field}=NAME"
+        )
+    return matches[0]
+
+
+def _missing(header: Sequence[str], field: str, name: str = "") -> ValueError:
+    names = ", ".join(repr(each[:40]) for each in header if each)
+    return ValueError(
+        f"no column {f'{name!r} ' if name else ''}for the {field} among {names};"
+        f" choose one with --column {field}=NAME"
+    )

@@ -1,0 +1,85 @@
+"""The input, intermediate records and output of the item reader."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Final, NamedTuple
+
+from emporium.contracts.activity import InitialItem
+from emporium.contracts.text import in_a_line
+
+MAX_LINES_SHOWN: Final = 20
+
+
+@dataclass(frozen=True, slots=True)
+class ReadOptions:
+    """What the user says about a file."""
+
+    topic: str = "items"  # of items that have none
+    columns: Mapping[str, str] = field(default_factory=dict)  # field -> column name
+    stock: int | None = None  # replaces the stock of every item
+    decimal_mark: str = ""  # "." or ","; empty: as the file's other numbers show
+    encoding: str = ""  # empty: detected
+
+
+class FileCell(NamedTuple):
+    """A value and its position. `column` is the name in the file."""
+
+    text: str
+    line: int
+    column: str
+
+    def holding(self, text: str) -> FileCell:
+        """Another value at the same position."""
+        return FileCell(text, self.line, self.column)
+
+
+class CellError(ValueError):
+    """An invalid value. The reader adds the file's name."""
+
+    def __init__(self, cell: FileCell, cause: str) -> None:
+        column = f"{cell.column}: " if cell.column else ""
+        super().__init__(in_a_line(f"{cell.line}: {column}{cause}"))
+
+
+class Draft(NamedTuple):
+    """An item before validation. An empty stock or topic gets the default."""
+
+    item: FileCell
+    stock: FileCell
+    price: FileCell
+    topic: FileCell
+    title: FileCell
+
+
+@dataclass(slots=True)
+class ItemFile:
+    """The items of a file, and how it was read. `skipped` and `warnings` map causes to lines."""
+
+    name: str
+    kind: str = "init lines"
+    items: tuple[InitialItem, ...] = ()
+    columns: dict[str, str] = field(default_factory=dict)
+    skipped: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
+    warnings: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
+
+    def summary(self) -> list[str]:
+        """The report for the user."""
+        count = f"{len(self.items):,} item{'s' if len(self.items) != 1 else ''}"
+        report = [f"Read {count} from {self.name} ({self.kind})"]
+        if self.columns:
+            used = "; ".join(f"{role} = {name}" for role, name in self.columns.items())
+            report.append(f"  columns: {used}")
+        for label, causes in (("skipped", self.skipped), ("warning", self.warnings)):
+            report += [f"  {label}: {cause}{_listed(lines)}" for cause, lines in causes.items()]
+        return [in_a_line(line) for line in report]
+
+
+def _listed(lines: list[int]) -> str:
+    if not lines:
+        return ""
+    shown = ", ".join(map(str, lines[:MAX_LINES_SHOWN]))
+    more = f" and {len(lines) - MAX_LINES_SHOWN:,} more" if len(lines) > MAX_LINES_SHOWN else ""
+    return f" (line{'s' if len(lines) > 1 else ''} {shown}{more})"

@@ -1,0 +1,40 @@
+"""Item ids from the names and SKUs of a table."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+import unicodedata
+from typing import Final
+
+from emporium.contracts.limits import ITEM_ID
+from emporium.editions.item_files.drafts import CellError, FileCell
+
+_MAX_STEM: Final = 53  # with a dash and ten hex digits, the 64 characters of an id
+_FORCED_TEXT: Final = re.compile(r"""'([0-9]+)|="(.+)\"""")  # how exports keep leading zeros
+_ROUNDED: Final = re.compile(r"[0-9](?:[.,][0-9]+)?[Ee]\+[0-9]+")
+
+
+def id_of(cell: FileCell) -> FileCell:
+    """The cell's text if it is a valid id, otherwise an id derived from it. Raises CellError."""
+    text = cell.text.strip()
+    if forced := _FORCED_TEXT.fullmatch(text):
+        text = forced[1] or forced[2]
+    if not text:
+        raise CellError(cell, "the item has neither an id nor a name")
+    if _ROUNDED.fullmatch(text):
+        raise CellError(cell, f"a spreadsheet has rounded {text!r}; format the column as text")
+    return cell.holding(text if ITEM_ID.fullmatch(text) else _derived(text))
+
+
+def _derived(name: str) -> str:
+    """The name in lower case with dashes. Where that drops more than case and spacing, a hash keeps
+    "C++ Primer" and "C# Primer" apart. Other rows have no influence, so the id is stable."""
+    name = unicodedata.normalize("NFC", " ".join(name.split()))
+    letters = unicodedata.normalize("NFKD", name.casefold()).encode("ascii", "ignore").decode()
+    stem = "-".join(re.findall(r"[a-z0-9]+", letters))
+    plain = re.fullmatch(r"[A-Za-z0-9]+(?:(?: - |[ -])[A-Za-z0-9]+)*", name)
+    if plain and ITEM_ID.fullmatch(stem):
+        return stem
+    digest = hashlib.sha256(name.encode("utf-8", "replace")).hexdigest()[:10]
+    return f"{stem[:_MAX_STEM].rstrip('-') or 'item'}-{digest}"

@@ -1,0 +1,105 @@
+"""The bookstore's format: `init,number,stock,cost,topic,title`.
+
+It is CSV with two exceptions, which is why a pattern finds the field boundaries: an unquoted title
+takes the rest of the line, commas and quotation marks included, and a line can be ambiguous or not
+depending on which fields are quoted.
+"""
+
+from __future__ import annotations
+
+import csv
+import re
+from collections.abc import Iterator, Sequence
+from functools import cache
+from typing import Final
+
+from emporium.contracts.activity import InitialItem
+from emporium.editions.item_files.amounts import could_be_one_number, readings
+from emporium.editions.item_files.drafts import CellError, Draft, FileCell, ItemFile
+from emporium.editions.money import cents_as_text
+from emporium.editions.text_files import BLANKS
+
+FIELDS: Final = ("number", "stock", "cost", "topic", "title")
+FORM: Final = ",".join(("init", *FIELDS))
+START: Final = re.compile(r'[ \t]*"?init"?(?:[ \t]*([,;|])| *\t)', re.IGNORECASE)
+_QUOTED: Final = r'"(?:[^"]|"")*+"'
+
+
+def init_line(item: InitialItem) -> str:
+    """The item as a line that reads back unchanged, with quotes only where they are needed."""
+    topic, title = item.topic, item.title
+    if "," in topic or topic.startswith('"'):
+        topic = _quoted(topic)
+    ambiguous = "," in title and (readings(item.topic) or readings(f"1,{item.topic}"))
+    if ambiguous or title.startswith('"') or title.endswith(","):
+        title = _quoted(title)
+    return f"init,{item.item},{item.stock},{cents_as_text(item.price)},{topic},{title}"
+
+
+def _quoted(text: str) -> str:
+    return '"' + text.replace('"', '""') + '"'
+
+
+def drafts(lines: Sequence[str], first: int, report: ItemFile) -> Iterator[Draft]:
+    """The items of a file whose first init line has the index `first`. Raises CellError."""
+    for number, line in enumerate(lines, 1):
+        if start := START.match(line):
+            yield _draft(line[start.end() :], start[1] or "\t", number, report)
+        elif values := re.findall(r'[^,;|"\s][^,;|\t]*', line):
+            is_title = number <= first and len(values) < len(FIELDS)
+            if not is_title and not line.startswith("#"):
+                cell = FileCell(line, number, "operation")
+                raise CellError(cell, f"expected init, got {values[0][:40]!r}")
+            report.skipped["title or comment"].append(number)
+
+
+@cache
+def _fields(separator: str) -> re.Pattern[str]:
+    field = rf"(?>( *{_QUOTED} *|[^{separator}]*)[{separator}])"
+    return re.compile(field * 4 + "(.*)")
+
+
+def _draft(text: str, separator: str, line: int, report: ItemFile) -> Draft:
+    match = _fields(separator).fullmatch(text)
+    if match is None:
+        raise CellError(FileCell(text, line, ""), f"expected {FORM}")
+    raw = [field.strip(BLANKS) for field in match.groups()]
+    raw[-1] = raw[-1].rstrip(BLANKS + separator)  # spreadsheets pad short rows
+    draft = Draft(
+        *(
+            FileCell(_value(text, separator), line, name)
+            for text, name in zip(raw, FIELDS, strict=True)
+        )
+    )
+    for cell in draft:
+        if not cell.text:
+            raise CellError(cell, f"the value is missing; expected {FORM}")
+    if separator == ",":
+        _check_commas(draft, raw, report)
+    return draft
+
+
+def _value(field: str, separator: str) -> str:
+    """A field without its quotes. A spreadsheet saves a title with commas as several cells."""
+    if not field.startswith('"') or not re.fullmatch(f"{_QUOTED}([{separator}]{_QUOTED})*", field):
+        return field
+    cells = next(csv.reader([field], delimiter=separator))
+    return ",".join(filter(None, cells)).strip(BLANKS)
+
+
+def _check_commas(draft: Draft, raw: list[str], report: ItemFile) -> None:
+    """An unquoted comma in a number shifts the remaining fields, which makes the topic a number."""
+    _, stock, cost, topic, title = raw
+    if could_be_one_number(cost, topic, 2):
+        cell, joined = draft.price, f"{cost},{topic}"
+    elif could_be_one_number(stock, cost, 0) and readings(draft.topic.text):
+        cell, joined = draft.stock, f"{stock},{cost}"
+    else:
+        return
+    if "," in title and not re.fullmatch(_QUOTED, title):
+        raise CellError(
+            cell,
+            f"{joined!r} is ambiguous: it could be one number or two fields. Put the number in"
+            f" quotation marks or, if the topic really is {draft.topic.text}, the title",
+        )
+    report.warnings["the topic is a number; check the price"].append(cell.line)

@@ -1,0 +1,129 @@
+"""The header and rows of a CSV file."""
+
+from __future__ import annotations
+
+import csv
+import re
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import Final, NamedTuple
+
+from emporium.contracts.tables import from_spreadsheet
+from emporium.editions.item_files.amounts import could_be_one_number
+from emporium.editions.item_files.columns import SYNONYMS, Synonyms, key_of, positions
+from emporium.editions.item_files.drafts import CellError, FileCell, ItemFile, ReadOptions
+from emporium.editions.text_files import BLANKS
+
+SEPARATORS: Final = ",;\t|"
+MAX_CELL_CHARACTERS: Final = 1 << 26  # descriptions embed images, which pass csv's own limit
+_BREAKS: Final = re.compile(r"[\t\r\n][ \t\r\n]*")
+
+
+class SheetRow(NamedTuple):
+    """A record, which can span several lines."""
+
+    line: int
+    cells: list[str]
+
+
+def rows_of(lines: Sequence[str], start: int, separator: str) -> Iterator[SheetRow]:
+    """The records from the line with the index `start`. Raises CellError."""
+    reader = csv.reader(
+        (f"{line}\n" for line in islice(lines, start, None)),
+        delimiter=separator,
+        skipinitialspace=True,
+    )
+    first = start
+    try:
+        for cells in reader:
+            end = start + reader.line_num
+            if any("\n" in cell for cell in cells):
+                # Only strict mode notices an unclosed quote, which swallows the next rows. It is
+                # not used throughout because it also rejects a space after a closing quote.
+                list(csv.reader(lines[first:end], reader.dialect, strict=True))
+            yield SheetRow(first + 1, [cell.strip(f"{BLANKS}\n") for cell in cells])
+            first = end
+    except csv.Error as error:
+        cause = f"invalid CSV ({error}); check that each quotation mark in this row is closed"
+        raise CellError(FileCell("", first + 1, ""), cause) from None
+
+
+class Sheet:
+    """A table with a header. Raises CellError."""
+
+    def __init__(
+        self, rows: Iterator[SheetRow], separator: str, options: ReadOptions, report: ItemFile
+    ) -> None:
+        self.options, self.report = options, report
+        self._separator = separator
+        self._line, names = next(rows)
+        self.header = [" ".join(name.split()) for name in names]
+        self.keys = {key_of(name): index for index, name in enumerate(self.header)}
+        self.fields: dict[str, int] = {}
+        self.rows: list[SheetRow] = []
+        self.empty_lines: set[int] = set()
+        for row in rows:
+            if not "".join(row.cells).strip():
+                self.empty_lines.add(row.line)
+            elif row.cells == names:
+                report.skipped["repeated header"].append(row.line)
+            else:
+                self.rows.append(row)
+
+    def find_columns(self, kind: str, synonyms: Synonyms = SYNONYMS) -> None:
+        """Assign the columns to fields, and check that no row is shifted against them."""
+        try:
+            self.fields = positions(self.header, self.options.columns, synonyms)
+        except ValueError as error:
+            raise CellError(FileCell("", self._line, ""), str(error)) from None
+        self.report.kind = kind
+        self.report.columns = {field: self.header[at] for field, at in self.fields.items()}
+        self._check_long_rows()
+
+    def field(self, row: SheetRow, field: str) -> FileCell:
+        """The row's value of a field; empty if the field has no column."""
+        return self._cell(row, self.fields.get(field))
+
+    def column(self, row: SheetRow, *keys: str) -> FileCell:
+        """The row's value in the first of these columns that exists; otherwise empty."""
+        return self._cell(row, next((self.keys[key] for key in keys if key in self.keys), None))
+
+    def _cell(self, row: SheetRow, index: int | None) -> FileCell:
+        if index is None:
+            return FileCell("", row.line, "")
+        text = row.cells[index] if index < len(row.cells) else ""
+        return FileCell(from_spreadsheet(_BREAKS.sub(" ", text)), row.line, self.header[index])
+
+    def _check_long_rows(self) -> None:
+        """An unquoted separator inside a value shifts the rest of its row. Unnamed columns and a
+        separator at the end of every row are harmless."""
+        width = len(self.header)
+        named = max(index for index, name in enumerate(self.header) if name) + 1
+        padded = len({len(row.cells) for row in self.rows}) == 1 and not all(
+            map(self._split_number, self.rows)
+        )
+        for row in self.rows:
+            suspect = any(row.cells[named:]) or (len(row.cells) > width and not padded)
+            if suspect and (cell := self._split_number(row)):
+                raise CellError(
+                    cell,
+                    f"{cell.text!r} is ambiguous: it could be one number or two values, and the"
+                    " row is longer than the header; put a number with a comma in quotation marks",
+                )
+            if any(row.cells[width:]):
+                raise CellError(
+                    FileCell("", row.line, f"column {width + 1}"),
+                    f"the row has {len(row.cells)} values and the header {width}; put a value that"
+                    f" contains {self._separator!r} in quotation marks",
+                )
+
+    def _split_number(self, row: SheetRow) -> FileCell | None:
+        """A number whose unquoted comma could have changed the price or the stock."""
+        if self._separator != ",":
+            return None
+        stock = self.fields.get("stock", -1)
+        for index in reversed(range(min(max(self.fields["price"], stock) + 1, len(row.cells) - 1))):
+            left, right = row.cells[index : index + 2]
+            if could_be_one_number(left, right, 0 if index == stock else 2):
+                return FileCell(f"{left},{right}", row.line, self.header[index])
+        return None

@@ -1,0 +1,110 @@
+"""WooCommerce's product export.
+
+A `variable` row is the parent of `variation` rows, which name it by SKU or as `id:N` and inherit
+its categories.
+"""
+
+from __future__ import annotations
+
+import html
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from emporium.editions.item_files.columns import Synonyms
+from emporium.editions.item_files.drafts import CellError, Draft, FileCell
+from emporium.editions.item_files.ids import id_of
+from emporium.editions.item_files.plain_table import item_rows
+from emporium.editions.item_files.sheet import Sheet, SheetRow
+from emporium.editions.item_files.shop_values import is_published, without_backorders
+
+_COLUMNS: Final[Synonyms] = {
+    "id": ("sku", "id"),
+    "title": ("name",),
+    "price": ("regularprice",),
+    "stock": ("stock",),
+    "topic": ("categories",),
+}
+_NOT_SOLD: Final = {
+    "variable": "parent product",
+    "grouped": "parent product",
+    "external": "external product",
+}
+
+
+def recognizes(sheet: Sheet) -> bool:
+    """Whether the columns and product types are WooCommerce's."""
+    types = {"simple", "variation", *_NOT_SOLD}
+    return "regularprice" in sheet.keys and any(_type(sheet, row) in types for row in sheet.rows)
+
+
+def drafts(sheet: Sheet) -> Iterator[Draft]:
+    """One item for each published simple product and variation. Raises CellError."""
+    sheet.find_columns("WooCommerce export", _COLUMNS)
+    parents = {sheet.column(row, "sku").text: row for row in sheet.rows}
+    parents |= {f"id:{sheet.column(row, 'id').text}": row for row in sheet.rows}
+    parents.pop("", None)
+    for row in item_rows(sheet):
+        parent = parents.get(sheet.column(row, "parent").text, row)
+        if cause := _NOT_SOLD.get(_type(sheet, row)):
+            sheet.report.skipped[cause].append(row.line)
+        elif not all(is_published(sheet.column(each, "published")) for each in (row, parent)):
+            sheet.report.skipped["not published"].append(row.line)
+        elif not (price := _price(sheet, row)).text:
+            sheet.report.skipped["no price"].append(row.line)
+        else:
+            title = _title(sheet, row, parent)
+            names = (sheet.field(row, "id"), sheet.column(row, "id"))
+            item = next((cell for cell in names if cell.text), title)
+            yield Draft(id_of(item), _stock(sheet, row), price, _topic(sheet, row, parent), title)
+
+
+def _type(sheet: Sheet, row: SheetRow) -> str:
+    """The first word of "simple, downloadable, virtual"."""
+    return re.split(r"\W", sheet.column(row, "type").text.lower())[0]
+
+
+def _price(sheet: Sheet, row: SheetRow) -> FileCell:
+    """What the shop charges: the sale price, where there is one."""
+    sale, regular = sheet.column(row, "saleprice"), sheet.column(row, "regularprice")
+    is_chosen = "price" in sheet.options.columns
+    if is_chosen and sheet.field(row, "price") != sale:
+        return sheet.field(row, "price")
+    if not sale.text:
+        return regular
+    dates = (sheet.column(row, f"datesaleprice{end}").text for end in ("starts", "ends"))
+    if any(dates) and not is_chosen:
+        raise CellError(
+            sale,
+            f"the price is ambiguous: {sale.text!r} applies only on certain dates; choose"
+            f' --column price="{sale.column}" or --column price="{regular.column}"',
+        )
+    sheet.report.columns["price"] = f"{sale.column}, or {regular.column}"
+    return sale
+
+
+def _stock(sheet: Sheet, row: SheetRow) -> FileCell:
+    """Variations can share their parent's stock. Giving it to each of them would oversell."""
+    stock = without_backorders(sheet, row)
+    return stock.holding("") if stock.text == "parent" else stock
+
+
+def _title(sheet: Sheet, row: SheetRow, parent: SheetRow) -> FileCell:
+    """The name, with the attributes of a variation that has no name of its own."""
+    title, inherited = sheet.field(row, "title"), sheet.field(parent, "title").text
+    if parent is not row and title.text in {"", inherited}:
+        keys = sorted(key for key in sheet.keys if re.fullmatch(r"attribute\d+values", key))
+        values = ", ".join(filter(None, (sheet.column(row, key).text for key in keys)))
+        return title.holding(_plain(f"{inherited} - {values}" if values else inherited))
+    return title.holding(_plain(title.text))
+
+
+def _topic(sheet: Sheet, row: SheetRow, parent: SheetRow) -> FileCell:
+    """The first category."""
+    topic = sheet.field(row if sheet.field(row, "topic").text else parent, "topic")
+    return topic.holding(_plain(re.split(r"(?<!\\),", topic.text)[0]))
+
+
+def _plain(text: str) -> str:
+    """The text without escaped commas and HTML entities. "Cut&copy" has no entity."""
+    return re.sub(r"&#?\w{1,10};", lambda m: html.unescape(m[0]), text.replace("\\,", ",")).strip()
