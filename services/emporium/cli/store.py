@@ -11,12 +11,18 @@ from dataclasses import asdict
 from emporium.admin.replay import has_sales
 from emporium.cli import status
 from emporium.cli.console import Console
+from emporium.cli.item_files import add_item_options
 from emporium.cli.options import Commands, add_data, folder_of
 from emporium.cli.supervisor import Supervisor
-from emporium.cli.up_arguments import record_store, requested_store
+from emporium.cli.up_arguments import (
+    RequestedStore,
+    create_missing_table,
+    record_store,
+    requested_store,
+)
+from emporium.cli.up_settings import add_setting_options
 from emporium.client.arguments import whole_number
 from emporium.client.report import plural
-from emporium.contracts.catalog_requests import MOST_STOCK
 from emporium.editions import designs
 from emporium.local import processes
 from emporium.local.control import Control, ControlServer
@@ -78,13 +84,11 @@ def _register_up(parser: argparse.ArgumentParser) -> None:
     )
     _add_group_options(parser)
     parser.add_argument("--config", metavar="FILE", help="lines `type,ip:port`; wins over counts")
-    parser.add_argument("--items", metavar="FILE", help="first stock: `init,…` lines or a CSV")
     parser.add_argument(
-        "--stock",
-        type=whole_number(0, MOST_STOCK),
-        metavar="N",
-        help="first stock of every item, whatever the items say",
+        "--items", metavar="FILE", help="initial catalog: a CSV file, a shop's export or init lines"
     )
+    add_item_options(parser)
+    add_setting_options(parser)
     parser.add_argument(
         "--faults",
         action="store_true",
@@ -151,7 +155,7 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
             server.start()
             for line in (*record_store(folder, requested), *requested.notes):
                 console.line(line)
-            _start(launcher, console)
+            _start(launcher, console, requested)
             Supervisor(
                 launcher, console, restart=arguments.restart, on_states=control.update
             ).watch()
@@ -165,7 +169,7 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
     return 0
 
 
-def _start(launcher: Launcher, console: Console) -> None:
+def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> None:
     started = time.monotonic()
     count = plural(len(launcher.plan.endpoints), "process", "processes")
     console.line(f"Starting {count}; data in {launcher.folder.root}")
@@ -173,6 +177,7 @@ def _start(launcher: Launcher, console: Console) -> None:
     fetching = wait_until_answers(
         launcher, READY_S, lambda reason: console.line(f"  waiting: {reason}", "dim")
     )
+    create_missing_table(requested)
     console.line(f"The store answers after {time.monotonic() - started:.1f} s.", "green")
     for name, how_far in fetching.items():
         console.line(f"It sells without {name}, which {how_far}.", "yellow")

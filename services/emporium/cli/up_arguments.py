@@ -7,12 +7,15 @@ The items are copied into the data folder: a replica that starts later reads the
 from __future__ import annotations
 
 import argparse
+import os
 import time
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from emporium.cli.item_files import read_item_file, write_new
 from emporium.cli.options import check_settings
+from emporium.cli.up_settings import chosen_settings, ignored_settings
 from emporium.client.cluster import GROUPS
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.edition import COURSE, ConfiguredProcess, Edition, StoreDefaults
@@ -21,8 +24,8 @@ from emporium.editions.files import (
     FileError,
     items_as_lines,
     items_as_table,
+    parse_items,
     read_config,
-    read_items,
 )
 from emporium.local import modes, ports
 from emporium.local.errors import CommandLineError, LocalError
@@ -51,6 +54,7 @@ class RequestedStore:
     existing: dict[str, Any] | None
     notes: tuple[str, ...] = ()  # what a user should know before it starts
     design: str = ""  # the course design that it is like
+    missing_table: str = ""  # the `--items` file to create once the store runs
 
 
 def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> RequestedStore:
@@ -66,23 +70,22 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
         designed = edition.defaults.dialect if arguments.like else before.get("dialect")
         dialect = arguments.dialect or designed
         find_edition(name, dialect=dialect or COURSE)
-        items, notes = _items(arguments.items, edition)
         endpoints, has_cache = _endpoints(arguments, edition.processes, existing)
     except FileError as error:
         raise LocalError(str(error)) from None
     except ValueError as error:  # no such edition, design or dialect
         raise CommandLineError(str(error)) from None
-    if not items and (arguments.like or arguments.stock is not None):
-        items = edition.items
-    if arguments.stock is not None:
-        items = tuple(replace(each, stock=arguments.stock) for each in items)
+    items, notes = _items(arguments, edition, is_new=existing is None)
     usual_mode = edition.defaults.cache_mode or ("server" if has_cache else "off")
     cache_mode = arguments.cache or usual_mode
     endpoints = with_third_voters(endpoints, ports.is_free)
     usual = {"order_mode": edition.defaults.order_mode}
     settings = dict(modes.settings_of(modes.recorded(existing or usual) | arguments.mode))
     settings |= _settings(arguments, edition.defaults, dialect or "")
-    notes += _notes(cache_mode, settings, len(items or edition.items))
+    settings |= chosen_settings(arguments, os.environ)
+    notes += ignored_settings(os.environ) + _notes(
+        cache_mode, settings, len(items or edition.items)
+    )
     has_items_file = folder.items_file.exists() if existing else bool(items)
     plan = Plan(
         edition.name,
@@ -94,7 +97,8 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
     )
     _check_settings(plan, folder)
     _check_same_store(existing, describe(plan) | _like(arguments.like), folder)
-    return RequestedStore(plan, items_as_lines(items), existing, tuple(notes), design)
+    missing = arguments.items if not existing and _is_missing_table(arguments, edition) else ""
+    return RequestedStore(plan, items_as_lines(items), existing, tuple(notes), design, missing)
 
 
 def _settings(
@@ -121,22 +125,38 @@ def _notes(cache_mode: str, settings: dict[str, str], items: int) -> list[str]:
     return [f"The cache never evicts: it has room for {copies} copies of {items} items."]
 
 
-def _items(path: str | None, edition: Edition) -> tuple[tuple[InitialItem, ...], list[str]]:
-    """The items of `--items`; none for the edition's own. A table that doesn't exist is made of
-    those, and the text says so. Raises FileError, LocalError."""
-    if not path:
-        return (), []
-    notes = []
-    by_name = all(each.item == each.title for each in edition.items)
-    if by_name and path.endswith(".csv") and not Path(path).exists():
-        try:
-            Path(path).write_text(items_as_table(edition.items), "utf-8")
-        except OSError as error:
-            raise LocalError(f"{path}: {error.strerror}") from None
+def _items(
+    arguments: argparse.Namespace, edition: Edition, *, is_new: bool
+) -> tuple[tuple[InitialItem, ...], list[str]]:
+    """The initial items, none if the edition's own need no file, and notes for the user. An
+    existing store has its items in the log, so the file is not read. Raises LocalError."""
+    path, stock, notes = arguments.items, arguments.stock, []
+    if not path and (arguments.column or arguments.decimal_mark or arguments.encoding):
+        raise CommandLineError("--column, --decimal-mark and --encoding need --items FILE")
+    if path and is_new:
+        if not _is_missing_table(arguments, edition):
+            found = read_item_file(arguments, edition.name)
+            return found.items, found.summary()
         notes.append(
-            f"{path} didn't exist; it has the {len(edition.items)} items of the edition now."
+            f"Warning: {path} does not exist. The store sells the edition's"
+            f" {len(edition.items)} items, and writes them to that file once it runs."
         )
-    return read_items(path, edition.name), notes
+    if stock is not None:
+        return tuple(replace(each, stock=stock) for each in edition.items), notes
+    return (edition.items if path or arguments.like else ()), notes
+
+
+def _is_missing_table(arguments: argparse.Namespace, edition: Edition) -> bool:
+    """Whether `--items` names a table that `up` creates, as the toy store designs do."""
+    path = Path(arguments.items or "")
+    by_name = all(each.item == each.title for each in edition.items)
+    return by_name and path.suffix == ".csv" and path.parent.is_dir() and not path.exists()
+
+
+def create_missing_table(requested: RequestedStore) -> None:
+    """Write the `--items` file that did not exist. Raises LocalError."""
+    if requested.missing_table:
+        write_new(Path(requested.missing_table), items_as_table(parse_items(requested.items)))
 
 
 def _check_settings(plan: Plan, folder: StoreFolder) -> None:

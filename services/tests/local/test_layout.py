@@ -190,10 +190,12 @@ def test_a_table_of_items_that_doesnt_exist_is_made(tmp_path: Path) -> None:
     """With the edition's items, and it is said."""
     table = tmp_path / "toys_db.csv"
     found = requested(tmp_path, "--edition", "toys", "--items", str(table))
-    assert "didn't exist" in found.notes[0]
+    assert str(table) in found.notes[0]
+    assert not table.exists()  # `up` can still fail
+    up_arguments.create_missing_table(found)
     assert table.read_text().startswith("name,price,stock\nTux,25.99,100\n")
     assert found.items.startswith("init,Tux,100,25.99,toys,Tux\n")
-    assert requested(tmp_path, "--edition", "toys", "--items", str(table)).notes == ()
+    assert requested(tmp_path, "--edition", "toys", "--items", str(table)).items == found.items
     with pytest.raises(LocalError, match="No such file"):
         requested(tmp_path, "--items", str(tmp_path / "books.csv"))
 

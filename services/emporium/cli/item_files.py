@@ -1,0 +1,112 @@
+"""`check-items`, and the options that say how to read an item file."""
+
+from __future__ import annotations
+
+import argparse
+import sys
+from pathlib import Path
+
+from emporium.cli.console import Console
+from emporium.cli.options import Commands
+from emporium.client.arguments import whole_number
+from emporium.contracts.catalog_requests import MOST_STOCK
+from emporium.editions import DEFAULT
+from emporium.editions.files import FileError, items_as_lines
+from emporium.editions.item_files import reader
+from emporium.editions.item_files.columns import FIELDS, checked_choices
+from emporium.editions.item_files.drafts import ItemFile, ReadOptions
+from emporium.local.errors import CommandLineError, LocalError
+
+
+def register(commands: Commands) -> None:
+    """Add the parser."""
+    parser = commands.add_parser("check-items", help="show how an item file is read")
+    parser.add_argument("items", metavar="FILE", help="a CSV file, a shop's export or init lines")
+    add_item_options(parser)
+    parser.add_argument(
+        "--topic", default=DEFAULT, help=f"topic of items that have none (default: {DEFAULT})"
+    )
+    parser.add_argument(
+        "--output", metavar="FILE", help="write the items to this new file as UTF-8 init lines"
+    )
+    parser.set_defaults(run=check_items)
+
+
+def add_item_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options that `read_item_file` uses."""
+    parser.add_argument(
+        "--column",
+        type=_column,
+        action="append",
+        default=[],
+        metavar="FIELD=NAME",
+        help=f"read a field ({', '.join(FIELDS)}) from this column of the item file; repeatable",
+    )
+    parser.add_argument(
+        "--stock",
+        type=whole_number(0, MOST_STOCK),
+        metavar="N",
+        help="initial stock of every item (default: as in the item file)",
+    )
+    parser.add_argument(
+        "--decimal-mark",
+        choices=(".", ","),
+        metavar="MARK",
+        help="'.' or ',', for numbers such as 1,299 (default: as in the file's other numbers)",
+    )
+    parser.add_argument(
+        "--encoding",
+        metavar="NAME",
+        help="encoding of the item file, such as cp1251 (default: Unicode or Windows-1252)",
+    )
+
+
+def _column(text: str) -> tuple[str, str]:
+    field, _, name = text.partition("=")
+    try:
+        return checked_choices({field: name}).popitem()
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(f"expected FIELD=NAME: {error}") from None
+
+
+def read_item_file(arguments: argparse.Namespace, topic: str) -> ItemFile:
+    """Read the file that the command line names. Raises LocalError."""
+    columns = dict(arguments.column)
+    for field, name in arguments.column:
+        if columns[field] != name:
+            raise CommandLineError(f"--column {field} is both {name!r} and {columns[field]!r}")
+    options = ReadOptions(
+        topic, columns, arguments.stock, arguments.decimal_mark or "", arguments.encoding or ""
+    )
+    try:
+        return reader.read(arguments.items, options)
+    except FileError as error:
+        raise LocalError(str(error)) from None
+
+
+def check_items(arguments: argparse.Namespace, console: Console) -> int:
+    """Print or write the items, and report on standard error how they were read."""
+    found = read_item_file(arguments, arguments.topic)
+    if arguments.output:
+        write_new(Path(arguments.output), items_as_lines(found.items))
+    else:
+        rows = [
+            (each.item, str(each.stock), f"{each.price / 100:.2f}", each.topic, each.title)
+            for each in found.items
+        ]
+        console.table(("item", "stock", "price", "topic", "title"), rows)
+    Console(sys.stderr).line("\n".join(found.summary()))
+    return 0
+
+
+def write_new(path: Path, text: str) -> None:
+    """Create a file; an existing one is never replaced. Raises LocalError."""
+    try:
+        path.touch(exist_ok=False)
+        try:
+            path.write_text(text, "utf-8")
+        except OSError:
+            path.unlink()
+            raise
+    except OSError as error:
+        raise LocalError(f"{path}: {error.strerror}") from None
