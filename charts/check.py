@@ -10,6 +10,7 @@ renders from one file of ci/, with the secrets masked, since they are made at ea
 
 from __future__ import annotations
 
+import base64
 import json
 import re
 import shlex
@@ -167,6 +168,21 @@ def check_texts() -> None:
         if wrong:
             raise ToolError("\n".join(wrong))
         conform(Path(folder))
+
+
+def check_item_files() -> None:
+    """The catalog gets the bytes of an item file unchanged, whatever its encoding."""
+    with tempfile.TemporaryDirectory(prefix="emporium-items-") as folder:
+        path = Path(folder) / "items.csv"
+        for encoding in ("utf-8-sig", "cp1252", "utf-16"):
+            given = '\tname\tprice\r\n\t"Café"\t9,50 €\r\n'.encode(encoding)
+            path.write_bytes(given)
+            words = (f"--set-file=items={path}", "--show-only=templates/catalog/items.yaml")
+            found = yaml.safe_load(run(tool("helm"), "template", CHART, *words))
+            binary = found.get("binaryData")
+            got = base64.b64decode(binary["items"]) if binary else found["data"]["items"].encode()
+            if got != given:
+                raise ToolError(f"items in {encoding}: {given!r} became {got!r}")
 
 
 def check_units() -> None:
@@ -327,6 +343,7 @@ CHECKS: Final[dict[str, Callable[[], None]]] = {
     "examples": check_examples,
     "kubeconform": check_schemas,
     "texts": check_texts,
+    "item files": check_item_files,
     "helm-unittest": check_units,
     "alerts": check_alerts,
     "job": check_job,

@@ -1,8 +1,7 @@
 """Every text that a user can write into the values, with texts that YAML takes for something else.
 
 Each is set at each place, one at a time: either what Helm renders is YAML that carries exactly this
-text, or Helm says in a sentence which value it refuses. The items' lines are compared with what
-the program's own `--items` makes of them.
+text, or Helm says in a sentence which value it refuses.
 """
 
 from __future__ import annotations
@@ -16,23 +15,12 @@ from typing import Any, Final
 
 import yaml
 
-from emporium.editions.files import FileError, parse_items
-
 ODD: Final = (
     *("19901234", "1e3", "true", "null", "~", "2026-01-01", "12:30", "1.10"),
     *("a: b", 'it\'s "so"', "two\nlines", "{{ .Release.Name }}", "é☃", " # no comment", "*a"),
 )
 NUMBERS: Final = ("19901234", "1234", "1e3", "0x10", "true", "null", "yes", "2026-01-01", "a.1")
 """Names of releases and namespaces; some are refused by Helm itself."""
-ITEMS: Final = (
-    *("init,1,3,10,a,b", "\ufeffinit,1,3,10,a,b\r\n\r\n init , 2 , 3 , 1.5 , a , b, c \r\n"),
-    *("init,1,3,10,a,b\ninit,1,4,10,a,c", " \n", "init,1,3,10,a", "sell,1,3,10,a,b"),
-    *("init,a b,3,10,a,b", "init,1,1000000001,10,a,b", "init,1,1000000000,1000000,a,b"),
-    *("init,1,3,1000000.01,a,b", "init,1,3,1.234,a,b", "init,1,-3,1,a,b", "init,1,3,1,,b"),
-    *("init,1,3,1,a,b\x07", "init,1,3,1,a\u2028c,b", "init,1,3,1,\u3000a\U0001faea,b\u200dc"),
-    *(f"init,1,3,1,{'t' * 200},b", f"init,1,3,1,{'t' * 201},b", f"init,1,3,1,a,{'é' * 500}"),
-    *(f"init,1,3,1,a,{'é' * 501}", "init,1,0000000003,0000001,a,b", "init,1,3,1,a,b\rinit,2"),
-)
 BASE: Final[dict[str, Any]] = {
     "frontend": {"service": {"type": "LoadBalancer"}, "autoscaling": {"enabled": True}},
     "ingress": {"enabled": True},
@@ -68,7 +56,7 @@ def _below(
             yield path, lambda text: {"example.org/a": text}
         elif found.get("items") == {"type": "string"}:
             yield path, lambda text: [text]
-        elif "string" in found.get("type", ()) and path != "items":
+        elif "string" in found.get("type", ()):
             yield path, str
         elif "properties" in found:
             yield from _below(schema, found, f"{path}.")
@@ -126,27 +114,9 @@ def check(chart: Path, template: Template, folder: Path) -> list[str]:
         wrong = [each for each in found if each["namespace"] != namespace]
         return f"release {release!r} in {namespace!r}: {wrong}" if wrong else ""
 
-    def items_at(number: int) -> str:
-        text = ITEMS[number]
-        done = _run(template, "shop", "shop", BASE | {"items": text}, folder / f"items-{number}")
-        try:
-            wanted = parse_items(text.removeprefix("\ufeff"))
-        except FileError as error:
-            refused = "items has" in done.stderr and not any(w in done.stderr for w in BROKEN)
-            return "" if refused else f"items {text!r}: {error}; Helm: {done.stderr.strip()}"
-        if done.returncode:
-            return f"items {text!r}: {done.stderr.strip()}"
-        given = [each["data"]["items"] for each in _documents(done.stdout) if _has_items(each)]
-        same = [parse_items(each) == wanted for each in given] == [True]
-        return "" if same else f"items {text!r}: {given}"
-
     with ThreadPoolExecutor(max_workers=2) as pool:
-        lists = ((text_at, len(jobs)), (name_at, 2 * len(NUMBERS)), (items_at, len(ITEMS)))
+        lists = ((text_at, len(jobs)), (name_at, 2 * len(NUMBERS)))
         return [line for at, count in lists for line in pool.map(at, range(count)) if line]
-
-
-def _has_items(document: Any) -> bool:
-    return bool(document) and document["kind"] == "ConfigMap" and "items" in document["data"]
 
 
 def _merged(base: Any, over: Any) -> Any:

@@ -88,9 +88,15 @@ currency: ""
 # -- How the groups elect their leaders: `primary-backup` (the smallest id), `leader` (the greatest
 # id, picked by the frontends) or `raft`. A group keeps its mode: docs/SETTINGS.md
 mode: primary-backup
-# -- The first stock, as lines `init,number,stock,cost,topic,title`, by the rule of `--items`; empty:
-# the edition's own. Read once, when the catalog forms its group: from then on the stock is in its log
+# -- The initial catalog (`--set-file items=FILE`), in any format of docs/ITEMS.md; empty: the
+# edition's own. It is used only when the catalog group first forms
 items: ""
+# @schema {propertyNames: {enum: [id, title, price, stock, topic]}}
+# -- Columns of `items` that have unusual names, such as `{price: Retail EUR}`
+itemsColumns: {}
+# @schema {type: [integer, "null"], minimum: 0, maximum: 1000000000}
+# -- The initial stock of every item; null: as in `items`
+itemsStock: null
 
 # Values that weaken the store's promises need an acknowledgement.
 acknowledge:
@@ -579,6 +585,8 @@ networkPolicy:
 ingress:
   enabled: false
   className: ""
+  # -- The chart adds `nginx.ingress.kubernetes.io/proxy-next-upstream: "off"` unless it is set here,
+  # because a retried `GET /buy` buys twice. Turn off retries in any other controller yourself
   annotations: {}
   # -- Names of the store; empty: any
   hosts: []

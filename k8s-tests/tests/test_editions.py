@@ -14,7 +14,7 @@ import yaml  # type: ignore[import-untyped]
 
 from emporium.client.items import load_items
 from emporium.editions import find_edition
-from emporium.editions.files import items_as_lines
+from emporium.editions.files import parse_items
 from emporium_e2e import checker
 from emporium_e2e.client import wait_until
 from emporium_e2e.cluster import Cluster
@@ -47,10 +47,15 @@ def store(edition: str, cluster: Cluster, settings: Settings, steps: Steps) -> I
     try:
         with steps.step(f"helm install, edition {edition}"):
             values = CHART / "ci" / f"{edition}-values.yaml"
-            items = items_as_lines(find_edition(edition).items) + load_items()
+            items = "SKU;Product;Category;Qty;Retail EUR\n" + "".join(
+                f"{each.item};{each.title};{each.topic};{each.stock};{each.price / 100:.2f} €\n"
+                for each in (*find_edition(edition).items, *parse_items(load_items()))
+            )
             # Helm would wait for the volume of the backups, which is bound with the first one.
             off = ("--set=client.job.enabled=false", "--set=backup.enabled=false")
-            made.install(f"--values={values}", *off, items=items)
+            made.install(
+                f"--values={values}", "--set=itemsColumns.price=Retail EUR", *off, items=items
+            )
         yield made
     finally:
         if not settings.keep:

@@ -54,6 +54,7 @@ EMPORIUM_FRONTEND_MINIMUM: {{ int $v.frontend.replicas | quote }}
 {{- end }}
 {{- if eq .role "frontend" }}
 {{- /* EMPORIUM_SUPERVISOR stays unset: only `emporium up` has one. */}}
+{{- /* EMPORIUM_ALLOWED_HOSTS stays unset: a pod accepts any host name. */}}
 {{- with $v.currency }}
 EMPORIUM_CURRENCY: {{ . | quote }}
 {{- end }}
@@ -115,6 +116,12 @@ EMPORIUM_RESTOCK_LEVEL: {{ int64 . | quote }}
 {{- end }}
 {{- if and $v.items (eq .role "catalog") }}
 EMPORIUM_ITEMS_FILE: /etc/emporium/items/items
+{{- with $v.itemsColumns }}
+EMPORIUM_ITEMS_COLUMNS: {{ toJson . | quote }}
+{{- end }}
+{{- end }}
+{{- if and (eq .role "catalog") (not (kindIs "invalid" $v.itemsStock)) }}
+EMPORIUM_ITEMS_STOCK: {{ int64 $v.itemsStock | quote }}
 {{- end }}
 {{- end }}
 {{- end }}

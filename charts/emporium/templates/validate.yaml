@@ -36,7 +36,9 @@
 {{- include "emporium.checkEnvironment" . }}
 {{- include "emporium.checkExtras" . }}
 {{- include "emporium.checkPromises" . }}
-{{- include "emporium.checkItems" . }}
+{{- if gt (len .Values.items) 1000000 }}
+{{- fail (printf "items has %d bytes, and a ConfigMap holds 1000000: `emporium check-items FILE --output NEW` drops the unused columns" (len .Values.items)) }}
+{{- end }}
 {{- if and $v.monitoring.serviceMonitor.enabled $v.networkPolicy.enabled (not $v.networkPolicy.monitoringFrom) }}
 {{- fail "monitoring.serviceMonitor is enabled, and networkPolicy.monitoringFrom is empty: name the pods of your Prometheus" }}
 {{- end }}

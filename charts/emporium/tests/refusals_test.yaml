@@ -72,18 +72,6 @@ tests:
     asserts:
       - failedTemplate:
           errorMessage: "secrets.acceptPrevious is set, and secrets.generation is 1: there is no secret before the first"
-  - it: a line of items that can't be read is shown
-    set:
-      items: "init,1,3,10,travel"
-    asserts:
-      - failedTemplate:
-          errorPattern: items has in line 1 "init,1,3,10,travel"
-  - it: an item that is there twice is named
-    set:
-      items: "\uFEFFinit,1,3,10,travel,A\r\n\r\ninit,1,3,10,travel,B\r\n"
-    asserts:
-      - failedTemplate:
-          errorPattern: items has in line 3 the number 1, which is there already
   - it: a variable is there once
     set:
       extraEnv: [{name: A, value: "1"}, {name: A, value: "2"}]

@@ -79,6 +79,15 @@ tests:
           path: subjects[0].name
           value: tester
         documentIndex: 1
+  - it: ingress-nginx does not retry a request, which could buy twice
+    template: frontend/ingress.yaml
+    set:
+      ingress.enabled: true
+      ingress.annotations: {team: shop}
+    asserts:
+      - equal:
+          path: metadata.annotations
+          value: {nginx.ingress.kubernetes.io/proxy-next-upstream: "off", team: shop}
   - it: only the given paths are public
     template: frontend/ingress.yaml
     set:

@@ -250,6 +250,19 @@ tests:
           path: spec.template.spec.nodeSelector
           value:
             disk: fast
+  - it: the catalog gets the options of the item file
+    template: catalog/statefulset.yaml
+    set:
+      items: "name;Retail EUR\nKite;9,50"
+      itemsColumns.price: Retail EUR
+      itemsStock: 0
+    asserts:
+      - contains:
+          path: spec.template.spec.containers[0].env
+          content: {name: EMPORIUM_ITEMS_COLUMNS, value: '{"price":"Retail EUR"}'}
+      - contains:
+          path: spec.template.spec.containers[0].env
+          content: {name: EMPORIUM_ITEMS_STOCK, value: "0"}
   - it: items of one's own reach the catalog alone
     set:
       items: init,1,3,10,travel,A book

@@ -6,6 +6,18 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "emporium.labels" (dict "root" . "role" "catalog") | nindent 4 }}
+{{- /* The catalog parses the file. Bytes that are not UTF-8 match U+FFFD and need binaryData. Helm
+stores them as U+FFFD, so an upgrade that reuses the values keeps the installed bytes. */}}
+{{- if regexMatch "[\\x00\\x{FFFD}]" .Values.items }}
+{{- $bytes := b64enc .Values.items }}
+{{- if contains "\uFFFD" .Values.items }}
+{{- $name := printf "%s-items" (include "emporium.fullname" .) }}
+{{- $bytes = lookup "v1" "ConfigMap" .Release.Namespace $name | default dict | dig "binaryData" "items" $bytes }}
+{{- end }}
+binaryData:
+  items: {{ $bytes | quote }}
+{{- else }}
 data:
-  items: {{ include "emporium.items" . | quote }}
+  items: {{ .Values.items | quote }}
+{{- end }}
 {{- end }}

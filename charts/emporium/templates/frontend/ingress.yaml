@@ -8,10 +8,9 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "emporium.labels" (dict "root" . "role" "frontend") | nindent 4 }}
-  {{- with .Values.ingress.annotations }}
+  {{- $noRetries := dict "nginx.ingress.kubernetes.io/proxy-next-upstream" "off" }}
   annotations:
-    {{- include "emporium.strings" . | nindent 4 }}
-  {{- end }}
+    {{- include "emporium.strings" (mergeOverwrite $noRetries (.Values.ingress.annotations | default dict)) | nindent 4 }}
 spec:
   {{- with .Values.ingress.className }}
   ingressClassName: {{ . | quote }}
