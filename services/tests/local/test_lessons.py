@@ -96,5 +96,5 @@ def test_the_readme_does_what_it_says(terminal: Terminal) -> None:
             output = terminal.run(commands)
             assert is_seen(re.sub(r"\d+", "…", seen), output), output
             printed += output
-    assert printed.count('{"result":"Success"}') == 2
+    assert re.findall(r'"number":(\d+)', printed) == ["1", "2"]
     assert "noticed: no" in printed
