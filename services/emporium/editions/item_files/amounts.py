@@ -13,7 +13,7 @@ from typing import Final
 
 from emporium.contracts.catalog_requests import MOST_STOCK
 from emporium.editions.item_files.drafts import CellError, FileCell
-from emporium.editions.money import LARGEST_CENTS, cents_as_text
+from emporium.editions.money import LARGEST_CENTS, cents_as_text, text_as_cents
 
 # Only known names count, so that "12 k", "50 ct" and "3 pcs" are not mistaken for prices.
 _CODES: Final = (
@@ -27,6 +27,10 @@ CURRENCY: Final = (
 )
 _SIGNS: Final = {"eur": "€", "euro": "€", "usd": "$", "us$": "$", "gbp": "£", "jpy": "¥"}
 _AROUND: Final = re.compile(rf"^{CURRENCY}|{CURRENCY}$")
+# Nearly all numbers are plain, and a large catalog loads several times faster without `readings`.
+_PLAIN_PRICE: Final = re.compile(r"[0-9]{1,6}(?:\.[0-9]{1,2})?")
+_PLAIN_STOCK: Final = re.compile(r"[0-9]{1,9}")
+_DIGIT: Final = re.compile("[0-9]")
 _MAX_LENGTH: Final = 40
 _FLOAT_NOISE: Final = Decimal("1e-6")  # of a cent: 19.990000000000002 is 19.99
 
@@ -44,7 +48,7 @@ _PATTERNS: Final = {".": _pattern(".", ","), ",": _pattern(",", ".")}
 
 def readings(text: str) -> dict[str, Decimal]:
     """The value of a number under each decimal mark that fits it, without its currency."""
-    if len(text) > _MAX_LENGTH:
+    if len(text) > _MAX_LENGTH or not _DIGIT.search(text):
         return {}
     number = _AROUND.sub("", text.strip()).strip()
     return {
@@ -63,7 +67,9 @@ def decimal_mark(texts: Iterable[str]) -> str:
 def could_be_one_number(left: str, right: str, places: int) -> bool:
     """Whether two adjacent values could be a number of at most `places` decimal places, split at
     an unquoted comma."""
-    found = readings(f"{left},{right}") if left and right else {}
+    if not left or not (right[:1].isdigit() or right.startswith("-")):
+        return False
+    found = readings(f"{left},{right}")
     return any(_is_whole(value.scaleb(places)) for value in found.values())
 
 
@@ -71,7 +77,7 @@ def check_one_currency(prices: Iterable[FileCell]) -> None:
     """Raise CellError at the first price in a second currency."""
     seen: dict[str, FileCell] = {}
     for cell in prices:
-        if names := _AROUND.findall(cell.text.strip()):
+        if not _PLAIN_PRICE.fullmatch(cell.text) and (names := _AROUND.findall(cell.text.strip())):
             name = max(names, key=len).lower().rstrip(".")  # "$5 CAD" is in CAD
             seen.setdefault(_SIGNS.get(name, name), cell)
         if len(seen) > 1:
@@ -85,6 +91,8 @@ def check_one_currency(prices: Iterable[FileCell]) -> None:
 
 def price_of(cell: FileCell, mark: str) -> int:
     """The price in cents. Raises CellError."""
+    if _PLAIN_PRICE.fullmatch(cell.text):
+        return text_as_cents(cell.text)
     cents = _only(cell, _candidates(cell, mark)) * 100
     if not _is_whole(cents) or not 0 <= cents <= LARGEST_CENTS:
         raise CellError(
@@ -97,6 +105,8 @@ def price_of(cell: FileCell, mark: str) -> int:
 
 def stock_of(cell: FileCell, mark: str) -> int:
     """The quantity. Raises CellError."""
+    if _PLAIN_STOCK.fullmatch(cell.text):
+        return int(cell.text)
     stock = _only(cell, set(filter(_is_whole, _candidates(cell, mark))))
     if not 0 <= stock <= MOST_STOCK or _AROUND.search(cell.text):
         raise CellError(cell, f"{cell.text[:40]!r} must be an integer from 0 to {MOST_STOCK}")

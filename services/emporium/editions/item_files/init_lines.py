@@ -92,7 +92,7 @@ def _check_commas(draft: Draft, raw: list[str], report: ItemFile) -> None:
     _, stock, cost, topic, title = raw
     if could_be_one_number(cost, topic, 2):
         cell, joined = draft.price, f"{cost},{topic}"
-    elif could_be_one_number(stock, cost, 0) and readings(draft.topic.text):
+    elif readings(draft.topic.text) and could_be_one_number(stock, cost, 0):
         cell, joined = draft.stock, f"{stock},{cost}"
     else:
         return
