@@ -401,7 +401,7 @@ class Core:
             self.transfer.leader_changed(replica.leader_id, transferred=transferred)
             replica.leader_epoch, replica.leader_id = epoch, leader
             if leader != replica.id:
-                self.outbox.report("leader_observed", f"epoch {epoch} of {leader}")
+                self.outbox.report("leader_observed", f"epoch {epoch}, led by {leader}")
         replica.leader_observed, replica.leader_transferring = replica.now, transferring
         self.election.timer.leader_observed()
         if replica.leading and leader != replica.id:
