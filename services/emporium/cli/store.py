@@ -20,7 +20,7 @@ from emporium.cli.up_arguments import (
     record_store,
     requested_store,
 )
-from emporium.cli.up_settings import add_setting_options
+from emporium.cli.up_settings import add_setting_options, record_settings
 from emporium.client.arguments import whole_number
 from emporium.client.report import plural
 from emporium.editions import designs
@@ -154,6 +154,8 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
             launcher.record_setting("SUPERVISOR", server.address)
             server.start()
             for line in (*record_store(folder, requested), *requested.notes):
+                console.line(line)
+            for line in record_settings(folder, dict(requested.plan.settings)):
                 console.line(line)
             _start(launcher, console, requested)
             Supervisor(

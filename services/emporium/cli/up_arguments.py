@@ -82,7 +82,7 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
     usual = {"order_mode": edition.defaults.order_mode}
     settings = dict(modes.settings_of(modes.recorded(existing or usual) | arguments.mode))
     settings |= _settings(arguments, edition.defaults, dialect or "")
-    settings |= chosen_settings(arguments, os.environ)
+    settings |= chosen_settings(arguments, os.environ, folder)
     notes += ignored_settings(os.environ) + _notes(
         cache_mode, settings, len(items or edition.items)
     )

@@ -1,4 +1,7 @@
-"""The settings that `up` takes from an option or from its environment."""
+"""The settings that `up` takes from an option or from its environment.
+
+The data directory remembers them, so that a plain restart does not make private orders public.
+"""
 
 from __future__ import annotations
 
@@ -7,9 +10,11 @@ from collections.abc import Mapping
 from typing import Final
 
 from emporium.local.errors import CommandLineError
+from emporium.local.folder import StoreFolder, read_json, write_json
 from emporium.ops.setting_kinds import PREFIX
 from emporium.ops.settings import SETTINGS
 
+_FILE: Final = "settings.json"
 _OPTIONS: Final = {
     "orders_private": (
         "",
@@ -35,22 +40,30 @@ def _option(field: str) -> str:
 def add_setting_options(parser: argparse.ArgumentParser) -> None:
     """Add an option for each setting."""
     for field, (metavar, meaning, default) in _OPTIONS.items():
-        text = f"{meaning} (default: {SETTINGS[field].variable}, or {default})"
+        text = f"{meaning} (default: {SETTINGS[field].variable}, the last value, or {default})"
         if metavar:
             parser.add_argument(_option(field), metavar=metavar, help=text)
         else:
-            parser.add_argument(_option(field), action="store_const", const="true", help=text)
+            parser.add_argument(_option(field), action=argparse.BooleanOptionalAction, help=text)
 
 
-def chosen_settings(arguments: argparse.Namespace, environ: Mapping[str, str]) -> dict[str, str]:
-    """The values by short name; an option overrides its variable. Raises CommandLineError."""
-    chosen = {}
+def chosen_settings(
+    arguments: argparse.Namespace, environ: Mapping[str, str], folder: StoreFolder
+) -> dict[str, str]:
+    """The values by short name: from the option, its variable or the last run. Raises
+    LocalError."""
+    chosen, recorded = {}, read_json(folder.root / _FILE) or {}
     for field in _OPTIONS:
         setting = SETTINGS[field]
         source, text = _option(field), getattr(arguments, field)
         if text is None:
-            source, text = setting.variable, environ.get(setting.variable, "")
-        if text := text.strip():
+            source, text = setting.variable, environ.get(setting.variable) or None
+        if text is None:
+            source, text = (
+                f"{setting.name} in {folder.root / _FILE}",
+                recorded.get(setting.name, ""),
+            )
+        if text := str(text).lower() if isinstance(text, bool) else str(text).strip():
             try:
                 setting.kind.parse(text)
             except (ValueError, KeyError):
@@ -59,6 +72,17 @@ def chosen_settings(arguments: argparse.Namespace, environ: Mapping[str, str]) -
                 ) from None
             chosen[setting.name] = text
     return chosen
+
+
+def record_settings(folder: StoreFolder, settings: Mapping[str, str]) -> list[str]:
+    """Remember these settings of a plan for the next run. Returns a line that shows them."""
+    names = [SETTINGS[field].name for field in _OPTIONS]
+    kept = {name: settings[name] for name in names if name in settings}
+    if not kept:
+        (folder.root / _FILE).unlink(missing_ok=True)
+        return []
+    write_json(folder.root / _FILE, kept)
+    return ["Settings: " + " ".join(f"{PREFIX}{name}={text}" for name, text in kept.items())]
 
 
 def ignored_settings(environ: Mapping[str, str]) -> list[str]:

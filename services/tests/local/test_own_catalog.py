@@ -58,16 +58,18 @@ def test_a_shop_export_sells_through_a_failover_and_exports_again(tmp_path):
     ]
 
 
-def test_an_existing_store_starts_with_an_invalid_item_file_and_new_settings(tmp_path):
+def test_an_existing_store_starts_with_an_invalid_item_file_and_its_settings(tmp_path):
     """Earlier releases accepted ambiguous lines, and copied them into the data directory."""
     (tmp_path / "items").write_text("init,1,3,1,art,Atlas\n")
-    with running(tmp_path, 1) as url, Client(url) as shop:
+    with running(tmp_path, 1, "--orders-private") as url, Client(url) as shop:
         shop.buy("1")
     for path in (tmp_path / "items", StoreFolder(tmp_path / "data").items_file):
         path.write_text(AMBIGUOUS)
-    with running(tmp_path, 1, "--orders-private") as url, Client(url) as shop:
+    with running(tmp_path, 1) as url, Client(url) as shop:
         assert shop.lookup("1").stock == 2
         assert requests.get(f"{url}/v1/ledger", timeout=30).status_code == 401
+    public = requested(tmp_path / "data", "--no-orders-private")
+    assert dict(public.plan.settings)["ORDERS_PRIVATE"] == "false"
 
 
 def test_an_invalid_file_loads_nothing(tmp_path, capsys):
