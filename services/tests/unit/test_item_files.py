@@ -36,6 +36,9 @@ def parsed(text, **options):
         'name,"unit\nprice",stock,notes\nKite,9.50,4,"two\nlines"',
         HEADER + "Kite,9.50,4\n" + HEADER + "Total,,4\n\nPrices include tax",
         HEADER + "Kite,9.50,4\nTotal,9.50,4",
+        "Stock #,Description,Price,Stock ($),On hand\nKite,Kite,9.50,38,4",
+        "Ticket,Price (incl. VAT),Sale price,Quantity,In stock\nKite,9.50,,4,yes",
+        HEADER + "Kite,9.50,4\nTOTAL ITEMS,,4\nCounted in May",
         "Toys\ninit;Kite;4;9,50;items;Kite;;\n;;;",
         '"init","Kite","4","9,50","items","Kite",""',
         pytest.param(f"name,price,stock,photo\nKite,9.50,4,{'x' * 200_000}", id="long cell"),
@@ -48,7 +51,7 @@ def test_every_form_gives_the_same_item(text):
 
 @pytest.mark.parametrize(
     "price",
-    ["1,299.00", "1.299,00", "1 299,00 zł", "CHF 1'299.00", "US$1299", "1\u202f299", "1299,-"],
+    ["1,299.00", "1.299,00", "1 299,00 zł", "CHF 1'299.00", "US$1,299", "1\u202f299", "1299,-"],
 )
 def test_formatted_prices(price):
     """Thousands separators and currencies are removed."""
@@ -92,6 +95,14 @@ def test_other_numbers_or_the_user_choose_the_decimal_mark():
         ('name,price,notes\nKite,9.50,"open\nBall,3,\n', "2: "),
         ("name,Price EUR,Price USD\nKite,9,10", "1: price"),
         ("name,cost,Retail EUR\nKite,3,10", "1: price"),
+        ("name,price,stock,notes\nAtlas,1,299.00,3\nKite,9.50,4", "2: price"),
+        ("name,price,quantity,available\nGA,25,100,40", "1: stock"),
+        ("name,cost,MRP\nTea,3,5", "1: price"),
+        ("name,price,special_price\nTea,34,20", "1: price"),
+        ("name,price,currency_code\nTea,3,USD\nCup,300,JPY", "3: currency_code"),
+        ("name,Price (¢)\nKite,950", "1: "),
+        (HEADER + "Kite,10,4\n\nYoyo;2;3", "4: price"),
+        ("init 1 3 10 x Dune\ninit,2,3,10,x,Emma", "1: operation"),
         ("name,Price (cents)\nKite,950", "1: "),
     ],
 )
@@ -167,7 +178,25 @@ def test_only_a_row_that_adds_up_is_a_totals_row():
     """A company can be called Total."""
     text = HEADER + "Shell,10,100\nEni,20,100\n"
     assert list(parsed(text + "Total,15,200").skipped.values()) == [[4]]
+    for label in ("Toys Total", "Total général", "Gesamtsumme", "Ergebnis"):
+        assert len(parsed(f"{text}{label},30,200").items) == 2
+    assert list(parsed(text + "Bundle,30,200").warnings.values()) == [[4]]
+    assert parsed(text + "Total,55,200").items[-1].item == "Total"
     assert parsed(text + "Total,55,100").items[-1].item == "Total"
+
+
+def test_ordinary_tables_that_resemble_something_else():
+    """A type column is not WooCommerce's, and a margin note is not a shifted value."""
+    found = parsed(
+        "Type,Name,Regular price,Qty,,\nExternal,HDD,50,4,,reorder\nInternal,SSD,Free,3,,"
+    )
+    assert [(item.price, item.stock) for item in found.items] == [(5000, 4), (0, 3)]
+
+
+def test_a_variation_column_tells_items_of_one_name_apart():
+    """Point-of-sale exports have one."""
+    found = parsed("Item Name,Variation Name,Price\nTee,Small,5\nTee,Large,6\nCap,Regular,3")
+    assert [item.title for item in found.items] == ["Tee - Small", "Tee - Large", "Cap"]
 
 
 TEXTS = st.text("a10 ,;\"'=+-@.é€#", min_size=1, max_size=8).filter(lambda t: t == t.strip())

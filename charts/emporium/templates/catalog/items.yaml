@@ -10,9 +10,10 @@ metadata:
 stores them as U+FFFD, so an upgrade that reuses the values keeps the installed bytes. */}}
 {{- if regexMatch "[\\x00\\x{FFFD}]" .Values.items }}
 {{- $bytes := b64enc .Values.items }}
-{{- if contains "\uFFFD" .Values.items }}
 {{- $name := printf "%s-items" (include "emporium.fullname" .) }}
-{{- $bytes = lookup "v1" "ConfigMap" .Release.Namespace $name | default dict | dig "binaryData" "items" $bytes }}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace $name | default dict | dig "binaryData" "items" "" }}
+{{- if eq .Values.items (regexReplaceAll "\\x{FFFD}" (b64dec $installed) "\uFFFD") }}
+{{- $bytes = $installed }}
 {{- end }}
 binaryData:
   items: {{ $bytes | quote }}

@@ -10,6 +10,7 @@ by the same rules.
 | `init_lines` | `init,number,stock,cost,topic,title` |
 | `sheet`, `columns` | the header and rows of a CSV file; which column holds which field |
 | `plain_table`, `shopify`, `woocommerce`, `shop_values` | the kinds of CSV file |
+| `decoration` | the notes and totals among the rows |
 | `amounts`, `ids` | numbers as spreadsheets format them; ids derived from names |
 
 The result depends only on the file and the options, never on the date or locale: every catalog

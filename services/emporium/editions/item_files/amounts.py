@@ -30,6 +30,7 @@ _AROUND: Final = re.compile(rf"^{CURRENCY}|{CURRENCY}$")
 # Nearly all numbers are plain, and a large catalog loads several times faster without `readings`.
 _PLAIN_PRICE: Final = re.compile(r"[0-9]{1,6}(?:\.[0-9]{1,2})?")
 _PLAIN_STOCK: Final = re.compile(r"[0-9]{1,9}")
+_ENGLISH: Final = re.compile(r"(?:US)?[$£¥￥] ?[1-9][0-9]{0,2},[0-9]{3}")  # the comma groups digits
 _DIGIT: Final = re.compile("[0-9]")
 _MAX_LENGTH: Final = 40
 _FLOAT_NOISE: Final = Decimal("1e-6")  # of a cent: 19.990000000000002 is 19.99
@@ -40,7 +41,9 @@ def _pattern(mark: str, other: str) -> re.Pattern[str]:
     grouped = (
         rf"[1-9]\d{{0,2}}(?:{separator}\d{{3}})+|[1-9]\d?(?:{separator}\d\d)+{separator}\d{{3}}"
     )
-    return re.compile(rf"\+?(?=.*\d)(\d*|{grouped})(?:[{mark}](\d*)|[{mark}]--?)?", re.ASCII)
+    return re.compile(
+        rf"\+?(?=.*\d)(\d*|{grouped})(?:[{mark}](\d*)|[{mark}][\u2013\u2014-]-?)?", re.ASCII
+    )
 
 
 _PATTERNS: Final = {".": _pattern(".", ","), ",": _pattern(",", ".")}
@@ -54,7 +57,7 @@ def readings(text: str) -> dict[str, Decimal]:
     return {
         mark: Decimal(f"0{re.sub('[^0-9]', '', match[1])}.{match[2] or 0}")
         for mark, pattern in _PATTERNS.items()
-        if (match := pattern.fullmatch(number))
+        if (match := pattern.fullmatch(number)) and not (mark == "," and _ENGLISH.fullmatch(text))
     }
 
 
@@ -93,6 +96,8 @@ def price_of(cell: FileCell, mark: str) -> int:
     """The price in cents. Raises CellError."""
     if _PLAIN_PRICE.fullmatch(cell.text):
         return text_as_cents(cell.text)
+    if cell.text.lower() == "free":
+        return 0
     cents = _only(cell, _candidates(cell, mark)) * 100
     if not _is_whole(cents) or not 0 <= cents <= LARGEST_CENTS:
         raise CellError(

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from emporium.editions.item_files.amounts import CURRENCY
+from emporium.editions.item_files.amounts import CURRENCY, readings
 
 Synonyms = Mapping[str, Sequence[str]]
 """For each field, ranks of space-separated column keys. The first rank with a match wins, and two
@@ -14,24 +14,28 @@ matches in one rank are ambiguous."""
 
 SYNONYMS: Final[Synonyms] = {
     "id": (
-        "sku variantsku itemsku productsku sellersku",
+        "sku variantsku itemsku productsku sellersku skunumber",
         (
             "id itemid productid code itemcode productcode stockcode itemnumber itemno"
             " productnumber articlenumber articleno partnumber partno symbol ticker artikelnummer"
+            " stocknumber stockno"
         ),
-        "number isbn ean upc gtin barcode",
+        "number isbn isbn13 ean upc gtin barcode",
     ),
     "title": (
         "title producttitle itemtitle booktitle titel",
-        "name productname itemname stockname toyname bezeichnung nom nombre",
-        "product article book toy artikel produkt produit producto",
+        "name productname itemname stockname toyname ticketname désignation bezeichnung nom nombre",
+        "product article book toy ticket artikel produkt produit producto",
         "item",
         "description itemdescription productdescription",
+        "tickettype",
     ),
     "price": (
         (
             "price unitprice priceperunit priceeach itemprice productprice variantprice retailprice"
             " sellingprice sellprice saleprice salesprice regularprice preis prix precio"
+            " specialprice discountprice discountedprice ticketprice priceinclvat priceincvat"
+            " einzelpreis verkaufspreis prixunitaire"
         ),
         "listprice",
         "cost",
@@ -41,10 +45,10 @@ SYNONYMS: Final[Synonyms] = {
             "stock quantity qty inventory stockquantity stockqty stocklevel stockcount"
             " inventoryquantity inventoryqty variantinventoryqty quantityinstock qtyinstock"
             " unitsinstock quantityavailable qtyavailable availablequantity bestand menge quantité"
-            " cantidad"
+            " cantidad anzahl instock available remaining onhand quantityonhand qtyonhand"
+            " stockonhand currentstock currentquantity"
         ),
-        "instock available onhand quantityonhand qtyonhand stockonhand",
-        "units count",
+        "units count copies capacity",
     ),
     "topic": (
         "topic",
@@ -56,13 +60,16 @@ SYNONYMS: Final[Synonyms] = {
 }
 FIELDS: Final = tuple(SYNONYMS)
 _CURRENCY: Final = re.compile(rf"(?i:\bin )?{CURRENCY}")
-_PRICE_WORDS: Final = re.compile("price|retail|sell|rrp|msrp")
+_PRICE_KEYS: Final = frozenset(" ".join(SYNONYMS["price"]).split())
+_PRICE_WORDS: Final = re.compile("price|retail|sell|sale|rrp|srp|mrp|rate")
 
 
 def key_of(name: str) -> str:
-    """A column name without case, spacing, punctuation and currency: "Unit_Price (€)" is
-    "unitprice"."""
-    return re.sub(r"[\W_]", "", _CURRENCY.sub("", name).casefold())
+    """A column name without case, spacing and punctuation. A price loses its currency, so that
+    "Unit_Price (€)" is "unitprice", but "Stock (€)" and "Stock #" are not "stock"."""
+    bare, currencies = _CURRENCY.subn("", name.lstrip("#").replace("#", " number"))
+    key = re.sub(r"[\W_]", "", bare.casefold())
+    return f"{key}value" if currencies and key not in _PRICE_KEYS else key
 
 
 def checked_choices(chosen: Mapping[str, object]) -> dict[str, str]:
@@ -86,16 +93,20 @@ def fields_in(header: Sequence[str], chosen: Mapping[str, str]) -> set[str]:
 
 
 def positions(
-    header: Sequence[str], chosen: Mapping[str, str], synonyms: Synonyms
+    header: Sequence[str],
+    chosen: Mapping[str, str],
+    synonyms: Synonyms,
+    values: Callable[[int], tuple[str, ...]],
 ) -> dict[str, int]:
-    """The position of each field that has a column. Raises ValueError."""
+    """The position of each field that has a column. `values` reads a column. Raises
+    ValueError."""
     found = {
         field: _one(header, field, _named(header, name), name) for field, name in chosen.items()
     }
     rest = ["" if index in found.values() else name for index, name in enumerate(header)]
     for field, ranks in synonyms.items():
         if field not in found and (matches := _matches(rest, ranks)):
-            found[field] = _one(header, field, matches)
+            found[field] = _one(header, field, _rivals(field, matches, values))
     if "id" not in found and "title" in found:
         # Beside a title, `name` or `item` is the id. `emporium export` writes such files.
         rest[found["title"]] = ""
@@ -108,7 +119,7 @@ def positions(
     if "price" not in chosen and key_of(header[found["price"]]) in {"cost", "listprice"}:
         others = {index for index, name in enumerate(rest) if _PRICE_WORDS.search(name.lower())}
         _one(header, "price", sorted({found["price"], *others}))
-    if re.search(r"(?i)(?<![a-z])(cents|pence)\b", header[found["price"]]):
+    if re.search(r"(?i)(?<![a-z])(cents|pence)\b|¢", header[found["price"]]):
         raise ValueError(f"{header[found['price']]}: prices must be in whole units, such as 10.50")
     return {field: found[field] for field in FIELDS if field in found}
 
@@ -119,6 +130,15 @@ def _matches(header: Sequence[str], ranks: Sequence[str]) -> list[int]:
         if found := [index for index, key in enumerate(keys) if key in rank]:
             return found
     return []
+
+
+def _rivals(field: str, matches: list[int], values: Callable[[int], tuple[str, ...]]) -> list[int]:
+    """The matches without copies and without columns that have no usable value."""
+    if len(matches) == 1:
+        return matches
+    usable = readings if field in {"price", "stock"} else bool
+    distinct = {values(index): index for index in reversed(matches)}
+    return sorted(at for texts, at in distinct.items() if any(map(usable, texts))) or matches[:1]
 
 
 def _named(header: Sequence[str], name: str) -> list[int]:

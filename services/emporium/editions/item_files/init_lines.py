@@ -46,10 +46,10 @@ def drafts(lines: Sequence[str], first: int, report: ItemFile) -> Iterator[Draft
         if start := START.match(line):
             yield _draft(line[start.end() :], start[1] or "\t", number, report)
         elif values := re.findall(r'[^,;|"\s][^,;|\t]*', line):
-            is_title = number <= first and len(values) < len(FIELDS)
+            is_title = number <= first and len(values) < len(FIELDS) and not line.startswith("init")
             if not is_title and not line.startswith("#"):
                 cell = FileCell(line, number, "operation")
-                raise CellError(cell, f"expected init, got {values[0][:40]!r}")
+                raise CellError(cell, f"expected {FORM}, got {values[0][:40]!r}")
             report.skipped["title or comment"].append(number)
 
 

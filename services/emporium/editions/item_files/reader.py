@@ -19,6 +19,7 @@ from emporium.editions.text_files import FileError, read_text
 
 MAX_ITEMS: Final = 100_000
 MAX_TITLE_ROWS: Final = 50
+_NO_STOCK: Final = "missing stock is read as 0; see --stock N and --column stock=NAME"
 _EMPTY_ROW: Final = f'{SEPARATORS}" \r'
 
 
@@ -112,7 +113,7 @@ def _validated(
             raise CellError(item, f"{item.text} is there twice (also on line {first})")
         quantity = options.stock
         if quantity is None and not stock.text.strip():
-            report.warnings["missing stock is read as 0; --stock N sets it"].append(stock.line)
+            report.warnings[_NO_STOCK].append(stock.line)
         elif quantity is None:
             quantity = amounts.stock_of(stock, mark)
         yield InitialItem(

@@ -9,7 +9,7 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from emporium.contracts.tables import from_spreadsheet
-from emporium.editions.item_files.amounts import could_be_one_number
+from emporium.editions.item_files.amounts import could_be_one_number, readings
 from emporium.editions.item_files.columns import SYNONYMS, Synonyms, key_of, positions
 from emporium.editions.item_files.drafts import CellError, FileCell, ItemFile, ReadOptions
 from emporium.editions.text_files import BLANKS
@@ -73,12 +73,13 @@ class Sheet:
     def find_columns(self, kind: str, synonyms: Synonyms = SYNONYMS) -> None:
         """Assign the columns to fields, and check that no row is shifted against them."""
         try:
-            self.fields = positions(self.header, self.options.columns, synonyms)
+            self.fields = positions(self.header, self.options.columns, synonyms, self._values)
         except ValueError as error:
             raise CellError(FileCell("", self._line, ""), str(error)) from None
         self.report.kind = kind
         self.report.columns = {field: self.header[at] for field, at in self.fields.items()}
         self._check_long_rows()
+        self._check_currency_column()
 
     def field(self, row: SheetRow, field: str) -> FileCell:
         """The row's value of a field; empty if the field has no column."""
@@ -94,6 +95,18 @@ class Sheet:
         text = row.cells[index] if index < len(row.cells) else ""
         return FileCell(from_spreadsheet(_BREAKS.sub(" ", text)), row.line, self.header[index])
 
+    def _values(self, index: int) -> tuple[str, ...]:
+        return tuple(self._cell(row, index).text for row in self.rows)
+
+    def _check_currency_column(self) -> None:
+        if "price" in self.options.columns:  # the currency may be that of another column
+            return
+        first = ""
+        for cell in (self.column(row, "currency", "currencycode") for row in self.rows):
+            first = first or cell.text.upper()
+            if cell.text.upper() not in {"", first}:
+                raise CellError(cell, f"{cell.text!r} is not {first}; a store has one currency")
+
     def _check_long_rows(self) -> None:
         """An unquoted separator inside a value shifts the rest of its row. Unnamed columns and a
         separator at the end of every row are harmless."""
@@ -102,13 +115,21 @@ class Sheet:
         padded = len({len(row.cells) for row in self.rows}) == 1 and not all(
             map(self._split_number, self.rows)
         )
+        last = max(self.fields["price"], self.fields.get("stock", 0))
+        shortest = min(
+            (len(row.cells) for row in self.rows if len(row.cells) > last), default=width
+        )
         for row in self.rows:
-            suspect = any(row.cells[named:]) or (len(row.cells) > width and not padded)
+            is_long = any(row.cells[named : named + 1]) or len(row.cells) > (
+                shortest if padded else min(shortest, width)
+            )
+            # A shift pushes a number into the next column, unless the stock was empty.
+            suspect = is_long and (len(row.cells) > width or readings(row.cells[last + 1]))
             if suspect and (cell := self._split_number(row)):
                 raise CellError(
                     cell,
                     f"{cell.text!r} is ambiguous: it could be one number or two values, and the"
-                    " row is longer than the header; put a number with a comma in quotation marks",
+                    " row has an extra value; put a number with a comma in quotation marks",
                 )
             if any(row.cells[width:]):
                 raise CellError(

@@ -11,9 +11,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from emporium.editions.item_files.columns import Synonyms
+from emporium.editions.item_files.decoration import item_rows
 from emporium.editions.item_files.drafts import Draft
 from emporium.editions.item_files.ids import id_of
-from emporium.editions.item_files.plain_table import item_rows
 from emporium.editions.item_files.sheet import Sheet, SheetRow
 from emporium.editions.item_files.shop_values import is_published, without_backorders
 

@@ -12,9 +12,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from emporium.editions.item_files.columns import Synonyms
+from emporium.editions.item_files.decoration import item_rows
 from emporium.editions.item_files.drafts import CellError, Draft, FileCell
 from emporium.editions.item_files.ids import id_of
-from emporium.editions.item_files.plain_table import item_rows
 from emporium.editions.item_files.sheet import Sheet, SheetRow
 from emporium.editions.item_files.shop_values import is_published, without_backorders
 
@@ -35,7 +35,10 @@ _NOT_SOLD: Final = {
 def recognizes(sheet: Sheet) -> bool:
     """Whether the columns and product types are WooCommerce's."""
     types = {"simple", "variation", *_NOT_SOLD}
-    return "regularprice" in sheet.keys and any(_type(sheet, row) in types for row in sheet.rows)
+    if not {"regularprice", "type"} <= sheet.keys.keys():
+        return False
+    found = {_type(sheet, row) for row in sheet.rows}
+    return bool(found & (types if "published" in sheet.keys else {"simple", "variation"}))
 
 
 def drafts(sheet: Sheet) -> Iterator[Draft]:
