@@ -66,10 +66,11 @@ def _proc_row(pid: int) -> _ProcessRow | None:
     return _ProcessRow(pid, int(fields[2]), fields[0], f"{_boot()}:{fields[19]}", int(fields[17]))
 
 
-def _ps_rows(*selection: str) -> list[_ProcessRow]:
-    """Processes by ps, where there is no /proc."""
+def _ps_rows(*selection: str, local_time: bool = False) -> list[_ProcessRow]:
+    """Processes by ps, where there is no /proc. ps formats start times by time zone and locale."""
+    environ = None if local_time else os.environ | {"TZ": "UTC0", "LC_ALL": "C"}
     command = ["ps", *selection, "-o", "pid=,pgid=,state=,lstart="]
-    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    result = subprocess.run(command, env=environ, capture_output=True, text=True, check=False)
     rows = []
     for line in result.stdout.splitlines():
         pid, group, state, started = line.split(None, 3)
@@ -88,6 +89,14 @@ def _rows() -> list[_ProcessRow]:
         return _ps_rows("-A")
     pids = [int(item.name) for item in Path("/proc").iterdir() if item.name.isdigit()]
     return [row for row in map(_proc_row, pids) if row is not None]
+
+
+def _matches(row: _ProcessRow, key: ProcessKey) -> bool:
+    """Whether the row is the key's process. An older release's run file has ps's local time."""
+    if row.started == key.started:
+        return True
+    rows = [] if LINUX else _ps_rows("-p", str(key.pid), local_time=True)
+    return any(each.started == key.started for each in rows)
 
 
 def key_of(pid: int) -> ProcessKey:
@@ -113,7 +122,7 @@ def group_members(key: ProcessKey) -> list[int]:
     """The living processes of the group that `key` leads, also after the leader has ended. Empty
     when the pid belongs to another process by now."""
     leader = _row(key.pid)
-    if leader is not None and leader.started != key.started:
+    if leader is not None and not _matches(leader, key):
         return []
     try:
         os.killpg(key.pid, 0)
@@ -132,13 +141,13 @@ def alive(key: ProcessKey) -> bool:
 def runs(key: ProcessKey) -> bool:
     """Whether the leading process itself lives."""
     row = _row(key.pid)
-    return row is not None and row.started == key.started and not row.ended
+    return row is not None and _matches(row, key) and not row.ended
 
 
 def paused(key: ProcessKey) -> bool:
     """Whether the leading process is stopped (SIGSTOP)."""
     row = _row(key.pid)
-    return row is not None and row.started == key.started and row.state == "T"
+    return row is not None and _matches(row, key) and row.state == "T"
 
 
 def signal_group(key: ProcessKey, number: signal.Signals) -> bool:

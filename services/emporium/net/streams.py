@@ -69,19 +69,25 @@ class FrameSocket:
         """Take over a connected socket."""
         self._socket = connection
         self._tls_lock = threading.Lock() if isinstance(connection, ssl.SSLSocket) else None
+        self._readable = select.poll()  # used by the reading thread only
 
     def start(self) -> None:
         """Switch from the handshake's mode to that of `receive` and `send_now`."""
-        self._socket.setblocking(self._tls_lock is None)
+        # The socket itself must be non-blocking: macOS ignores a send's own non-blocking flag.
+        self._socket.settimeout(0)
+        self._readable.register(self._socket, select.POLLIN)
 
     def receive(self) -> bytes:
         """The received bytes, at least one; empty at the end. Raises OSError."""
-        if self._tls_lock is None:
-            return self._socket.recv(RECEIVE_BYTES)
         while True:
             try:
+                if self._tls_lock is None:
+                    self._readable.poll(1_000)
+                    return self._socket.recv(RECEIVE_BYTES)
                 with self._tls_lock:
                     return self._socket.recv(RECEIVE_BYTES)
+            except BlockingIOError:
+                continue
             except ssl.SSLWantReadError:
                 self._wait(select.POLLIN, 1.0)
             except ssl.SSLWantWriteError:
@@ -91,7 +97,7 @@ class FrameSocket:
         """Send what the system takes without waiting: how many bytes. Raises OSError."""
         try:
             if self._tls_lock is None:
-                return self._socket.send(data, socket.MSG_DONTWAIT)
+                return self._socket.send(data)
             with self._tls_lock:
                 return self._socket.send(data)
         except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
@@ -285,6 +291,7 @@ def tune(connection: socket.socket) -> None:
     connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     options = {  # not every system has all of them; SILENT_DEATH_S in all
         "TCP_KEEPIDLE": 2,
+        "TCP_KEEPALIVE": 2,  # macOS's name for TCP_KEEPIDLE
         "TCP_KEEPINTVL": 1,
         "TCP_KEEPCNT": 3,
         "TCP_USER_TIMEOUT": SILENT_DEATH_S * 1_000,
