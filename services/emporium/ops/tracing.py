@@ -11,6 +11,7 @@ thread: then log lines have its trace id, and calls to other processes carry it.
 
 from __future__ import annotations
 
+import os
 import re
 import socket
 from collections.abc import Iterator, Mapping
@@ -29,7 +30,10 @@ if TYPE_CHECKING:
 ENDPOINTS: Final = ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT")
 PROTOCOLS: Final = ("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "OTEL_EXPORTER_OTLP_PROTOCOL")
 EXPORTER: Final = "OTEL_TRACES_EXPORTER"
+KNOWN_EXPORTERS: Final = ("otlp", "none", "zipkin", "console", "logging")
 _SAMPLED: Final = re.compile(r"00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f][13579bdf]")
+
+_log = logs.logger("tracing")
 
 
 def sampled(context: str) -> bool:
@@ -104,6 +108,9 @@ def configure(role: str, replica: int, environ: Mapping[str, str]) -> None:
     global _tracer  # noqa: PLW0603 (as the logs: one for the process)
     if not _wanted(environ):
         return
+    for name, value in list(os.environ.items()):
+        if name.startswith("OTEL_") and not value:
+            del os.environ[name]  # the SDK takes some empty variables for values
     try:
         from opentelemetry.exporter.otlp.proto.http.trace_exporter import (  # noqa: PLC0415
             OTLPSpanExporter,
@@ -124,21 +131,45 @@ def configure(role: str, replica: int, environ: Mapping[str, str]) -> None:
         "host.name": socket.gethostname(),  # else viewers take work after an answer for clock skew
     }
     named = resources.OTELResourceDetector().detect()  # OTEL_SERVICE_NAME and others: they win
-    provider = trace.TracerProvider(resource=resources.Resource.create(own).merge(named))
-    provider.add_span_processor(BatchSpanProcessor(OTLPSpanExporter()))
+    try:
+        provider = trace.TracerProvider(resource=resources.Resource.create(own).merge(named))
+        provider.add_span_processor(BatchSpanProcessor(OTLPSpanExporter()))
+    except ValueError as error:
+        _log.warning(f"traces are off: an OTEL_ variable is invalid: {error}")
+        return
     PROCESS.on_stop(provider.shutdown)
     _tracer = Tracer(provider)
 
 
 def _wanted(environ: Mapping[str, str]) -> bool:
-    """Whether the environment asks for traces. Raises SettingsError for what isn't there."""
+    """Whether the environment asks for traces that this process can send.
+
+    As OpenTelemetry specifies, an empty variable is unset, letter case is irrelevant, the variable
+    for traces overrides the general one, and an unknown value is ignored with a warning."""
     off = environ.get("OTEL_SDK_DISABLED", "").lower() == "true"
     if off or not any(environ.get(name) for name in ENDPOINTS):
         return False
-    exporter = environ.get(EXPORTER) or "otlp"
-    if exporter not in {"otlp", "none"}:
-        raise SettingsError(f"{EXPORTER} is {exporter!r}; allowed: otlp, none")
+    exporters = _known_values(environ, EXPORTER, KNOWN_EXPORTERS) or ["otlp"]
+    for exporter in exporters:
+        if exporter not in {"otlp", "none"}:
+            _log.warning(f"{EXPORTER}: no traces go to {exporter}; only otlp is supported")
+    return "otlp" in exporters and _uses_http(environ)
+
+
+def _uses_http(environ: Mapping[str, str]) -> bool:
+    """Whether the collector is reached over HTTP. A gRPC port would reject every export."""
     for name in PROTOCOLS:
-        if environ.get(name, "") not in {"", "http/protobuf"}:
-            raise SettingsError(f"{name} is {environ[name]!r}; allowed: http/protobuf")
-    return exporter == "otlp"
+        if protocols := _known_values(environ, name, ("http/protobuf", "grpc")):
+            if protocols[0] == "grpc":
+                _log.warning(f"traces are off: {name} is grpc; only http/protobuf is supported")
+            return protocols[0] != "grpc"
+    return True
+
+
+def _known_values(environ: Mapping[str, str], name: str, known: tuple[str, ...]) -> list[str]:
+    """The known values in a comma-separated variable. Warns about the others."""
+    values = [part.strip().lower() for part in environ.get(name, "").split(",")]
+    for value in values:
+        if value and value not in known:
+            _log.warning(f"{name}: ignoring {value!r}; the default is {known[0]}")
+    return [value for value in values if value in known]

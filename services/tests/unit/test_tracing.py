@@ -1,4 +1,4 @@
-"""Traces are off unless the standard variables name a collector; what isn't there is refused."""
+"""Traces are off unless the standard variables name a collector."""
 
 from __future__ import annotations
 
@@ -28,16 +28,30 @@ def test_traces_are_off(environ: dict[str, str]) -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "value", "allowed"),
+    ("exporter", "general", "specific", "on", "warns"),
     [
-        ("OTEL_TRACES_EXPORTER", "zipkin", "otlp, none"),
-        ("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc", "http/protobuf"),
+        ("", "grpc", "http/protobuf", True, False),
+        ("none", "grpc", "", False, False),
+        ("OTLP", "HTTP/Protobuf", "", True, False),
+        ("", "grpc", "", False, True),
+        ("", "http/protobuf", "grpc", False, True),
+        ("", "grpc", "typo", False, True),
+        ("", "http/json", "", True, True),
+        ("console, otlp", "", "", True, True),
+        ("zipkin", "", "", False, True),
+        ("typo", "", "", True, True),
     ],
 )
-def test_another_exporter_is_refused(name: str, value: str, allowed: str) -> None:
-    """With its name, its value and what is allowed."""
-    with pytest.raises(SettingsError, match=f"{name} is '{value}'; allowed: {allowed}"):
-        tracing.configure("order", 0, COLLECTOR | {name: value})
+def test_exporter_and_protocol(monkeypatch, exporter, general, specific, on, warns):
+    """No value stops the process, and a value that cannot be honored gives a warning."""
+    warnings = []
+    monkeypatch.setattr(tracing._log, "warning", warnings.append)
+    environ = COLLECTOR | {
+        "OTEL_TRACES_EXPORTER": exporter,
+        "OTEL_EXPORTER_OTLP_PROTOCOL": general,
+        "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL": specific,
+    }
+    assert (tracing._wanted(environ), bool(warnings)) == (on, warns)
 
 
 def test_a_missing_package_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
