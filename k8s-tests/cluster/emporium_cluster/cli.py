@@ -94,7 +94,8 @@ def execute(given: argparse.Namespace) -> int:
 def main(words: Sequence[str] | None = None) -> int:
     """Run one command. Returns 0 (done), 1 (an error), 2 (wrong arguments) or 130 (interrupted)."""
     for number in ENDING_SIGNALS:
-        signal.signal(number, _interrupt)
+        if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:  # nohup
+            signal.signal(number, _interrupt)
     try:
         return execute(parser().parse_args(words))
     except ToolError as trouble:

@@ -12,6 +12,9 @@ import os
 import sys
 from typing import Any
 
+import emporium.http.gunicorn_environment  # noqa: F401 (must precede gunicorn)
+
+# isort: split
 from flask import Flask, Response
 from gunicorn.app.base import BaseApplication
 

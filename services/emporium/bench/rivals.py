@@ -134,7 +134,11 @@ def _process(*command: str, **settings: str) -> Iterator[None]:
     """Run a process of the comparison."""
     environment = systems_under_test.environment() | settings
     process = subprocess.Popen(
-        command, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL
+        command,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        start_new_session=True,  # gunicorn acts on a hangup even under nohup
     )
     try:
         yield

@@ -177,6 +177,7 @@ def bare_endpoint(threads: int = 16) -> Iterator[str]:
                 stdout=subprocess.DEVNULL,
                 stderr=subprocess.DEVNULL,
                 env=environment(ROLE="client", HOST=HOST, PORT=str(port), THREADS=str(threads)),
+                start_new_session=True,  # gunicorn acts on a hangup even under nohup
             )
             stack.callback(_stop, process)
         deadline = time.monotonic() + START_S

@@ -12,10 +12,14 @@ from __future__ import annotations
 import gc
 import importlib
 import os
+import signal
 import sys
 from collections.abc import Mapping
 from typing import Any, Final
 
+import emporium.http.gunicorn_environment  # noqa: F401 (must precede gunicorn)
+
+# isort: split
 from gunicorn.app.base import BaseApplication
 from gunicorn.arbiter import Arbiter
 from gunicorn.errors import HaltServer
@@ -52,6 +56,16 @@ class OneWorkerArbiter(Arbiter):  # type: ignore[misc]
         super().manage_workers()
         self._spawned = True
 
+    def halt(self, reason: str | None = None, exit_status: int = 0) -> None:
+        """Stop. gunicorn would report any fatal error, however late, as a failure to boot."""
+        if exit_status != FatalError.exit_code:
+            super().halt(reason, exit_status)
+        self.stop()
+        self.log.error(
+            "%s has stopped and must be restarted; see the error above", self.cfg.proc_name
+        )
+        sys.exit(exit_status)
+
     def handle_hup(self) -> None:
         """Refuse a reload, which would make a second worker."""
         self.log.warning("reload is off: restart the role instead")
@@ -75,6 +89,7 @@ class RoleServer(BaseApplication):  # type: ignore[misc]
     def __init__(self, found: settings.Settings) -> None:
         """`found` are the role's settings."""
         self.found = found
+        self.nohup = signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
         super().__init__(prog=found.name)
 
     def load_config(self) -> None:
@@ -108,9 +123,8 @@ class RoleServer(BaseApplication):  # type: ignore[misc]
 def options(found: settings.Settings) -> dict[str, Any]:
     """gunicorn's settings for a role."""
     worker = FrontendWorker if found.role == "frontend" else EmporiumWorker
-    host = f"[{found.host}]" if ":" in found.host else found.host
     return {
-        "bind": [f"{host}:{found.port}"],
+        "bind": [str(settings.Address(found.host, found.port))],
         "proc_name": found.name,
         "workers": 1,
         "threads": found.threads,
@@ -167,9 +181,6 @@ def main(arguments: list[str], environ: Mapping[str, str]) -> int:
     if len(arguments) > 1 or role not in SERVED:
         sys.stderr.write(f"usage: python -m emporium.http.serve {'|'.join(SERVED)}\n")
         return 2
-    # gunicorn would take these for its own.
-    for name in ("WEB_CONCURRENCY", "GUNICORN_CMD_ARGS", "FORWARDED_ALLOW_IPS", "SCRIPT_NAME"):
-        os.environ.pop(name, None)
     try:
         found = settings.read(environ, role)
         check_files(found.threads)

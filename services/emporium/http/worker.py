@@ -16,13 +16,11 @@ of events (`feeds.py`). Connections that take too long are closed.
 from __future__ import annotations
 
 import contextlib
-import ctypes
 import io
 import itertools
 import selectors
 import signal
 import socket
-import sys
 import threading
 from collections.abc import Callable
 from functools import partial
@@ -35,6 +33,7 @@ from emporium.http.connections import READ_BYTES, Connection
 from emporium.http.documents import ERROR_FORM
 from emporium.http.feeds import Follows
 from emporium.http.malformed import parse_head, write_problem
+from emporium.http.parent_death import die_with_parent
 from emporium.http.request_buffer import BufferState, RequestRefused
 from emporium.http.request_queue import Line, Queued, QueuedRequest, serving
 from emporium.http.request_threads import RequestThreads
@@ -59,7 +58,6 @@ MOST_KNOWN = 256
 _CONTINUE = b"HTTP/1.1 100 Continue\r\n\r\n"
 DRAIN_MS = 3_000.0
 """How long a frontend stays open after SIGTERM (PROTOCOL 5.3)."""
-_PR_SET_PDEATHSIG = 1  # prctl(2)
 
 _log = logs.logger("worker")
 
@@ -87,12 +85,19 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
 
     def init_process(self) -> None:
         """In the new process: die with the master, then load the role and serve."""
-        _die_with_parent()
+        die_with_parent()
         self._longest_body = self.app.found.max_body_bytes
         self._patience_ms = self.app.found.patience_ms
         # As plain attributes: each request reads twenty settings, and gunicorn searches for each.
         self.cfg.__dict__.update((name, each.get()) for name, each in self.cfg.settings.items())
         super().init_process()
+
+    def init_signals(self) -> None:
+        """Keep SIGHUP ignored under `nohup`: gunicorn resets every signal in `SIGNALS`."""
+        if self.app.nohup:
+            self.SIGNALS = [number for number in ThreadWorker.SIGNALS if number != signal.SIGHUP]
+            signal.signal(signal.SIGHUP, signal.SIG_IGN)
+        super().init_signals()
 
     def run(self) -> None:
         """Serve until stopped, then close everything."""
@@ -490,11 +495,3 @@ class FrontendWorker(EmporiumWorker):
     """A frontend stays open for a while after SIGTERM."""
 
     drain_ms = DRAIN_MS
-
-
-def _die_with_parent() -> None:
-    """On Linux: a kill -9 of the master takes the worker with it, so that the port is free and
-    no second life goes on. Elsewhere the worker notices within a second."""
-    if sys.platform == "linux":
-        with contextlib.suppress(OSError, AttributeError):
-            ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)

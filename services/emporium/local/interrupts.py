@@ -36,11 +36,14 @@ def _interrupt(_number: int, _frame: FrameType | None) -> None:
 
 @contextmanager
 def stop_signals_interrupt() -> Iterator[None]:
-    """Inside this context each stop signal raises KeyboardInterrupt in the main thread."""
+    """Inside this context each stop signal raises KeyboardInterrupt in the main thread. SIGHUP
+    stays ignored under `nohup`."""
     if threading.current_thread() is not threading.main_thread():
         yield  # only the main thread may set handlers
         return
-    before = {number: signal.signal(number, _interrupt) for number in STOP_SIGNALS}
+    nohup = signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
+    handled = [number for number in STOP_SIGNALS if not (nohup and number == signal.SIGHUP)]
+    before = {number: signal.signal(number, _interrupt) for number in handled}
     try:
         yield
     finally:
