@@ -37,6 +37,7 @@ SHORTEST_S, LONGEST_S = 0.5, 2.0  # of a replica's absence
 EQUAL_S = 30.0
 KILL_PAUSE_S = 0.01  # of each customer, while replicas are killed
 KILL_P = 0.5
+SPARE_THREADS, MAX_THREADS = 16, 512
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,6 +144,8 @@ def _measure_in_turns(
 
 def _fresh(asked: ParameterSweep, cache: str) -> AbstractContextManager[LocalCluster]:
     sizes = {"CACHE_ITEMS": asked.cache_items, "STORE_DELAY_MS": asked.store_delay_ms}
+    if asked.store_delay_ms:  # each delayed request holds a thread; a queued one would time out
+        sizes["THREADS"] = min(asked.visits.clients + SPARE_THREADS, MAX_THREADS)
     return LocalCluster.fresh(
         COUNTS,
         items=asked.items,

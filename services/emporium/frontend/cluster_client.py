@@ -19,6 +19,8 @@ from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.ticker import Ticker
 from emporium.replication.messages import Heartbeat
 
+DELAYED_ATTEMPTS = 3
+"""A request may pay the simulated delay again after a failover and after the failback."""
 LOOK_MS = 50.0
 """Between two looks for silent replicas."""
 _log = logs.logger("cluster")
@@ -98,6 +100,16 @@ class ClusterClient:
     def now_ms(self) -> float:
         """Return the time, on the clock of all deadlines here."""
         return self._clock.now_ms()
+
+    @property
+    def store_delay_ms(self) -> int:
+        """How much longer one attempt may take because replicas simulate slow storage."""
+        return self._view.store_delay_ms
+
+    @property
+    def extra_time_ms(self) -> int:
+        """How much longer a request may take for that reason, over all its attempts."""
+        return DELAYED_ATTEMPTS * self._view.store_delay_ms
 
     # --- calls ---
 

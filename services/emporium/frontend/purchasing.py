@@ -84,10 +84,12 @@ class Writer:
     ) -> tuple[object, dict[str, float]]:
         cluster = self._cluster
         tries = Tries(cluster, role, in_turn=in_turn)
-        deadline = cluster.now_ms() + timeout_ms
+        usual_deadline = cluster.now_ms() + timeout_ms
         for _ in range(MOST_TRIES):
             seen, started = cluster.last_change, cluster.now_ms()
-            if (target := tries.target()) != NO_REPLICA:
+            target = tries.target()
+            deadline = usual_deadline + cluster.extra_time_ms
+            if target != NO_REPLICA:
                 try:
                     answer, timings = cluster.call(
                         role, target, payload, deadline, within_leadership=True

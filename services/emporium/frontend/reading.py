@@ -141,15 +141,17 @@ class Reader:
         return page
 
     def _ask(self, role: str, query: object, level: str, timeout_ms: float) -> object:
-        deadline = self._cluster.now_ms() + timeout_ms
+        usual_deadline = self._cluster.now_ms() + timeout_ms
         tried: frozenset[int] = frozenset()
         pause_ms = FIRST_PAUSE_MS
         reason = "no replica serves"
         for _ in range(MOST_TRIES):
             seen = self._cluster.last_change
             target = self._target(role, level, tried)
+            deadline = usual_deadline + self._cluster.extra_time_ms
             if target != NO_REPLICA:
-                until = min(deadline, self._cluster.now_ms() + self._try_ms)
+                try_ms = self._try_ms + self._cluster.store_delay_ms
+                until = min(deadline, self._cluster.now_ms() + try_ms)
                 try:
                     return self._cluster.call(role, target, query, until)[0]
                 except (errors.ServiceError, errors.Misdirected) as error:

@@ -20,6 +20,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from emporium.contracts.leaders import NO_REPLICA, newest_leader
+from emporium.contracts.revision import store_delay_of
 from emporium.replication.messages import Heartbeat, Nominate
 
 REMEMBERED_CHANGES = 256
@@ -79,6 +80,7 @@ class ClusterView:
         self._nominated: dict[str, int] = {}
         self._changes: deque[ClusterChange] = deque(maxlen=REMEMBERED_CHANGES)
         self._number = 0
+        self.store_delay_ms = 0  # the longest simulated delay that a replica announces
 
     # --- input ---
 
@@ -89,6 +91,10 @@ class ClusterView:
         key = (heartbeat.role, heartbeat.replica)
         before = self._replicas.get(key)
         self._replicas[key] = _Replica(heartbeat, now)
+        if before is None or before.heartbeat.revision != heartbeat.revision:
+            self.store_delay_ms = max(
+                store_delay_of(each.heartbeat.revision) for each in self._replicas.values()
+            )
         return [*self._compare(before, heartbeat), *self._settle(heartbeat.role)]
 
     def tick(self, now: float) -> list[ClusterChange]:

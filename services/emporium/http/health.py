@@ -34,6 +34,7 @@ from emporium.ops.errors import FatalError
 from emporium.ops.metrics import Metrics, Status
 from emporium.ops.permits import ConnectionPermits
 from emporium.ops.request_load import REQUEST_LOAD
+from emporium.ops.setting_kinds import Address
 
 REQUEST_TIMEOUT_S: Final = 5.0  # for a whole request and its answer
 LONGEST_DETAIL: Final = 200
@@ -172,7 +173,7 @@ class HealthServer(socketserver.ThreadingMixIn, HTTPServer):
         try:
             super().__init__((host, port), _Handler)
         except OSError as problem:
-            raise FatalError(f"health port {host}:{port}: {problem.strerror}") from problem
+            raise FatalError(f"health port {Address(host, port)}: {problem.strerror}") from problem
         self._thread = threading.Thread(
             target=self.serve_forever, kwargs={"poll_interval": 0.1}, name="health", daemon=True
         )

@@ -127,7 +127,7 @@ class LocalCluster(HttpCluster):
                     endpoint.role,
                     endpoint.replica,
                     endpoint.address,
-                    f"{endpoint.host}:{endpoint.health_port}",
+                    endpoint.health_address,
                     key.pid if key and runs else 0,
                     f"{key.pid}@{key.started.rpartition(':')[2]}" if key and runs else "",
                 )

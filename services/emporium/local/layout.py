@@ -18,6 +18,7 @@ from typing import Any
 
 from emporium.client.cluster import GROUPS, ROLES
 from emporium.local.errors import CommandLineError, LocalError
+from emporium.ops.setting_kinds import Address
 
 HOST = "127.0.0.1"
 DEFAULT_COUNTS = {"frontend": 2, "catalog": 3, "order": 3}
@@ -50,7 +51,7 @@ class Endpoint:
     @property
     def address(self) -> str:
         """The public address."""
-        return f"{self.host}:{self.port}"
+        return str(Address(self.host, self.port))
 
     @property
     def url(self) -> str:
@@ -61,6 +62,11 @@ class Endpoint:
     def health_port(self) -> int:
         """The port of the process's status and metrics."""
         return self.port + HEALTH_OFFSET
+
+    @property
+    def health_address(self) -> str:
+        """The address of the health port."""
+        return str(Address(self.host, self.health_port))
 
     @property
     def ports(self) -> tuple[int, int, int]:
@@ -248,10 +254,10 @@ def check_host(host: str, where: str) -> None:
         address = ipaddress.ip_address(host)
     except ValueError:
         raise LocalError(f"{where}: {host!r} is no IP address") from None
-    if not (address.is_loopback and isinstance(address, ipaddress.IPv4Address)):
+    if not address.is_loopback:
         raise LocalError(
-            f"{where}: {host} isn't an IPv4 address of this machine's loopback",
-            "`emporium up` runs every role here, on 127.0.0.1; elsewhere use the Helm chart",
+            f"{where}: {host} isn't an address of this machine's loopback",
+            "`emporium up` runs every role on 127.0.0.1 or [::1]; elsewhere use the Helm chart",
         )
 
 

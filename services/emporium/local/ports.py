@@ -48,13 +48,17 @@ def refusal(host: str, port: int) -> str:
     return f"can't be listened at on {host}: {error.strerror}"
 
 
+def _socket_for(host: str) -> socket.socket:
+    return socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET, socket.SOCK_STREAM)
+
+
 def _bind_error(host: str, port: int) -> OSError | None:
-    with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        try:
+    try:
+        with _socket_for(host) as probe:
+            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             probe.bind((host, port))
-        except OSError as error:
-            return error
+    except OSError as error:
+        return error
     return None
 
 
@@ -92,7 +96,7 @@ class PortBlocks:
     def _lock_range(self, host: str) -> None:
         """Lock one more range. Raises LocalError when all are locked."""
         for first in RANGES:
-            lock = socket.socket(socket.AF_INET, socket.SOCK_STREAM)
+            lock = _socket_for(host)
             try:
                 lock.bind((host, first + BLOCK - 1))
             except OSError:

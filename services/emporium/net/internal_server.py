@@ -28,6 +28,7 @@ from emporium.ops.clock import SYSTEM
 from emporium.ops.errors import FatalError
 from emporium.ops.faults import FaultTable
 from emporium.ops.permits import ConnectionPermits
+from emporium.ops.setting_kinds import Address
 
 HANDSHAKE_MS = 2_000.0
 CHECK_S = 0.25  # between two checks for expired handshakes
@@ -115,8 +116,9 @@ class InternalServer:
             except OSError as error:
                 listener.close()
                 if error.errno != errno.EADDRINUSE or SYSTEM.now_ms() > give_up_ms:
+                    address = Address(self._host, self.port)
                     raise FatalError(
-                        f"the internal port {self._host}:{self.port} can't be opened: {error}"
+                        f"the internal port {address} can't be opened: {error}"
                     ) from error
                 SYSTEM.sleep_ms(50)
             else:

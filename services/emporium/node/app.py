@@ -28,7 +28,8 @@ class ReplicaDependencies:
 
 def dependencies_of(settings: ReplicaSettings, replica: ReplicaHandle) -> ReplicaDependencies:
     """Those of a running replica."""
-    limits, timeout_ms = web.limits_of(settings), float(settings.request_timeout_ms)
+    limits = web.limits_of(settings)
+    timeout_ms = float(settings.request_timeout_ms + settings.store_delay_ms)
     return ReplicaDependencies(settings.role, replica, limits, timeout_ms, replica.metrics)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ipaddress
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
@@ -146,12 +147,19 @@ def _name(form: str, allowed: str) -> Kind[str]:
     return Kind(parse, allowed)
 
 
+def _parse_host(text: str) -> str:
+    """A host name or IP address. An IPv6 address loses its brackets and gets its short form."""
+    if text.startswith("[") and text.endswith("]"):
+        return str(ipaddress.IPv6Address(text[1:-1]))
+    return str(ipaddress.IPv6Address(text)) if ":" in text else text
+
+
 def _parse_address(text: str) -> Address:
     """host:port, an IPv6 host in brackets."""
-    match = re.fullmatch(r"(?:\[([0-9a-fA-F:.]+)\]|([A-Za-z0-9._-]+)):([0-9]{1,5})", text)
-    if match is None or not 1 <= int(match.group(3)) <= LAST_PORT:
+    match = re.fullmatch(r"(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9._-]+):([0-9]{1,5})", text)
+    if match is None or not 1 <= int(match.group(2)) <= LAST_PORT:
         raise ValueError(text)
-    return Address(match.group(1) or match.group(2), int(match.group(3)))
+    return Address(_parse_host(match.group(1)), int(match.group(2)))
 
 
 def _parse_addresses(text: str) -> tuple[Address, ...]:
@@ -178,6 +186,7 @@ def _parse_host_names(text: str) -> tuple[str, ...]:
     return names
 
 
+HOST: Final = Kind(_parse_host, "a host name or an IP address, without a port")
 HOST_NAMES: Final = Kind(_parse_host_names, "comma-separated host names without scheme or port")
 TEXT: Final = Kind(str, "any text")
 CURRENCY: Final = _name(r"[^\s\x00-\x1f]{0,4}", "at most four characters, such as $ or CHF")
@@ -222,6 +231,12 @@ class Setting(Generic[T]):
 
 
 # --- defaults that follow from other settings ---
+
+
+def own_host(values: Mapping[str, Any]) -> str:
+    """IPv6 loopback if the role's address list has it for this id, otherwise IPv4 loopback."""
+    listed, replica = values.get(values["role"], ()), values["replica"]
+    return "::1" if replica < len(listed) and listed[replica].host == "::1" else "127.0.0.1"
 
 
 def own_port(values: Mapping[str, Any]) -> int:

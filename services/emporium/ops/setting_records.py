@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import MISSING, dataclass, field, fields, replace
 from typing import Any, Final, TypeVar, cast
 
+from emporium.contracts.revision import with_store_delay
 from emporium.ops.setting_kinds import (
     ADDRESSES,
     COUNT,
@@ -16,6 +17,7 @@ from emporium.ops.setting_kinds import (
     DATA_DIR,
     FAILING_STORE,
     FLAG,
+    HOST,
     HOST_NAMES,
     MODULE,
     OFFSET,
@@ -33,6 +35,7 @@ from emporium.ops.setting_kinds import (
     common_mode,
     default_addresses,
     file,
+    own_host,
     own_port,
     secret_lines,
     whole,
@@ -103,7 +106,6 @@ class CommonSettings:
     replica: int = _setting(
         ORDINAL, "0", "its id among those of its role: the StatefulSet ordinal", name="ID"
     )
-    host: str = _setting(TEXT, "127.0.0.1", "the address to listen on")
     allowed_hosts: tuple[str, ...] = _setting(
         HOST_NAMES, "", "extra Host names accepted on loopback, for a reverse proxy", optional=True
     )
@@ -111,6 +113,9 @@ class CommonSettings:
     order: tuple[Address, ...] = _addresses("order", 3)
     cache: tuple[Address, ...] = _addresses("cache", 1)  # none unless the cache mode is server
     frontend: tuple[Address, ...] = _addresses("frontend", 1)
+    host: str = _setting(
+        HOST, "127.0.0.1", "the address to listen on; ::1 if listed so for role and id", own_host
+    )
     port: int = _setting(PORT, "", "the public port; as listed for role and id", own_port)
     internal_offset: int = _setting(OFFSET, "1000", "from the public port to the internal port")
     health_offset: int = _setting(OFFSET, "2000", "from the public port to the health port")
@@ -275,7 +280,7 @@ class ReplicaSettings(CommonSettings):
             members=tuple(range(len(self.public(self.role)))),
             mode=self.modes[self.role],
             edition=self.edition,
-            revision=self.revision,
+            revision=with_store_delay(self.revision, self.store_delay_ms),
             heartbeat_interval_ms=float(self.heartbeat_interval_ms),
             failure_timeout_ms=float(self.failure_timeout_ms),
             lease_ms=float(self.lease_ms) if self.role == "catalog" else 0.0,

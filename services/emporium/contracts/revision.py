@@ -1,0 +1,24 @@
+"""The revision in a heartbeat: text that identifies a replica's program and settings.
+
+A replica with a simulated storage delay appends the delay, so frontends allow for it without a
+setting of their own. Frontends that do not know the suffix only compare revisions for equality.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+_SUFFIX: Final = ";store-delay-ms="
+_DELAY: Final = re.compile(_SUFFIX + r"([0-9]{1,5})\Z")
+
+
+def with_store_delay(revision: str, delay_ms: int) -> str:
+    """The revision that announces this delay; unchanged for 0."""
+    return f"{revision}{_SUFFIX}{delay_ms}" if delay_ms else revision
+
+
+def store_delay_of(revision: str) -> int:
+    """The delay in ms that a revision announces; 0 if there is none."""
+    found = _DELAY.search(revision)
+    return int(found[1]) if found else 0
