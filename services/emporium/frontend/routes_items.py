@@ -117,16 +117,17 @@ def _change(item: str) -> ChangeItem:
 
 
 def _changed(answer: object, change: ChangeItem) -> ItemView:
+    key = change.request_id
     match answer:
         case ItemChanged(view=view):
             return view
         case ItemMissing():
-            raise errors.NotFound(f"there is no item {change.item}")
+            raise errors.NotFound(f"there is no item {change.item}").settling(key)
         case TakeRefused(reason=reason) if reason == STOCK_LIMIT:
-            raise errors.OutOfStock(f"an item has at most {MOST_STOCK} pieces")
+            raise errors.OutOfStock(f"stock cannot exceed {MOST_STOCK}").settling(key)
         case TakeRefused():
-            raise errors.OutOfStock("there are fewer pieces than are to be taken away")
+            raise errors.OutOfStock("stock cannot go below zero").settling(key)
         case TakeConflict():
-            raise errors.Conflict
+            raise errors.Conflict().settling(key)
         case _:
-            raise errors.OutcomeUnknown(change.request_id)
+            raise errors.OutcomeUnknown(key)

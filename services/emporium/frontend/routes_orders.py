@@ -50,15 +50,17 @@ def shown(sale: Sale) -> dict[str, object]:
 
 def recorded(outcome: PurchaseOutcome, purchase: Purchase) -> OrderRecorded:
     """The order of a purchase. Raises NotFound, OutOfStock, Conflict where there is none."""
+    key = purchase.request_id
     match outcome:
         case OrderRecorded():
             return outcome
         case PurchaseConflict():
-            raise errors.Conflict
+            raise errors.Conflict().settling(key)
         case PurchaseRefused(reason=reason) if reason == UNKNOWN_ITEM:
-            raise errors.NotFound(f"there is no item {purchase.item}")
+            raise errors.NotFound(f"there is no item {purchase.item}").settling(key)
         case PurchaseRefused(reason=reason):
-            raise errors.OutOfStock(f"item {purchase.item}: {reason.replace('_', ' ')}")
+            detail = f"item {purchase.item}: {reason.replace('_', ' ')}"
+            raise errors.OutOfStock(detail).settling(key)
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:

@@ -38,7 +38,7 @@ fields of the problem document.
 
 from __future__ import annotations
 
-from typing import ClassVar
+from typing import ClassVar, Self
 
 from emporium.contracts import failures
 
@@ -79,6 +79,16 @@ class RequestError(EmporiumError):
     slug = "bad-request"
     title = "The request can't be done"
     definite = True
+    request_id = ""
+
+    def settling(self, request_id: str) -> Self:
+        """Mark this rejection as the outcome of an idempotency key, not of one attempt only."""
+        self.request_id = request_id
+        return self
+
+    def members(self) -> dict[str, str | int]:
+        """The idempotency key that the rejection settles, if any."""
+        return {"request_id": self.request_id} if self.request_id else {}
 
 
 class BadRequest(RequestError):
