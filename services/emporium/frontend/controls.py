@@ -8,7 +8,7 @@ Kubernetes a pod is killed with `kubectl`, and the page shows the line for it.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Final, Protocol
 
@@ -49,6 +49,7 @@ class Controls:
     def __init__(self, cluster: ClusterClient, supervisor: ProcessControl | None) -> None:
         """`supervisor` is that of `emporium up`, where there is one."""
         self._cluster, self._supervisor = cluster, supervisor
+        self.stopping = False  # this frontend has acknowledged its own kill or pause
 
     def describe(self) -> dict[str, object]:
         """What can be done here, for the page."""
@@ -75,11 +76,27 @@ class Controls:
         """Do something to a process. `other` is the other end of a cut or delay; empty: all.
         Raises BadRequest, FaultRefused, NotServing."""
         if action in OF_PROCESSES:
-            self._supervised().act("/processes", {"action": action, "target": target})
+            self._supervised().act(
+                "/processes", {"action": action, "target": target, "when": "now"}
+            )
         elif action == "heal":
             self._heal(target)
         else:
             self._disturb(target, other, cut=action == "cut", delay_ms=delay_ms)
+
+    def stop_self(self, action: str, name: str) -> Callable[[], None]:
+        """Prepare a kill or pause of this frontend, which could not respond afterwards. It stops
+        selling at once. Returns the function to call after the response has been sent. Raises
+        FaultRefused, NotServing."""
+        self._supervised().act("/processes", {"action": action, "target": name, "when": "never"})
+        self.stopping = True
+
+        def finish() -> None:
+            with suppress(EmporiumError):  # a long pause outlasts the call's timeout
+                self.act(action, name, "", 0)
+            self.stopping = False
+
+        return finish
 
     def switchover(self, role: str, target: int) -> int:
         """Have replica `target` lead its group. Returns the epoch of its leadership. Raises

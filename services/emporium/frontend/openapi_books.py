@@ -33,7 +33,7 @@ def paths() -> Document:
     limit = {"type": "integer", "minimum": 1, "maximum": MOST_ORDERS, "default": USUAL_ORDERS}
     pages = [_query("before", before), _query("limit", limit)]
     ledger = answers({200: body("At most `limit` orders", "LedgerPage")}, 401)
-    audit = answers({200: body("What the replicas say", "Audit")})
+    audit = answers({200: body("What the replicas say", "Audit")}, 401)
     listed = {"type": "array", "items": ref("schemas", "Scenario")}
     scenarios = {
         "description": "The scenarios",
@@ -63,7 +63,12 @@ def paths() -> Document:
             )
         },
         "/v1/audit": {
-            "get": operation("showAudit", "Compare the replicas, and the stock with sales", audit)
+            "get": operation(
+                "showAudit",
+                "Compare the replicas, and the stock with sales",
+                audit,
+                description="Requires the operator token if orders are private.",
+            )
         },
         **_operators(),
     }
@@ -71,7 +76,7 @@ def paths() -> Document:
 
 def _operators() -> Document:
     """What an operator does to the cluster."""
-    done = answers({202: body("It is done, or begins now", "Fault")}, 401, 409, 415)
+    done = answers({202: body("Done, unless this frontend stops itself", "Fault")}, 401, 409, 415)
     load = answers({202: body("The load changes now", "Load")}, 401, 409, 415)
     led = answers({200: body("It leads", "LeaderOfGroup")}, 401, 409, 415)
     groups = {"type": "string", "enum": [*GROUPS]}
@@ -129,7 +134,7 @@ def schemas() -> Document:
         "FaultRequest": {**wanted, "additionalProperties": False},
         "Played": record({"number": _WHOLE}),
         "Scenario": record({"number": _WHOLE, "name": _TEXT, "teaches": _TEXT, "playable": _FLAG}),
-        "Fault": record({"action": action}),
+        "Fault": record({"action": action, "done": {"type": "boolean"}}),
         "ChosenLeader": {**record(chosen), "additionalProperties": False},
         "LeaderOfGroup": record({"role": _TEXT, **chosen, "epoch": _WHOLE}),
         "Load": {**record({"clients": clients}), "additionalProperties": False},

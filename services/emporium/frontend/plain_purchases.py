@@ -37,6 +37,7 @@ class PlainPurchases:
             or environ.get("CONTENT_TYPE") != web.JSON
             or any(name in environ for name in _UNUSUAL)
             or limits.purchases.per_minute
+            or self._dependencies.controls.stopping
             or cross_site.foreign_page(environ)
         ):
             return None

@@ -23,10 +23,13 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     routes = Blueprint("books", __name__)
     orders_since = dependencies.reader.orders_since
 
-    @routes.get("/v1/ledger")
-    def show_ledger() -> Response:
+    @routes.before_request
+    def protect_private_orders() -> None:
         if dependencies.limits.orders_private:
             web.require_operator(dependencies.limits)
+
+    @routes.get("/v1/ledger")
+    def show_ledger() -> Response:
         query = web.parameters("before", "limit")
         limit = web.whole_number("limit", query.get("limit", str(USUAL_ORDERS)), 1, MOST_ORDERS)
         before = web.whole_number("before", query.get("before", "0"), 0, LAST_NUMBER)

@@ -14,6 +14,7 @@ from emporium.frontend.answer_headers import NO_STORE
 from emporium.frontend.controls import GROUPS, OF_PROCESSES, OF_STREAMS
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.http import web
+from emporium.ops.errors import NotServing
 from emporium.ops.faults import MAXIMUM_DELAY_MS
 from emporium.replication.settings import GROUP_SIZES
 
@@ -34,6 +35,11 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     routes = Blueprint("controls", __name__)
     controls, limits = dependencies.controls, dependencies.limits
 
+    @routes.before_app_request
+    def reject_while_stopping() -> None:
+        if controls.stopping:
+            raise NotServing("an operator is stopping this frontend")
+
     @routes.post("/v1/cluster/faults")
     def change_faults() -> Response:
         web.require_operator(limits)
@@ -44,8 +50,13 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         other = _name("from", wanted) if "from" in wanted else ""
         most = int(MAXIMUM_DELAY_MS)
         delay_ms = web.json_number("ms", wanted.get("ms", DELAY_MS), 1, most)
-        controls.act(action, target, other, delay_ms if action == "delay" else 0)
-        return web.answer({"action": action}, HTTPStatus.ACCEPTED, NO_STORE)
+        own = action in ("kill", "pause") and target == f"frontend-{dependencies.about().get('id')}"
+        response = web.answer({"action": action, "done": not own}, HTTPStatus.ACCEPTED, NO_STORE)
+        if own:
+            response.call_on_close(controls.stop_self(action, target))
+        else:
+            controls.act(action, target, other, delay_ms if action == "delay" else 0)
+        return response
 
     @routes.put("/v1/cluster/leaders/<role>")
     def choose_leader(role: str) -> Response:

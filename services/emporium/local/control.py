@@ -6,6 +6,7 @@ It listens on loopback alone and wants the operator's token, which a frontend ha
 |---|---|
 | `GET /state?after=N` | waits until the state has a number above N, for at most ten seconds |
 | `POST /processes` `{"action", "target"}` | `kill`, `start`, `pause` or `resume` one process |
+| the same with `"when"` | `now`: a frontend is signalled before the response; `never`: a dry run |
 | `POST /load` `{"clients"}` | so many clients buy and read from now on |
 | `POST /scenarios` `{"number", "reading_ms"}` | a scenario is played, step by step |
 """
@@ -32,7 +33,7 @@ WAIT_S: Final = 10.0
 MOST_BYTES: Final = 4_096
 REQUEST_TIMEOUT_S: Final = 15.0
 LATER_S: Final = 0.1
-"""A frontend is killed so much later, when its answer to the one who asked has left."""
+"""Frontends of earlier releases send no `when`, and need this time to respond before they die."""
 
 
 class Control:
@@ -76,7 +77,7 @@ class Control:
                 "steps": list(self.lessons.steps),
             }
 
-    def act(self, action: str, target: str) -> None:
+    def act(self, action: str, target: str, when: str = "") -> None:
         """Do something to a process. Raises LocalError."""
         actions: dict[str, Callable[[str], object]] = {
             "kill": self._launcher.kill,
@@ -87,7 +88,9 @@ class Control:
         if action not in actions:
             raise LocalError(f"action is {action!r}; allowed: {', '.join(actions)}")
         endpoint = self._launcher.plan.endpoint(target)
-        if endpoint.role == "frontend" and action in ("kill", "pause"):
+        if when == "never":
+            return
+        if when != "now" and endpoint.role == "frontend" and action in ("kill", "pause"):
             self._launcher.key(target)  # raises for a dead one while the caller can be told
             threading.Timer(LATER_S, actions[action], (target,)).start()
         else:
@@ -121,7 +124,7 @@ class _ControlHandler(BaseHTTPRequestHandler):
                 self._write(HTTPStatus.UNAUTHORIZED, {"reason": "this needs the operator's token"})
                 return
             if self.path == "/processes":
-                control.act(str(wanted["action"]), str(wanted["target"]))
+                control.act(str(wanted["action"]), str(wanted["target"]), wanted.get("when", ""))
             elif self.path == "/scenarios":
                 control.lessons.play(int(wanted["number"]), int(wanted["reading_ms"]) / 1000)
             else:
