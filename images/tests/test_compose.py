@@ -20,6 +20,7 @@ import pytest
 import requests
 
 import emporium
+from emporium.client.addresses import direct_request
 from emporium_images import docker
 from emporium_images.source import ROOT, read_source
 from emporium_tools.programs import end_group, run, started
@@ -121,7 +122,7 @@ def test_a_store_in_containers_sells_while_its_primaries_are_killed(compose: Com
 
         def good() -> bool:
             try:
-                audit = requests.get(f"{SHOPS[1]}/v1/audit", timeout=5).json()
+                audit = direct_request("GET", f"{SHOPS[1]}/v1/audit", timeout=5).json()
             except requests.RequestException:
                 return False
             sold = [each["bought"] for each in audit.get("items", ()) if each["item"] == "4"]

@@ -6,8 +6,8 @@ charts/emporium/UPGRADING.md, "Replicas", describes it.
 from __future__ import annotations
 
 import pytest
-import requests
 
+from emporium.client.addresses import direct_request
 from emporium_e2e.customers import buying
 from emporium_e2e.fault_agent import ROLL_S
 from emporium_e2e.session import RunResult
@@ -22,7 +22,7 @@ ROLLED = "emporium-e2e-rolled"
 def voters(shop: Shop) -> list[int]:
     """The voters of the catalog, as its replica 0 reports them."""
     with shop.kubectl.forward(f"pod/{STORE}-catalog-0", CATALOG_PORT) as url:
-        status = requests.get(f"{url}/v1/status", timeout=10).json()
+        status = direct_request("GET", f"{url}/v1/status", timeout=10).json()
     return [replica for replica, _ in status["voters"]]
 
 

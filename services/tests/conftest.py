@@ -16,6 +16,13 @@ MARK_OF_FOLDER = {"local": "local", "simulation": "simulation"}
 hypothesis_settings.register_profile("emporium", derandomize=True, deadline=None, database=None)
 hypothesis_settings.load_profile("emporium")
 
+# The tests' own HTTP calls, and programs that they start, bypass a developer's proxy and .netrc.
+# Other hosts keep the proxy, because some tests install packages.
+_BYPASSED = os.environ.get("no_proxy", os.environ.get("NO_PROXY", ""))
+if _BYPASSED != "*":
+    _BYPASSED = f"localhost,127.0.0.1,127.0.0.0/8,::1,{_BYPASSED}".rstrip(",")
+os.environ.update(no_proxy=_BYPASSED, NO_PROXY=_BYPASSED, NETRC=os.devnull)
+
 
 @pytest.fixture(autouse=True)
 def _no_settings_from_outside(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -31,6 +31,7 @@ import requests
 from emporium.admin.in_pod import SUFFIX
 from emporium.admin.pods import Source, in_pod_source, pull, unpack
 from emporium.admin.store_backup import back_up, read_store_backup
+from emporium.client.addresses import direct_request
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_store
 from emporium.ops.errors import DataFolderInUse
@@ -107,7 +108,8 @@ class InClusterPods:
     def _get(self, path: str) -> dict[str, Any] | None:
         """An object, or None. Raises LocalError."""
         try:
-            answer = requests.get(
+            answer = direct_request(
+                "GET",
                 f"https://{self._server}{path}",
                 headers=self._headers(),
                 verify=str(ACCOUNT / "ca.crt"),
@@ -136,6 +138,8 @@ class InClusterPods:
                 header=self._headers(),
                 subprotocols=["v4.channel.k8s.io"],
                 sslopt={"ca_certs": str(ACCOUNT / "ca.crt")},
+                http_no_proxy=["*"],
+                http_proxy_host="unused",  # without a host, websocket-client ignores http_no_proxy
             )
             with contextlib.closing(connection):
                 while not end:

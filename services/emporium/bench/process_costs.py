@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import re
 import time
-import urllib.request
 from collections.abc import Callable
 from dataclasses import asdict, astuple, dataclass
 from functools import partial
@@ -18,6 +17,7 @@ from typing import Any
 
 from emporium.bench import systems_under_test
 from emporium.bench.systems_under_test import SystemUnderTest
+from emporium.client.addresses import direct_request
 from emporium.local.cluster import LocalCluster
 from emporium.local.errors import LocalError
 
@@ -132,8 +132,9 @@ def _tasks(leader: int) -> list[Path]:
 
 def _metrics(health: str) -> list[float]:
     """Steps, events and syncs so far."""
-    with urllib.request.urlopen(f"http://{health}/metrics", timeout=10) as answer:
-        lines = answer.read().decode().splitlines()
+    answer = direct_request("GET", f"http://{health}/metrics", timeout=10)
+    answer.raise_for_status()
+    lines = answer.text.splitlines()
     return [
         sum(float(line.rpartition(" ")[2]) for line in lines if line.startswith(f"{name}{{"))
         for name in _METRICS

@@ -6,6 +6,8 @@ import argparse
 import re
 from collections.abc import Callable
 
+from emporium.client.addresses import base_url
+
 
 def whole_number(least: int, most: int) -> Callable[[str], int]:
     """A type for argparse: a whole number from `least` to `most`, in plain digits."""
@@ -52,8 +54,7 @@ def whole_range(least: int, most: int) -> Callable[[str], tuple[int, int]]:
 def frontends(text: str) -> list[str]:
     """A type for argparse: addresses of frontends, `HOST:PORT` or URLs, with commas between
     them."""
-    found = [each if "://" in each else f"http://{each}" for each in text.split(",")]
-    for url in found:
-        if not re.fullmatch(r"https?://[^\s/:]+(:[0-9]{1,5})?/?", url):
-            raise argparse.ArgumentTypeError(f"{url!r} is no address of a frontend (HOST:PORT)")
-    return found
+    try:
+        return [base_url(each) for each in text.split(",")]
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(str(error)) from None

@@ -21,6 +21,8 @@ from typing import Any, Protocol
 
 import requests
 
+from emporium.client.addresses import direct_request
+
 ROLES = ("frontend", "cache", "catalog", "order")
 GROUPS = ("catalog", "order")
 """The roles that are replicated, each as one group."""
@@ -211,7 +213,7 @@ def read_metrics(health: str, timeout_s: float = STATUS_TIMEOUT_S) -> dict[str, 
 def _get_text(health: str, path: str, timeout_s: float) -> str:
     """The body of a page at a health port; empty without an answer."""
     host, _, port = health.rpartition(":")
-    connection = http.client.HTTPConnection(host, int(port), timeout=timeout_s)
+    connection = http.client.HTTPConnection(host.strip("[]"), int(port), timeout=timeout_s)
     try:  # polled while waiting: http.client costs a tenth of what requests does
         connection.request("GET", path)
         return connection.getresponse().read().decode("utf-8", "replace")
@@ -338,7 +340,7 @@ class HttpCluster:
         """The answer of one replica to `GET /v1/digest`. Raises FaultInjectionError."""
         url = f"http://{self.member(name).address}/v1/digest"
         try:
-            answer = requests.get(url, headers=self._headers(), timeout=10.0)
+            answer = direct_request("GET", url, headers=self._headers(), timeout=10.0)
             digest: dict[str, Any] = answer.json()
         except (requests.RequestException, ValueError) as error:
             raise FaultInjectionError(f"{name} gives no digest: {error}") from error
@@ -361,7 +363,7 @@ class HttpCluster:
     def _fault(self, name: str, method: str, body: dict[str, Any] | None) -> None:
         url = f"http://{self.member(name).address}/v1/faults"
         try:
-            answer = requests.request(
+            answer = direct_request(
                 method, url, json=body, headers=self._headers(), timeout=FAULT_TIMEOUT_S
             )
         except requests.RequestException as error:

@@ -349,6 +349,7 @@ class InPodApi:
             raise OSError(f"this is no pod with a ServiceAccount: {error}") from error
         configuration = client.Configuration.get_default_copy()
         configuration.retries = False  # the callers retry, with a deadline
+        configuration.proxy = None  # the default comes from the environment
         connection = client.ApiClient(configuration)
         self._core = client.CoreV1Api(connection)
         self._apps = client.AppsV1Api(connection)

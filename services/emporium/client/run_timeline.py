@@ -10,8 +10,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, Final
 
-import requests
-
+from emporium.client.addresses import direct_request
 from emporium.client.cluster import Cluster, FaultInjectionError
 from emporium.client.history import Operation
 
@@ -69,7 +68,7 @@ class RunTimeline:
         """Add what a frontend has observed in the last ten minutes; nothing if none answers."""
         for url in self._source.frontends():
             with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
-                answer = requests.get(f"{url}/v1/cluster/history", timeout=HISTORY_S)
+                answer = direct_request("GET", f"{url}/v1/cluster/history", timeout=HISTORY_S)
                 for change in answer.json()["changes"]:
                     name = change["role"] + (f"-{change['id']}" if change["id"] >= 0 else "")
                     self._add(change["at"], name, change["what"], epoch=change["epoch"])

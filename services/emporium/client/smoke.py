@@ -16,8 +16,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 from urllib.parse import quote
 
-import requests
-
+from emporium.client.addresses import direct_request
 from emporium.client.cluster import read_status
 from emporium.client.shops import shop_of
 from emporium.ops import settings
@@ -120,10 +119,9 @@ def outside_in(found: settings.CommonSettings) -> IsOutside:
 
 def getter(base: str) -> Get:
     """A function that reads JSON from one frontend, given by its base URL."""
-    session = requests.Session()
 
     def get(path: str) -> Any:
-        answer = session.get(f"{base}{path}", timeout=ANSWER_S)
+        answer = direct_request("GET", f"{base}{path}", timeout=ANSWER_S)
         answer.raise_for_status()
         return answer.json()
 

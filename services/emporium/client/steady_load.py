@@ -23,7 +23,7 @@ LATENCIES: Final = 10_000
 """The figures are about the newest purchases, at most so many."""
 LOW_STOCK: Final = 50
 RESTOCK: Final = 1_000
-PURCHASE_S: Final = 30.0  # deadline of one purchase
+PURCHASE_S: Final = 30.0  # for the retries of one purchase
 READ_S: Final = 5.0
 STOP_S: Final = 2.0
 """For the calls under way when the load stops."""
@@ -86,18 +86,21 @@ class SteadyLoad:
     def _client(self, number: int) -> None:
         chance = random.Random(f"{self.settings.seed}-{number}")
         pause_s = self.settings.clients / self.settings.rate
-        with Client(self._frontends, first=number) as store:
+        with (
+            Client(self._frontends, first=number, retry_s=READ_S) as reader,
+            Client(self._frontends, first=number, retry_s=PURCHASE_S) as buyer,
+        ):
             while not self._stop.is_set():
                 began = time.monotonic()
-                self._visit(store, chance)
+                self._visit(reader, buyer, chance)
                 spent_s = time.monotonic() - began
                 self._stop.wait(max(0.0, chance.uniform(0, 2 * pause_s) - spent_s))
 
-    def _visit(self, store: Client, chance: random.Random) -> None:
+    def _visit(self, reader: Client, buyer: Client, chance: random.Random) -> None:
         """Read an item, perhaps buy one."""
         item = chance.choice(self._items)
         try:
-            stock = store.lookup(item, deadline_s=READ_S).stock
+            stock = reader.lookup(item).stock
         except StoreError:
             self._count("failed_reads")
             return
@@ -106,7 +109,7 @@ class SteadyLoad:
             self._restock(item)
         if chance.random() < self.settings.p:
             began = time.monotonic()
-            result = store.buy(item, deadline_s=PURCHASE_S)
+            result = buyer.buy(item)
             bought, refused = isinstance(result, Recorded), isinstance(result, Refused)
             self._count("purchases" if bought else "refused" if refused else "unknown")
             with self._lock:
@@ -119,7 +122,7 @@ class SteadyLoad:
             Client(self._frontends, token=token) as operator,
             contextlib.suppress(StoreError),  # between two leaderships: the next read tries again
         ):
-            operator.change(item, restock=RESTOCK)
+            operator.change(item, restock=RESTOCK, deadline_s=0)
 
     def _count(self, name: str) -> None:
         with self._lock:

@@ -14,7 +14,7 @@ from urllib.parse import quote
 
 import requests
 
-from emporium.client import connection_errors, history
+from emporium.client import connection_errors, history, responses
 from emporium.client.history import BUY, OK, READ, REFUSED, UNKNOWN, Operation, Recorder
 from emporium.client.http_client import (
     Client,
@@ -64,7 +64,7 @@ class Store(Client):
         token: str = "",
     ) -> None:
         """`name` is the client's in the history and the log; the rest is as for `Client`."""
-        super().__init__(frontends, first=first, token=token)
+        super().__init__(frontends, first=first, token=token, direct=True)
         self.name = name
         self._recorder = recorder
         self._log = log
@@ -90,6 +90,8 @@ class Store(Client):
         """Buy one book through the bookstore's `/buy`, with retries under one request id."""
 
         def judge(answer: HttpAnswer, request_id: str) -> PurchaseOutcome | None:
+            if not responses.settles(answer, path, request_id, {}):
+                return None
             result = answer.body.get("result")
             if result == "Success":
                 repeated = False
@@ -132,7 +134,8 @@ class Store(Client):
 
     def lookup_book(self, item: str, deadline_s: float | None = None) -> ReadItem:
         """Read an item through the bookstore's `/lookup`. Raises as `lookup`."""
-        body, cached = self._read(f"/lookup?item_number={quote(item)}", deadline_s)
+        with self._within(deadline_s):
+            body, cached = self._read(f"/lookup?item_number={quote(item)}")
         try:
             book = body["result"]
             number, title, topic = (str(book[name]) for name in ("item_number", "title", "type"))

@@ -23,6 +23,7 @@ from typing import Final
 
 import requests
 
+from emporium.client.addresses import direct_request
 from emporium.client.cluster import GROUPS
 from emporium.ops import settings
 from emporium.ops.errors import SettingsError
@@ -69,7 +70,7 @@ class Group:
         reason = "no replica answers"
         for address in self.addresses:
             try:
-                answer = requests.request(
+                answer = direct_request(
                     "PUT" if voter else "DELETE",
                     f"http://{address}/v1/voters/{replica}",
                     headers={"Authorization": f"Bearer {self.token}"},

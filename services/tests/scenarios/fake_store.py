@@ -20,6 +20,7 @@ from urllib.parse import parse_qs, unquote, urlsplit
 from emporium.client import cluster
 from emporium.client.cluster import MemberStatus
 from emporium.client.items import scenario_items
+from emporium.http.documents import problem_document
 from tests.scenarios.fake_state import Item, Process
 
 OVERSELL, LOSE, DOUBLE, GAP = "oversell", "lose", "double", "gap"
@@ -29,6 +30,7 @@ KEEPS_NOTHING = "keeps nothing"  # of what customers sell
 Reply = tuple[int, dict[str, Any], dict[str, str]]
 FROM_CACHE = {"Server-Timing": "frontend;dur=1, cache;dur=1"}
 FROM_CATALOG = {"Server-Timing": "frontend;dur=1, catalog;dur=1"}
+PROBLEMS = {404: "not-found", 409: "out-of-stock", 422: "conflict"}
 
 
 class FakeStore:
@@ -277,13 +279,13 @@ class FakeStore:
         if path.startswith("/v1/purchases/"):
             known = self.by_id.get(last)
             state = {"state": "recorded", "number": known[1][1].get("number")} if known else {}
-            return 200, state, {}
+            return 200, {"state": "unknown", "request_id": last} | state, {}
         if path.startswith("/v1/items/") and method == "PATCH":
             with self.lock:
                 self.log("catalog", f"update,{last},10,na", everywhere=True)
                 self.copies.clear()
                 self.processes["cache-0"].log.append(f"invalidate_cache,{last}")
-            return 200, {"item": last}, {}
+            return 200, {**self.view(last), "item": last, "topic": "", "price": 1000}, {}
         if path.startswith("/v1/items/"):
             status, found, headers = self.lookup(last)
             view = found.get("result", {})
@@ -305,6 +307,11 @@ def _handler(store: FakeStore, name: str) -> type[BaseHTTPRequestHandler]:
             body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
             request = (self.command, self.path, self.headers, body)
             status, content, headers = store.answer(name, *request)
+            request_id = self.headers.get("Idempotency-Key", "")
+            headers = headers | {"X-Request-Id": "trace", "Idempotency-Key": request_id}
+            if status in PROBLEMS:
+                content = problem_document(status, PROBLEMS[status], "", "", definite=True)
+                content["request_id"] = request_id
             payload = json.dumps(content).encode()
             self.send_response(status)
             for key, value in headers.items():

@@ -101,7 +101,7 @@ class FakeShop:
 
     def error(self, text: str) -> Reply:
         """A 404, which two of the dialects put into a 200."""
-        if self.dialect == "002":
+        if self.dialect == "002" and "stock" in text:
             return 404, {"order_no": -1, "message": text}
         status = 200 if self.dialect in ("003", "004") else 404
         return status, {"error": {"code": 404, "message": text}}
@@ -127,6 +127,8 @@ class FakeShop:
                 text = json.dumps(content).encode()
                 self.send_response(status)
                 self.send_header("Content-Length", str(len(text)))
+                self.send_header("X-Request-Id", "trace")
+                self.send_header("Idempotency-Key", key)
                 self.end_headers()
                 self.wfile.write(text)
 

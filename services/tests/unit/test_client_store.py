@@ -24,6 +24,7 @@ from emporium.client.http_client import (
 
 OPEN: dict[str, Any] = {"definite": False, "scope": "this request"}
 DEFINITE: dict[str, Any] = {"definite": True, "scope": "this request"}
+MALFORMED = DEFINITE | {"type": "urn:emporium:problem:bad-request", "status": 400}
 KEY = "k" * 16
 ORDER = {"number": 1, "request_id": KEY, "item": "1", "quantity": 1, "side": "buy", "price": 700}
 Buy = Callable[..., tuple[object, list[str]]]
@@ -65,13 +66,6 @@ def test_an_open_purchase_is_unknown_and_never_refused(buy: Buy) -> None:
     assert set(ids) == {KEY}
 
 
-@pytest.mark.parametrize("status", [404, 409, 422])
-def test_an_answer_about_the_request_id_decides(buy: Buy, status: int) -> None:
-    """It holds for all tries under the id."""
-    result, _ = buy((503, OPEN), (status, DEFINITE))
-    assert isinstance(result, Refused)
-
-
 def test_a_store_that_isnt_there_is_named() -> None:
     """The error has the address and the reason, and no words of the HTTP client's."""
     with closing(socket.create_server(("127.0.0.1", 0))) as server:
@@ -83,11 +77,11 @@ def test_a_store_that_isnt_there_is_named() -> None:
 
 def test_malformed_decides_only_a_first_try(buy: Buy) -> None:
     """The answer is about this request, not about its id."""
-    result, _ = buy((400, DEFINITE), request_id="")
+    result, _ = buy((400, MALFORMED), request_id="")
     assert isinstance(result, Refused)
-    result, _ = buy((503, OPEN), (400, DEFINITE), request_id="", deadline_s=0.1)
+    result, _ = buy((503, OPEN), (400, MALFORMED), request_id="", deadline_s=0.1)
     assert isinstance(result, Unknown)
-    result, _ = buy((400, DEFINITE), deadline_s=0.1)  # an earlier call may have bought
+    result, _ = buy((400, MALFORMED), deadline_s=0.1)  # an earlier call may have bought
     assert isinstance(result, Unknown)
 
 
@@ -116,7 +110,8 @@ class _Frontend(BaseHTTPRequestHandler):
         found = next((o for i, o in self.orders.items() if i in self.path), None)
         if "/v1/purchases/" in self.path:
             found = {"state": "recorded", "number": found["number"]} if found else {}
-        self._answer(200, found or {"state": "unknown"})
+            found = {"state": "unknown", "request_id": self.path.rpartition("/")[2]} | found
+        self._answer(200, found or {})
 
     def _answer(self, status: int, content: dict[str, Any]) -> None:
         body = json.dumps(content).encode()

@@ -1,0 +1,68 @@
+"""Addresses of a store, and whether the environment's proxy and .netrc apply to them."""
+
+from __future__ import annotations
+
+import ipaddress
+import os
+import socket
+from typing import Any, Final
+from urllib.parse import urlsplit
+
+import requests
+
+LOCAL_DOMAINS: Final = (".localhost", ".svc", ".cluster.local")
+
+
+def base_url(address: str) -> str:
+    """The URL of a frontend given as HOST:PORT or as a URL, without a trailing slash. Raises
+    ValueError."""
+    url = address.strip() if "://" in address else f"http://{address.strip()}"
+    try:
+        parts = urlsplit(url)
+        valid = parts.scheme in {"http", "https"} and parts.hostname and parts.port != 0
+    except ValueError:
+        valid = False
+    if not valid or set(url) & set("?# \t\r\n"):
+        raise ValueError(
+            f"{address!r} is not a frontend address: use HOST:PORT, [IPV6]:PORT or an http(s) URL"
+        )
+    return url.rstrip("/")
+
+
+def is_local(url: str) -> bool:
+    """Whether the URL names this machine or a Kubernetes service. Names are not resolved: behind a
+    proxy, DNS often does not know them."""
+    host = (urlsplit(url).hostname or "").rstrip(".")
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return (
+            host in {"localhost", socket.gethostname().lower()}
+            or host.endswith(LOCAL_DOMAINS)
+            or (".svc." in host and "KUBERNETES_SERVICE_HOST" in os.environ)  # any cluster domain
+        )
+    address = getattr(address, "ipv4_mapped", None) or address
+    return address.is_loopback or address.is_unspecified
+
+
+def request_options(*, direct: bool, has_token: bool = False) -> dict[str, Any]:
+    """Keyword arguments for `requests`. A direct request ignores proxy variables and .netrc, and a
+    request with a token ignores .netrc. Unlike `trust_env = False`, this keeps the CA bundle
+    variables. The store never redirects, so redirects are not followed."""
+    options: dict[str, Any] = {"allow_redirects": False}
+    if direct:
+        options["proxies"] = {"http": "", "https": "", "all": ""}
+    if direct or has_token:
+        options["auth"] = _without_netrc
+    return options
+
+
+def _without_netrc(request: requests.PreparedRequest) -> requests.PreparedRequest:
+    """Any `auth` stops requests from reading .netrc. A login in the URL still applies."""
+    request.prepare_auth(None)
+    return request
+
+
+def direct_request(method: str, url: str, *, timeout: float, **more: Any) -> requests.Response:
+    """`requests.request` for an address of the store itself or of its Kubernetes cluster."""
+    return requests.request(method, url, timeout=timeout, **request_options(direct=True), **more)

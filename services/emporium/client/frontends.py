@@ -1,0 +1,213 @@
+"""The transport under `Client`: attempts, time limits, and failover between frontends."""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import FIRST_COMPLETED, Future, wait
+from typing import Any, Self, TypeVar
+
+import requests
+
+from emporium.client import addresses, connection_errors, responses
+from emporium.client.http_session import AbortableSession
+from emporium.client.responses import KEY_HEADER, HttpAnswer
+
+CONNECT_TIMEOUT_S = 1.0
+ANSWER_TIMEOUT_S = 6.0
+"""Above the frontends' default limit of 5 s, so that their "unknown" arrives."""
+MARGIN_S = 1.0
+"""Added to the limit that a frontend reports, for the same reason."""
+MAX_ANSWER_TIMEOUT_S = 600.0
+DEADLINE_S = 30.0
+PAUSE_S = 0.02
+"""Between two rounds over all frontends, to spare a store that is down."""
+MAX_RETRY_AFTER_S = 1.0
+
+Taken = TypeVar("Taken")
+
+
+class FrontendPool:
+    """Stays with one frontend until it fails. Not safe for several threads."""
+
+    def __init__(
+        self,
+        frontends: str | Sequence[str],
+        *,
+        first: int = 0,
+        token: str = "",
+        deadline_s: float | None = None,
+        answer_timeout_s: float | None = None,
+        retry_s: float = DEADLINE_S,
+        direct: bool = False,
+    ) -> None:
+        """`frontends` are base URLs or HOST:PORT, `first` is the index of the one to start with,
+        `token` is the operator's. Raises ValueError.
+
+        `deadline_s` bounds each whole call; 0 means a single attempt. Without it, each request of
+        a call is retried for `retry_s`. `answer_timeout_s` bounds each attempt. Without it, an
+        attempt has 6 s; if the store reports a longer request timeout, this limit and `retry_s`
+        grow to match. `direct` ignores proxy variables and .netrc even for a remote address."""
+        given = [frontends] if isinstance(frontends, str) else frontends
+        if not given:
+            raise ValueError("frontends: at least one is needed")
+        self._frontends = [addresses.base_url(frontend) for frontend in given]
+        self._current = first % len(self._frontends)
+        self._token, self._direct = token, direct
+        self._deadline_s, self._retry_s = deadline_s, retry_s
+        self._answer_timeout_s = answer_timeout_s
+        self._extra_s = 0.0  # how much longer than usual the store may take
+        self._call_ends = math.inf  # by `deadline_s`
+        self._request_ends = math.inf  # by `retry_s`, before `_extra_s` is added
+        self._has_deadline = self._single_attempt = False
+        self._session = AbortableSession()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Close the kept connections."""
+        self._session.close()
+
+    def attempt(
+        self, method: str, path: str, request_id: str = "", body: Mapping[str, Any] | None = None
+    ) -> tuple[HttpAnswer | None, str]:
+        """Send one request to the current frontend and never repeat it. Returns the response,
+        whoever sent it, or None, and a text that begins with the status or the kind of failure."""
+        with self._within(None):
+            return self._attempt(method, path, request_id, body)
+
+    def next_frontend(self, answer: HttpAnswer | None) -> None:
+        """Go on to the next frontend, with a pause after a whole round or where the answer asks for
+        one."""
+        self._current = (self._current + 1) % len(self._frontends)
+        asked = answer is not None and "Retry-After" in answer.headers
+        if (self._current == 0 or asked) and not self._single_attempt:
+            time.sleep(min(_pause_s(answer), self._left_s()))
+
+    @contextlib.contextmanager
+    def _within(self, deadline_s: float | None) -> Iterator[None]:
+        """One public call: all requests in the block share the deadline."""
+        limit_s = self._deadline_s if deadline_s is None else deadline_s
+        if limit_s is not None and limit_s > 0:
+            self._call_ends = time.monotonic() + limit_s
+        self._single_attempt = limit_s is not None and not limit_s > 0
+        self._has_deadline = limit_s is not None
+        try:
+            yield
+        finally:
+            self._call_ends = self._request_ends = math.inf
+            self._single_attempt = False
+
+    def _left_s(self) -> float:
+        ends = min(self._call_ends, self._request_ends + self._extra_s)
+        return max(0.0, ends - time.monotonic())
+
+    def _repeat(
+        self,
+        take: Callable[[HttpAnswer | None], Taken | None],
+        method: str,
+        path: str,
+        request_id: str = "",
+        body: Mapping[str, Any] | None = None,
+    ) -> tuple[Taken | None, str]:
+        """Ask one frontend after the other until `take` makes something of an answer, or the time
+        is over. Returns that, or None and the last failure in words."""
+        if not self._has_deadline:
+            self._request_ends = time.monotonic() + self._retry_s
+        failure = ""
+        while self._left_s():
+            answer, reason = self._attempt(method, path, request_id, body)
+            if (taken := take(answer)) is not None:
+                return taken, reason
+            if answer is not None or self._left_s() or not failure:
+                failure = reason  # an attempt that the deadline cut short explains nothing
+            self.next_frontend(answer)
+            if self._single_attempt:
+                break
+        return None, failure or connection_errors.TIME_OUT
+
+    def _attempt(
+        self, method: str, path: str, request_id: str, body: Mapping[str, Any] | None
+    ) -> tuple[HttpAnswer | None, str]:
+        headers = {KEY_HEADER: request_id} if request_id else {}
+        try:
+            answer = self._call(method, self._frontends[self._current] + path, headers, body)
+        except requests.RequestException as error:
+            return None, connection_errors.describe(error)
+        return answer, responses.describe(answer)
+
+    def _call(
+        self,
+        method: str,
+        url: str,
+        headers: Mapping[str, str] | None = None,
+        body: Mapping[str, Any] | None = None,
+    ) -> HttpAnswer:
+        """Raises RequestException."""
+        pending = self._session.start(method, url, json=body, **self._options(url, headers))
+        try:
+            if not self._await(pending):
+                raise requests.Timeout(request=requests.Request(method, url))
+        finally:
+            if not pending.done():
+                self._session.close()
+        response = pending.result()
+        try:
+            content = response.json()
+        except (ValueError, RecursionError):
+            content = {}
+        return HttpAnswer(response.status_code, content, response.headers)
+
+    def _options(self, url: str, headers: Mapping[str, str] | None = None) -> dict[str, Any]:
+        token = {"Authorization": f"Bearer {self._token}"} if self._token else {}
+        direct = self._direct or addresses.is_local(url)
+        return addresses.request_options(direct=direct, has_token=bool(token)) | {
+            "headers": {**(headers or {}), **token},
+            "timeout": (CONNECT_TIMEOUT_S, None),  # `_await` limits the rest
+        }
+
+    def _await(self, pending: Future[requests.Response]) -> bool:
+        """Wait until the request is done or its time is over. Returns whether it is done."""
+        began = time.monotonic()
+
+        def done_within(seconds: float) -> bool:
+            left_s = min(began + seconds - time.monotonic(), self._left_s())
+            return bool(wait([pending], max(0.0, left_s)).done)
+
+        if self._answer_timeout_s is not None:
+            return done_within(self._answer_timeout_s)
+        if done_within(ANSWER_TIMEOUT_S / 2):
+            return True
+        self._read_request_timeout(pending, min(ANSWER_TIMEOUT_S / 2, self._left_s()))
+        return done_within(ANSWER_TIMEOUT_S + self._extra_s)
+
+    def _read_request_timeout(self, pending: Future[requests.Response], seconds: float) -> None:
+        """While a slow request is pending, ask the frontend how long it may take. A store with a
+        simulated delay responds to this at once; a frozen frontend does not."""
+        if not seconds:
+            return
+        url = f"{self._frontends[self._current]}/v1/cluster"
+        with (
+            contextlib.closing(AbortableSession()) as session,
+            contextlib.suppress(OSError, ValueError, LookupError, TypeError),
+        ):
+            query = session.start("GET", url, **self._options(url))
+            wait([query, pending], seconds, FIRST_COMPLETED)
+            limit_s = query.result(0).json()["seen_by"]["request_timeout_ms"] / 1000 + MARGIN_S
+            self._extra_s = max(0.0, min(limit_s, MAX_ANSWER_TIMEOUT_S) - ANSWER_TIMEOUT_S)
+
+
+def _pause_s(answer: HttpAnswer | None) -> float:
+    if answer is None:
+        return PAUSE_S
+    try:
+        retry_after = float(answer.headers.get("Retry-After", PAUSE_S))
+    except ValueError:
+        retry_after = PAUSE_S
+    return max(PAUSE_S, min(retry_after, MAX_RETRY_AFTER_S))

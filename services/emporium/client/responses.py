@@ -1,0 +1,166 @@
+"""Tells the store's own response to a request from any other response.
+
+A status code proves nothing: a gateway that has lost its route also responds 404, perhaps after it
+has delivered the purchase. The rule is in docs/API.md, "Settling an idempotency key".
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import Any, Final
+from urllib.parse import unquote
+
+from emporium.client.history import BUY
+
+KEY_HEADER: Final = "Idempotency-Key"
+PROBLEM_TYPE: Final = "urn:emporium:problem:"
+NO_ROUTE: Final = "no such path"
+
+Shape = Mapping[str, type]
+ITEM: Final[Shape] = {"item": str, "title": str, "topic": str, "price": int, "stock": int}
+ORDER: Final[Shape] = {
+    "number": int,
+    "request_id": str,
+    "item": str,
+    "quantity": int,
+    "side": str,
+    "price": int,
+}
+DOCUMENTS: Final[Mapping[str, Shape]] = {
+    "/v1/audit": {"items": list, "replicas": list},
+    "/v1/cluster": {"edition": str},
+    "/v1/cluster/history": {"changes": list},
+    "/v1/openapi.json": {"openapi": str},
+}
+
+
+@dataclass(frozen=True, slots=True)
+class HttpAnswer:
+    """One HTTP answer. `content` is its JSON, {} when it had none."""
+
+    status: int
+    content: Any
+    headers: Mapping[str, str]
+
+    @property
+    def cached(self) -> bool:
+        """Whether no catalog replica took part."""
+        return _is_cached(self.headers)
+
+    @property
+    def body(self) -> dict[str, Any]:
+        """The content when it is a JSON object, otherwise {}."""
+        return self.content if isinstance(self.content, dict) else {}
+
+
+def _is_cached(headers: Mapping[str, str]) -> bool:
+    """Whether no catalog replica took part: by Cache-Status (RFC 9211), otherwise by
+    Server-Timing."""
+    status = headers.get("Cache-Status", "")
+    if status:
+        return "hit" in status
+    tiers = [part.split(";")[0].strip() for part in headers.get("Server-Timing", "").split(",")]
+    return tiers != [""] and "catalog" not in tiers
+
+
+def problem_of(answer: HttpAnswer) -> str:
+    """The type of the store's problem document, such as `not-found`; empty for anything else."""
+    kind = str(answer.body.get("type"))
+    own = kind.startswith(PROBLEM_TYPE) and answer.body.get("status") == answer.status
+    return kind.removeprefix(PROBLEM_TYPE) if own else ""
+
+
+def detail_of(answer: HttpAnswer) -> str:
+    """The message of an error, in the form of `/v1` or of an edition; empty without one."""
+    if problem_of(answer):
+        return str(answer.body.get("detail", ""))
+    error = answer.body.get("error")
+    return str(error.get("message", "")) if isinstance(error, dict) else ""
+
+
+def describe(answer: HttpAnswer) -> str:
+    """One line that begins with the status."""
+    if HTTPStatus.MULTIPLE_CHOICES <= answer.status < HTTPStatus.BAD_REQUEST:
+        return f"{answer.status} redirect to {answer.headers.get('Location', '')!r}"
+    content = str(answer.content)[:200] if answer.content else "without a JSON document"
+    return f"{answer.status} {detail_of(answer) if problem_of(answer) else content}"
+
+
+def is_order(answer: HttpAnswer, request_id: str, purchase: Mapping[str, Any]) -> bool:
+    """Whether the response to `POST /v1/orders` is the order for this key and request body."""
+    expected = {"side": BUY, **purchase, "request_id": request_id}
+    return (
+        answer.status in (HTTPStatus.OK, HTTPStatus.CREATED)
+        and _has_shape(answer.content, ORDER)
+        and all(answer.body.get(name) == value for name, value in expected.items())
+    )
+
+
+def is_rejection(answer: HttpAnswer, request_id: str, item: str) -> bool:
+    """Whether the store has rejected this key, which covers all earlier attempts under it."""
+    # Frontends of earlier releases do not name the key, so their message has to name the item.
+    matches = {
+        (404, "not-found"): detail_of(answer) == f"there is no item {item}",
+        (409, "out-of-stock"): detail_of(answer).startswith(f"item {item}: "),
+        (422, "conflict"): True,
+    }.get((answer.status, problem_of(answer)))
+    if matches is None or not did_nothing(answer):
+        return False
+    return answer.body["request_id"] == request_id if "request_id" in answer.body else matches
+
+
+def did_nothing(answer: HttpAnswer | None) -> bool:
+    """Whether the store says that this one attempt had no effect."""
+    return answer is not None and bool(problem_of(answer)) and answer.body.get("definite") is True
+
+
+def settles(answer: HttpAnswer, path: str, request_id: str, purchase: Mapping[str, Any]) -> bool:
+    """Whether the response is the store's decision about a purchase, in `/v1` or in an edition."""
+    if path.startswith("/v1/"):
+        item = purchase["item"]
+        return is_order(answer, request_id, purchase) or is_rejection(answer, request_id, item)
+    decided = answer.status in (HTTPStatus.OK, HTTPStatus.NOT_FOUND)
+    return decided and bool(answer.content) and answer.headers.get(KEY_HEADER) == request_id
+
+
+def is_about(answer: HttpAnswer, path: str) -> bool:
+    """Whether the response is the store's document at this path, or its 4xx error about it."""
+    if answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR or detail_of(answer).startswith(NO_ROUTE):
+        return False
+    if problem_of(answer):
+        return True
+    # An edition defines its own documents, so only the store's headers identify them.
+    marked = "X-Request-Id" in answer.headers or "Cache-Status" in answer.headers
+    if answer.status != HTTPStatus.OK:
+        return marked and bool(detail_of(answer)) and not path.startswith("/v1/")
+    fits = _fits_route(answer.body, path.partition("?")[0])
+    return marked and bool(answer.content) if fits is None else fits
+
+
+def _fits_route(body: Mapping[str, Any], route: str) -> bool | None:
+    """Whether this is the document of a route; None if the route's form is not known here."""
+    match unquote(route).split("/")[1:]:
+        case ["v1", "items"]:
+            return "next" in body and _is_list_of(body.get("items"), ITEM)
+        case ["v1", "items", item]:
+            return _has_shape(body, ITEM) and body["item"] == item
+        case ["v1", "orders" | "ledger" as name]:
+            position = "watermark" if name == "orders" else "next"
+            return position in body and _is_list_of(body.get("orders"), ORDER)
+        case ["v1", "orders", number]:
+            return _has_shape(body, ORDER) and str(body["number"]) == number.lstrip("0")
+        case ["v1", "purchases", request_id]:
+            shape: Shape = {"number": int} if body.get("state") == "recorded" else {"state": str}
+            return _has_shape(body, shape) and body.get("request_id") == request_id
+        case _:
+            return _has_shape(body, DOCUMENTS[route]) if route in DOCUMENTS else None
+
+
+def _has_shape(value: object, shape: Shape) -> bool:
+    return isinstance(value, dict) and all(type(value.get(name)) is shape[name] for name in shape)
+
+
+def _is_list_of(value: object, shape: Shape) -> bool:
+    return isinstance(value, list) and all(_has_shape(each, shape) for each in value)
