@@ -1,4 +1,4 @@
-"""`items`, `orders`, `restock`: what a running store has, has sold and gets."""
+"""`items`, `orders`, `restock`, `price`: list and change what a running store sells."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, add_json, folder_of
 from emporium.client.arguments import whole_number
 from emporium.client.http_client import Client, StoreError
+from emporium.editions.money import LARGEST_CENTS, text_as_cents
 from emporium.local.cluster import LocalCluster
 from emporium.local.errors import LocalError
 
@@ -40,12 +41,31 @@ def register(commands: Commands) -> None:
     )
     add_json(orders)
     orders.set_defaults(run=show_orders)
-    restock = commands.add_parser("restock", help="add pieces of an item; a negative number takes")
+    restock = commands.add_parser("restock", help="adjust an item's stock (negative to reduce it)")
     add_data(restock)
     restock.add_argument("item", metavar="ITEM", help="its number or name, as `items` shows it")
     restock.add_argument("pieces", type=whole_number(-MOST_PIECES, MOST_PIECES), metavar="N")
     add_json(restock)
     restock.set_defaults(run=restock_item)
+    price = commands.add_parser("price", help="set an item's price")
+    add_data(price)
+    price.add_argument("item", metavar="ITEM", help="its number or name, as `items` shows it")
+    price.add_argument("cents", type=_cents, metavar="AMOUNT", help="the new price, such as 12.50")
+    add_json(price)
+    price.set_defaults(run=set_price)
+
+
+def _cents(text: str) -> int:
+    try:
+        return text_as_cents(text)
+    except ValueError:
+        raise argparse.ArgumentTypeError(
+            f"{text!r} must be an amount such as 12.50, from 0 to {_amount(LARGEST_CENTS)}"
+        ) from None
+
+
+def _amount(cents: int) -> str:
+    return f"{cents / 100:.2f}"
 
 
 @contextlib.contextmanager
@@ -55,7 +75,7 @@ def operator_of(arguments: argparse.Namespace) -> Iterator[Client]:
     cluster = LocalCluster.running(folder_of(arguments))
     token = cluster.operator_token()
     try:
-        with Client(cluster.frontends(), token=token, deadline_s=DEADLINE_S) as client:
+        with Client(cluster.frontends(), token=token, retry_s=DEADLINE_S, direct=True) as client:
             yield client
     except StoreError as error:
         raise LocalError(str(error)) from None
@@ -66,8 +86,9 @@ def operate(
 ) -> dict[str, Any]:
     """Have a frontend do something, once. Returns its answer. Raises LocalError with its reason."""
     with operator_of(arguments) as store:
+        store.get("/v1/cluster")  # fails over to a frontend that is running
         answer, reason = store.attempt(method, path, body=wanted)
-    if answer is None or answer.status >= 400:  # noqa: PLR2004 (an HTTP error)
+    if answer is None or answer.status >= 300:  # noqa: PLR2004 (not a success)
         raise LocalError(reason if answer is None else str(answer.body.get("detail", reason)))
     return answer.body
 
@@ -79,6 +100,8 @@ def _orders(store: Client, count: int) -> list[dict[str, Any]]:
     while len(found) < count:
         limit = min(PAGE, count - len(found))
         page = store.get(f"/v1/ledger?before={before}&limit={limit}")
+        if "orders" not in page:
+            raise StoreError(f"cannot list the orders: {page.get('detail')}")
         found += page["orders"]
         if not page["next"]:
             break
@@ -93,7 +116,7 @@ def show_items(arguments: argparse.Namespace, console: Console) -> int:
     if arguments.json:
         console.line(json.dumps([dataclasses.asdict(each) for each in items], indent=1))
         return 0
-    rows = [[each.item, str(each.stock), f"{each.price / 100:.2f}", each.title] for each in items]
+    rows = [[each.item, str(each.stock), _amount(each.price), each.title] for each in items]
     console.table(("item", "stock", "price", "title"), rows)
     return 0
 
@@ -106,7 +129,8 @@ def show_orders(arguments: argparse.Namespace, console: Console) -> int:
         console.line(json.dumps(orders, indent=1))
         return 0
     names = ("number", "item", "quantity", "side", "price", "committed_at", "request_id")
-    console.table(names, [[str(each[name]) for name in names] for each in orders])
+    shown = [each | {"price": _amount(each["price"])} for each in orders]
+    console.table(names, [[str(each[name]) for name in names] for each in shown])
     return 0
 
 
@@ -118,4 +142,13 @@ def restock_item(arguments: argparse.Namespace, console: Console) -> int:
         console.line(json.dumps(item))
     else:
         console.line(f"{item['title']}: {item['stock']} in stock")
+    return 0
+
+
+def set_price(arguments: argparse.Namespace, console: Console) -> int:
+    """Set the price, and print it."""
+    with operator_of(arguments) as store:
+        item = store.change(arguments.item, price=arguments.cents)
+    text = f"{item['title']}: the price is {_amount(item['price'])}"
+    console.line(json.dumps(item) if arguments.json else text)
     return 0
