@@ -18,6 +18,8 @@ from emporium.ops.clock import SYSTEM, Clock
 MINUTE_MS: Final = 60_000.0
 MOST_CLIENTS: Final = 10_000
 """The number of buckets that are kept; beyond it the one that was used longest ago is dropped."""
+MAX_KEYS: Final = 50_000
+"""The number of idempotency keys whose retries are recognized."""
 ADDRESS, KEY = "address", "key"
 
 
@@ -31,7 +33,20 @@ class PurchaseRate:
     clock: Clock = SYSTEM
     most_clients: int = MOST_CLIENTS
     _buckets: OrderedDict[str, tuple[float, float]] = field(default_factory=OrderedDict)
-    _lock: threading.Lock = field(default_factory=threading.Lock)
+    _lock: threading.RLock = field(default_factory=threading.RLock)
+    _charged: OrderedDict[str, None] = field(default_factory=OrderedDict)
+
+    def charge(self, address: str, request_id: str) -> float:
+        """As `take`, but once per idempotency key. A key buys at most once, and its client has to
+        retry to find out the outcome."""
+        with self._lock:
+            if request_id not in self._charged and (wait_ms := self.take(address, request_id)):
+                return wait_ms
+            self._charged[request_id] = None
+            self._charged.move_to_end(request_id)
+            if len(self._charged) > MAX_KEYS:
+                self._charged.popitem(last=False)
+        return 0.0
 
     def take(self, address: str, request_id: str) -> float:
         """Take a token of this client: 0, or the ms until there is one."""
