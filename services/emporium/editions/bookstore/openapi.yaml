@@ -33,6 +33,10 @@ paths:
     get:
       operationId: buy
       summary: Buy one book
+      description: &repeated >-
+        Proxies, browsers and HTTP libraries repeat a GET whose response was lost. Without an
+        Idempotency-Key or request_id, each repetition buys another book. Send a key, or use
+        POST /v1/orders.
       parameters:
         - $ref: "#/components/parameters/ItemNumber"
         - $ref: "#/components/parameters/MaybeRequestId"
@@ -46,6 +50,7 @@ paths:
     get:
       operationId: buyPath
       summary: Buy one book
+      description: *repeated
       parameters:
         - $ref: "#/components/parameters/BookNumber"
         - $ref: "#/components/parameters/MaybeRequestId"
