@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 from pathlib import Path
 
 import pytest
@@ -22,6 +23,10 @@ _BYPASSED = os.environ.get("no_proxy", os.environ.get("NO_PROXY", ""))
 if _BYPASSED != "*":
     _BYPASSED = f"localhost,127.0.0.1,127.0.0.0/8,::1,{_BYPASSED}".rstrip(",")
 os.environ.update(no_proxy=_BYPASSED, NO_PROXY=_BYPASSED, NETRC=os.devnull)
+
+# Under nohup the tests' processes would inherit an ignored SIGHUP. A handler is not inherited.
+if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN:
+    signal.signal(signal.SIGHUP, lambda _number, _frame: None)
 
 
 @pytest.fixture(autouse=True)
