@@ -199,7 +199,7 @@ class FrontendPool:
         ):
             query = session.start("GET", url, **self._options(url))
             wait([query, pending], seconds, FIRST_COMPLETED)
-            limit_s = query.result(0).json()["seen_by"]["request_timeout_ms"] / 1000 + MARGIN_S
+            limit_s = query.result(0).json()["request_timeout_ms"] / 1000 + MARGIN_S
             self._extra_s = max(0.0, min(limit_s, MAX_ANSWER_TIMEOUT_S) - ANSWER_TIMEOUT_S)
 
 

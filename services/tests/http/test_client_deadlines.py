@@ -88,7 +88,7 @@ def test_default_limits_grow_for_a_slow_store(
 
     def slow(request: Request) -> Response:
         if request.path == "/v1/cluster":
-            return respond(200, {"seen_by": {"request_timeout_ms": 50_000}})(request)
+            return respond(200, {"request_timeout_ms": 50_000})(request)
         threading.Event().wait(3.2)
         return forward(shop)(request)
 
