@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from flask import Flask, Response
+from flask import Flask, Response, request
 
 from emporium.frontend import (
     openapi,
@@ -13,9 +13,10 @@ from emporium.frontend import (
     routes_orders,
     routes_page,
 )
+from emporium.frontend.answer_headers import NO_STORE
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.plain_purchases import PlainPurchases
-from emporium.http import documents, web
+from emporium.http import documents, forwarded_prefix, web
 from emporium.http.application import make_app
 from emporium.http.edition_routes import add_edition
 
@@ -31,11 +32,15 @@ def create_app(dependencies: FrontendDependencies) -> Flask:
         app.register_blueprint(part.blueprint(dependencies))
     app.register_blueprint(routes_page.blueprint(dependencies))
     add_edition(app, dependencies.edition, "frontend", dependencies)
-    document = documents.encode(openapi.document(dependencies.edition))
+    app.wsgi_app = forwarded_prefix.PrefixedLinks(app.wsgi_app)  # type: ignore[method-assign]
+    description = openapi.document(dependencies.edition)
+    document = documents.encode(description)
 
     @app.get("/v1/openapi.json")
     def show_document() -> Response:
         web.parameters()
+        if prefix := forwarded_prefix.prefix_of(request.environ):
+            return web.answer({**description, "servers": [{"url": prefix}]}, 200, NO_STORE)
         return web.raw_answer(document)
 
     return app

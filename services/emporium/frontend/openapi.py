@@ -194,6 +194,7 @@ def _headers() -> Document:
         "Retry-After": {"schema": {"type": "integer", "minimum": 1}, "description": "Seconds"},
         "Link": {"schema": text, "description": "The next page, where a list goes on"},
         "ETag": {"schema": text, "description": "A strong tag of the file, for If-None-Match"},
+        "X-Accel-Buffering": {"schema": text, "description": "no: proxies must not buffer"},
         "Location": {"schema": text, "description": "Where the order is"},
         "WWW-Authenticate": {"schema": text, "description": "That a bearer token is wanted"},
     }

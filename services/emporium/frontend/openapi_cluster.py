@@ -37,6 +37,7 @@ def schemas() -> Document:
                 "edition": text,
                 "sides": {"type": "array", "items": text, "description": "buy, and perhaps sell"},
                 "currency": {**text, "description": "The sign before prices, or nothing"},
+                "request_timeout_ms": {**whole, "description": "The deadline of a request"},
                 "sales": _sales(),
                 "checks": _checks(),
                 "load": {
@@ -151,7 +152,7 @@ def _cluster() -> Document:
     stream = {
         "description": "Events `cluster` (a Cluster), and `change`, `second`, `gap`, `step`",
         "content": {"text/event-stream": {"schema": {"type": "string"}}},
-        **with_headers(),
+        **with_headers("X-Accel-Buffering"),
     }
     shown = answers({200: body("The cluster as this frontend sees it", "Cluster")})
     watched = answers({200: stream})

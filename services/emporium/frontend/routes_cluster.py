@@ -15,6 +15,7 @@ from emporium.http.feeds import Viewer
 
 RETRY_MS = 1_000
 NEWEST_EVENT = 2**53
+STREAM_HEADERS = {**NO_STORE, "X-Accel-Buffering": "no"}  # nginx would hold events back
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
@@ -36,7 +37,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         web.refuse_head()  # without a body there is no stream to follow
         web.parameters()
         viewer = dependencies.feed.enter(_last_event())
-        answer = Response(_begin(viewer), content_type="text/event-stream", headers=dict(NO_STORE))
+        answer = Response(_begin(viewer), content_type="text/event-stream", headers=STREAM_HEADERS)
         answer.call_on_close(viewer.answer_closed)
         return answer
 

@@ -47,9 +47,11 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
 def _others(peers: Peers) -> list[str]:
     """The origins of the other frontends as this visitor reaches them: by the host name of the
-    request. Without any if that is an IPv6 address, which a policy can't name."""
+    request. A policy cannot name an IPv6 address, so for such a host it names only the ports."""
     host = request.host.partition(":")[0]
-    if not HOST_NAME.fullmatch(host):
+    if host.startswith("["):
+        host = "*"
+    elif not HOST_NAME.fullmatch(host):
         return []
     ports = dict.fromkeys(peers.addresses[each].rpartition(":")[2] for each in peers.others)
     return [f"http://{host}:{port}" for port in ports if port.isdigit()]

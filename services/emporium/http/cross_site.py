@@ -5,6 +5,10 @@ A browser lets any page send requests anywhere, and names the page's site in eac
 but a plain GET), in `Referer`. Programs send none of these and are not restricted. A page can also
 give a name of its own the address 127.0.0.1, and then has the same origin as a shop that listens
 there (DNS rebinding): so on loopback a shop answers only to its own names.
+
+Behind a plain-HTTP reverse proxy that rewrites `Host`, the web UI's `Origin` differs from `Host`.
+The UI therefore sends `Emporium-Same-Origin`. A browser lets another site's page send a custom
+header only after a CORS preflight, which the store never grants.
 """
 
 from __future__ import annotations
@@ -16,7 +20,10 @@ from typing import Any, Final
 from urllib.parse import urlsplit
 
 SAFE_METHODS: Final = ("GET", "HEAD", "OPTIONS")
-FOREIGN_HOST: Final = "on this machine the shop answers to localhost and its addresses"
+FOREIGN_HOST: Final = (
+    "this Host is not allowed; behind a reverse proxy, add its name to"
+    " `emporium up --allowed-hosts` or EMPORIUM_ALLOWED_HOSTS"
+)
 OWN: Final = ("same-origin", "none")
 """Values of `Sec-Fetch-Site` for a page of the shop's own, and for an address that was typed."""
 
@@ -36,6 +43,8 @@ def foreign_page(environ: Mapping[str, Any]) -> str:
     site = environ.get("HTTP_SEC_FETCH_SITE")
     if site is not None:
         return "" if site.strip() in OWN else "Sec-Fetch-Site"
+    if "HTTP_EMPORIUM_SAME_ORIGIN" in environ:
+        return ""
     own = str(environ.get("HTTP_HOST", "")).strip().lower()
     for header, name in (("HTTP_ORIGIN", "Origin"), ("HTTP_REFERER", "Referer")):
         value = environ.get(header)

@@ -62,6 +62,7 @@ class Limits:
     purchases: PurchaseRate = field(default_factory=partial(PurchaseRate, 0))
     hosts: frozenset[str] | None = None  # its names, besides this machine's own; None: any
     orders_private: bool = False  # an order is read with its request id, or by an operator
+    request_timeout_ms: int = 5_000
 
 
 def limits_of(settings: CommonSettings) -> Limits:
@@ -73,13 +74,14 @@ def limits_of(settings: CommonSettings) -> Limits:
         PurchaseRate(settings.purchase_rate, settings.purchase_rate_by),
         own_names(settings),
         settings.orders_private,
+        settings.request_timeout_ms,
     )
 
 
 def own_names(settings: CommonSettings) -> frozenset[str] | None:
     """The host names that a process answers to, besides this machine's own; None: any."""
     listed = (*settings.frontend, *settings.cache, *settings.catalog, *settings.order)
-    names = frozenset(address.host.lower() for address in listed)
+    names = frozenset(address.host.lower() for address in listed) | set(settings.allowed_hosts)
     return names if cross_site.is_loopback(settings.host) else None
 
 

@@ -1,0 +1,47 @@
+"""Links in responses behind a reverse proxy that serves the store under a sub-path.
+
+The proxy strips the sub-path and names it in `X-Forwarded-Prefix`. The header needs no trust: it
+has no effect on routing, and only a plain path is accepted, so no link can lead to another host.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Any, Final
+
+if TYPE_CHECKING:
+    from _typeshed.wsgi import StartResponse, WSGIApplication, WSGIEnvironment
+
+_PATH: Final = re.compile(r"(/[A-Za-z0-9._~%@:+=-]+)+")
+
+
+def prefix_of(environ: WSGIEnvironment) -> str:
+    """The sub-path without a trailing slash; empty if the header is missing or not a plain path."""
+    prefix: str = environ.get("HTTP_X_FORWARDED_PREFIX", "").rstrip("/")
+    return prefix if prefix and _PATH.fullmatch(prefix) else ""
+
+
+class PrefixedLinks:
+    """WSGI middleware that adds the sub-path to `Location` and `Link` headers."""
+
+    def __init__(self, app: WSGIApplication) -> None:
+        self._app = app
+
+    def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
+        """Handle one request."""
+        prefix = prefix_of(environ)
+        if not prefix:
+            return self._app(environ, start_response)
+
+        def start(status: str, headers: list[tuple[str, str]], *rest: Any) -> Any:
+            changed = [(name, _prefixed(name, value, prefix)) for name, value in headers]
+            return start_response(status, changed, *rest)
+
+        return self._app(environ, start)
+
+
+def _prefixed(name: str, value: str, prefix: str) -> str:
+    if name == "Location" and value.startswith("/"):
+        return prefix + value
+    return value.replace("</", f"<{prefix}/") if name == "Link" else value
