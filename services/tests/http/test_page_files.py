@@ -19,10 +19,10 @@ def test_the_page_needs_nothing_from_elsewhere(shop: Frontend) -> None:
     policy = answer.headers["Content-Security-Policy"]
     assert "default-src 'none'; script-src 'self'; style-src 'self'" in policy
     assert "unsafe" not in policy
-    files = re.findall(r'(?:src|href)="(/page/[^"]+)"', text)
+    files = re.findall(r'(?:src|href)="(page/[^"]+)"', text)
     kinds = {shop.client.get(file).content_type.partition(";")[0] for file in files}
     assert {"text/javascript", "text/css"} <= kinds
-    scripts = {f"/page/{name}" for name in page_files.read_files() if name.endswith(".js")}
+    scripts = {f"page/{name}" for name in page_files.read_files() if name.endswith(".js")}
     assert scripts <= {*files}  # the browser asks for all of them at once
 
 

@@ -17,6 +17,7 @@ SCREEN = {"width": 1280, "height": 800}
 PHONE = {"width": 390, "height": 844}
 PROJECTOR = {"width": 1920, "height": 1080}
 BUY = '.items button[aria-label^="Buy"]'
+CONFIRM = "dialog button:not(.quiet)"
 
 
 class Browser:
@@ -24,7 +25,8 @@ class Browser:
 
     def __init__(self, driver: Any) -> None:
         """Start it; `driver` is Playwright."""
-        arguments = ["--no-sandbox", "--disable-background-networking"]
+        arguments = ["--no-sandbox", "--disable-background-networking", "--no-proxy-server"]
+        arguments.append("--host-resolver-rules=MAP *.example 127.0.0.1")
         self.chromium = driver.chromium.launch(executable_path=CHROMIUM, args=arguments)
 
     @contextlib.contextmanager
@@ -60,6 +62,12 @@ def says(page: Any, selector: str, words: str, timeout_ms: int | None = None) ->
         ".some(node => !node.closest('[hidden]') && node.textContent.includes(words))"
     )
     page.wait_for_function(script, arg=[selector, words], timeout=timeout_ms)
+
+
+def start_customers(page: Any) -> None:
+    """Start four simulated customers."""
+    page.locator("#load").get_by_text("4", exact=True).click()
+    page.locator(CONFIRM).click()
 
 
 def is_focused(page: Any, selector: str) -> bool:

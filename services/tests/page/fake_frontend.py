@@ -40,6 +40,8 @@ class Handler(BaseHTTPRequestHandler):
 
     def answer(self, document: object, status: int = 200, more: Document | None = None) -> None:
         """Send JSON."""
+        if status >= 400 and isinstance(document, dict):
+            document = document | {"status": status}
         self.send(json.dumps(document).encode(), "application/json", status, more or {})
 
     def send(self, content: bytes, kind: str, status: int, headers: Document) -> None:
@@ -69,7 +71,7 @@ class Handler(BaseHTTPRequestHandler):
             order = store.by_key.get(key)
             state = {"state": "recorded", "number": order["number"]} if order else {}
             return self.answer({"request_id": key, "state": "unknown", **state})
-        if path == "/v1/ledger" and store.private and not self.may_operate():
+        if path in {"/v1/ledger", "/v1/audit"} and store.private and not self.may_operate():
             return None
         if path.startswith("/v1/orders/"):
             return self.answer(store.orders[int(path.rpartition("/")[2]) - 1])
@@ -95,7 +97,8 @@ class Handler(BaseHTTPRequestHandler):
         """A page of the items."""
         rest = [each for each in self.items() if each["item"] > item]
         page = rest[: self.store.longest_page]
-        return {"items": page, "next": page[-1]["item"] if len(rest) > len(page) else None}
+        after = page[-1]["item"] if len(rest) > len(page) else None
+        return {"items": page, "next": after, "commit_index": self.store.index}
 
     def items(self) -> Iterator[Document]:
         """The shop."""
@@ -133,7 +136,8 @@ class Handler(BaseHTTPRequestHandler):
             self.store.lost_answers -= 1
             self.close_connection = True
             return None
-        return self.answer(next(item for item in self.items() if item["item"] == number))
+        changed = next(item for item in self.items() if item["item"] == number)
+        return self.answer(changed, 200, {"Idempotency-Key": key})
 
     def may_operate(self) -> bool:
         """Whether the operator asks; else the answer is 401."""
@@ -161,7 +165,7 @@ class Handler(BaseHTTPRequestHandler):
                 return self.answer(document, status, {"Server-Timing": timing})
             self.close_connection = True
             return None
-        return self.answer({}, 202)
+        return self.answer(wanted, 202)
 
     def body(self) -> Document:
         """The request's document."""

@@ -61,6 +61,7 @@ class FakeStore:
         self.forbidden = 0  # so many repeated purchases are answered 403
         self.refuses_streams = False
         self.stream_lasts_s = 60.0
+        self.request_timeout_ms = 5_000
         self.dead = False  # it answers nobody any more
         self.titles = {number: title for number, title, *_ in BOOKS}
         self.stopped_since: int | None = None
@@ -201,6 +202,7 @@ class FakeStore:
             "checks": self.checks(),
             "load": {"clients": self.clients},
             "currency": "$",
+            "request_timeout_ms": self.request_timeout_ms,
             "controls": {
                 "by": "supervisor",
                 "actions": ["kill", "start", "pause", "resume", "cut", "heal", "delay"],
@@ -233,7 +235,8 @@ class FakeStore:
             self.forbidden -= 1
             return 403, problem("forbidden", "another site's page can't buy here")
         if not known and self.stock[wanted["item"]] < wanted["quantity"]:
-            return 409, problem("out-of-stock", f"item {wanted['item']}: out of stock")
+            rejection = problem("out-of-stock", f"item {wanted['item']}: out of stock")
+            return 409, rejection | {"request_id": key}
         if not known:
             self._record(key, wanted)
         if self.lost_answers:

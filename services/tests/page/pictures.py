@@ -12,7 +12,7 @@ from typing import Any
 
 from PIL import Image
 
-from tests.page.browsing import BUY, Browser, says
+from tests.page.browsing import BUY, Browser, says, start_customers
 from tests.page.running_store import RunningStore, running_store
 from tests.waiting import eventually
 
@@ -115,7 +115,7 @@ def main() -> None:
     ):
         browser = Browser(driver)
         with browser.visit(store.address, device_scale_factor=SCALE) as page:
-            page.locator("#load").get_by_text("4", exact=True).click()
+            start_customers(page)
             page.locator(BUY).first.click()
             says(page, ".items .said", "Order")
             seconds = "document.querySelector('#lanes .on') && performance.now() / 1000"

@@ -29,18 +29,18 @@ STOCK = 100_000
 class RunningStore:
     """A store of nine processes, whose faults and operator's routes are open."""
 
-    def __init__(self, folder: Path) -> None:
-        """Start it with its data in this folder."""
+    def __init__(self, folder: Path, *options: str, counts: dict[str, int] = COUNTS) -> None:
+        """Start it with its data in this folder, and with further options of `up`."""
         self.data = folder / "data"
         config, items = folder / "config", folder / "items"
-        config.write_text(config_text(COUNTS))
+        config.write_text(config_text(counts))
         lines = [
             f"init,{number},{STOCK},{cost},{topic},{title}\n"
             for number, (title, topic, cost) in enumerate(BOOKS, 1)
         ]
         items.write_text("".join(lines))
         words = ("--data", str(self.data), "--config", str(config), "--items", str(items))
-        self.up = Up(*words, "--faults", "--no-restart").ready()
+        self.up = Up(*words, "--faults", "--no-restart", *options).ready()
         lines = config.read_text().split()
         served = [line.partition(",")[2] for line in lines if line.startswith("frontend")]
         self.addresses = [f"http://{each}/" for each in served]

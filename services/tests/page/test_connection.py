@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 from tests.page.browsing import BUY, Browser, says
@@ -116,3 +117,40 @@ def test_a_viewer_that_comes_back_is_told_what_it_missed(
         fake.dead = False
         says(page, "#events li", "catalog-2 is the primary, epoch 6")
         says(page, "#link", "Live")
+
+
+def test_the_page_reconnects_over_a_slow_link(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """After a long outage, each response takes 300 ms."""
+    link = {"offline": False, "latency": 300, "downloadThroughput": -1, "uploadThroughput": -1}
+    with browser.visit(address) as page:
+        session = page.context.new_cdp_session(page)
+        session.send("Network.enable")
+        session.send("Network.emulateNetworkConditions", link)
+        fake.dead = True
+        page.locator("#old", has_text=re.compile(r"for ([5-9]|\d\d)\.")).wait_for()
+        fake.dead = False
+        says(page, "#link", "Live")
+
+
+def test_the_page_stays_at_a_live_frontend_whose_stream_stalls(
+    browser: Browser, fake: FakeStore
+) -> None:
+    """It polls instead."""
+    other = FakeStore()
+    fake.stream_lasts_s = 0.3
+    with serve(other), serve(fake) as first:
+        fake.frontends.append(FakeStore.frontend(1, other.frontends[0]["address"]))
+        with browser.visit(first) as page:
+            page.route(f"{first}v1/cluster/events", lambda _: None)
+            page.wait_for_selector('#link[data-state="polling"]')
+            assert page.url == first
+
+
+def test_a_foreign_page_is_not_an_event_stream(browser: Browser, address: str) -> None:
+    """The UI polls instead of requesting the stream in a tight loop."""
+    with browser.visit(address) as page:
+        page.route("**/v1/cluster/events", lambda route: route.fulfill(body="<p>\n\nSign in"))
+        page.reload()
+        page.wait_for_selector('#link[data-state="polling"]')

@@ -40,18 +40,18 @@ FAULTS: dict[str, tuple[Callable[..., None], str, str, str]] = {
     ),
     "the planned end of a stream looks like a fault": (
         test_states.test_the_planned_end_of_a_stream_is_no_fault,
-        *("connection.js", "if (done) return true;", 'if (done) throw new Error("ended");'),
+        *("connection.js", "if (done) return received;", 'if (done) throw new Error("ended");'),
     ),
     "a late visitor sees nothing of a failover": (
         test_states.test_a_late_visitor_sees_the_failover,
-        *("connection.js", "takeHistory(await answer.json());", ""),
+        *("connection.js", "takeHistory(history);", ""),
     ),
     "a viewer without a stream gets no cluster": (
         test_states.test_viewers_without_a_stream_see_the_cluster,
         *(
             "connection.js",
-            "if (!answer.ok) return false;",
-            "if (!answer.ok) await new Promise(() => {});",
+            "if (!isStream) return false;",
+            "if (!isStream) await new Promise(() => {});",
         ),
     ),
     "frontends aren't shown": (

@@ -52,7 +52,7 @@ def test_the_first_picture_is_small_and_soon(browser: Browser, store: RunningSto
 def test_the_ten_views(browser: Browser, store: RunningStore) -> None:
     """Each shows what this store does: with customers from the page's own button."""
     with browser.visit(store.address) as page:
-        page.locator("#load").get_by_text("4", exact=True).click()
+        browsing.start_customers(page)
         eventually(lambda: number_in(page, "#sales dd") > 0, "purchases a second", timeout_s=30)
         says(page, "#promises dd", "lost 0 · double 0 · oversold 0")
         for role in ("order", "catalog"):
@@ -108,6 +108,7 @@ def test_a_scenario_is_played(browser: Browser, store: RunningStore) -> None:
         page.route(at_once, lambda route: route.continue_(url=f"{route.request.url}?reading_ms=0"))
         page.locator("#tab-scenarios").click()
         page.locator("#view-scenarios button").first.click()
+        page.locator(browsing.CONFIRM).click()
         says(page, "#caption b", "1 of")
         says(page, "#caption.passed", "; seed 1.", timeout_ms=90_000)
         browsing.picture(page, "scenario")
@@ -133,7 +134,7 @@ def test_the_leader_is_killed_from_the_page(browser: Browser, store: RunningStor
     eventually(store.whole, "a whole store", timeout_s=60)
     old = store.leader("catalog")
     with browser.visit(store.address) as page:
-        page.locator("#load").get_by_text("4", exact=True).click()
+        browsing.start_customers(page)
         eventually(lambda: number_in(page, "#sales dd") > 0, "purchases a second", timeout_s=30)
         page.locator(f'[data-name="{old}"]').focus()
         page.keyboard.press("Enter")

@@ -320,6 +320,8 @@ def test_private_orders_are_shown_to_the_operator(
         says(page, "#view-orders .said", "Only the operator can do that.")
         page.evaluate("async () => (await import('/page/operator.js')).setToken('secret')")
         says(page, "#view-orders tbody td", "$10")
+        page.locator("#tab-audit").click()
+        says(page, "#view-audit .verdict", "Everything adds up")
 
 
 def test_breaking_needs_the_operators_token(

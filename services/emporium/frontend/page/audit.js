@@ -1,14 +1,18 @@
 // The audit: for each item, first stock + restocked − bought + sold back = stock; and the replicas' digests.
 
-import { clockTime, count, make, set, write } from "./dom.js";
+import { having } from "./api.js";
+import { clockTime, count, itemRows, make, set, write } from "./dom.js";
+import { model } from "./model.js";
+import { operate } from "./operator.js";
 import { addView } from "./panel.js";
 
+const AUDIT_MS = 30000;
 const COLUMNS = ["Item", "First", "Added", "Bought", "Sold", "Stock", "Right"];
 
-function row({ item, first, restocked, bought, sold, stock, good }) {
+function rowsOf({ item, first, restocked, bought, sold, stock, good }) {
   const cells = [first, restocked, bought, sold, stock].map((number) => make("td", {}, count(number)));
-  const verdict = make("td", { class: good ? "" : "bad" }, good ? "✓ yes" : "✕ no");
-  return make("tr", {}, make("th", { scope: "row" }, item), ...cells, verdict);
+  cells.push(make("td", { class: good ? "" : "bad" }, good ? "✓ yes" : "✕ no"));
+  return itemRows(item, (id) => [make("th", { scope: "row" }, id), ...cells]);
 }
 
 /** What the digests of a group's replicas say. `equal` is null for one that was compared with none. */
@@ -57,16 +61,16 @@ export function startAudit() {
     rows.replaceChildren(); // if this one fails, the last one's would look like its result
     copies.replaceChildren();
     try {
-      const answer = await fetch("/v1/audit", { signal: AbortSignal.timeout(30000) });
-      const audit = await answer.json();
-      if (!answer.ok) throw new Error(audit.detail);
-      rows.replaceChildren(...audit.items.map(row));
+      const timeoutMs = AUDIT_MS + (model.cluster?.request_timeout_ms ?? 0);
+      const audit = await operate("v1/audit", having("items", "replicas", "good"), { timeoutMs });
+      rows.replaceChildren(...audit.items.flatMap(rowsOf));
       copies.replaceChildren(...digests(audit.replicas));
       const [kind, text] = VERDICTS[audit.good];
       write(verdict, `${text}, at ${clockTime(Date.now(), true)}`);
       set(verdict, "class", `verdict ${kind}`);
     } catch (error) {
-      write(verdict, `Can't verify now: ${error.message || "no answer"}`);
+      const cause = error.problem?.status >= 500 ? error.problem.detail : error.message;
+      write(verdict, `Can't verify now: ${cause}`);
     }
     busy = false;
   };

@@ -1,5 +1,7 @@
 // Break it: what can be done to the process that was chosen on the map, and the load.
 
+import { having } from "./api.js";
+import { confirmOrders } from "./confirm.js";
 import { announce, byId, choices, count, make, set, write } from "./dom.js";
 import { leaderWord, model, nameOf, on } from "./model.js";
 import { asOperator, operate } from "./operator.js";
@@ -30,10 +32,13 @@ function close(back = true) {
   if (back) node.focus({ preventScroll: true });
 }
 
-const ask = (action, { role, id }, more) =>
-  action === "lead"
-    ? operate("PUT", `/v1/cluster/leaders/${role}`, { id })
-    : operate("POST", "/v1/cluster/faults", { action, target: `${role}-${id}`, ...more });
+function ask(action, { role, id }, more) {
+  if (action === "lead") {
+    return operate(`v1/cluster/leaders/${role}`, having("epoch"), { method: "PUT", body: { id } });
+  }
+  const body = { action, target: `${role}-${id}`, ...more };
+  return operate("v1/cluster/faults", (data) => data.action === action, { method: "POST", body });
+}
 
 function act(action, more = {}) {
   const { name } = chosen;
@@ -153,11 +158,14 @@ function open({ name, node }) {
 function startLoad() {
   const box = byId("load");
   const said = make("p", { class: "said", role: "status" });
-  const choose = (clients) =>
-    asOperator(box, said, async () => {
-      await operate("POST", "/v1/cluster/load", { clients });
+  const choose = async (clients) => {
+    const starts = clients > 0 && !model.cluster?.load?.clients;
+    if (starts && !(await confirmOrders(`Start ${clients} customers?`))) return;
+    await asOperator(box, said, async () => {
+      await operate("v1/cluster/load", having("clients"), { method: "POST", body: { clients } });
       announce(`${clients} customers`);
     });
+  };
   const press = choices(box.querySelector(".choices"), LOADS.map((each) => [each, each]), choose);
   box.append(said);
   on("cluster", ({ load }) => {

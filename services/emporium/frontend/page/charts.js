@@ -4,7 +4,8 @@ import { byId, draw, duration, make, set, soon } from "./dom.js";
 import { model, on, storeNow } from "./model.js";
 
 const SPAN = 60;
-const LEFT = 34;
+const MIN_LEFT = 34;
+const DIGIT = 7.5; // the width of one digit of an axis label
 const BOTTOM = 15;
 const TOP = 6;
 
@@ -38,13 +39,14 @@ function chart(picture, lines) {
   const none = (place) => (known(place) ? { purchases: 0 } : {});
   const values = lines.map(({ of }) => seconds.map((each, place) => of(each || none(place)) ?? null));
   const most = roundUp(Math.max(4, ...values.flat()));
-  const x = (place) => LEFT + (place / SPAN) * (width - LEFT - 3);
+  const left = Math.max(MIN_LEFT, String(most).length * DIGIT + 6);
+  const x = (place) => left + (place / SPAN) * (width - left - 3);
   const y = (value) => TOP + (1 - value / most) * (height - TOP - BOTTOM);
   const nodes = [0, most / 2, most].flatMap((value) => [
-    draw("path", { class: "grid", d: `M${LEFT} ${y(value)}H${width}` }),
-    draw("text", { class: "axis", x: LEFT - 5, y: y(value) + 4, "text-anchor": "end" }, String(value)),
+    draw("path", { class: "grid", d: `M${left} ${y(value)}H${width}` }),
+    draw("text", { class: "axis", x: left - 5, y: y(value) + 4, "text-anchor": "end" }, String(value)),
   ]);
-  for (const [text, place, anchor] of [["60 s ago", LEFT, "start"], ["now", width - 2, "end"]]) {
+  for (const [text, place, anchor] of [["60 s ago", left, "start"], ["now", width - 2, "end"]]) {
     nodes.push(draw("text", { class: "axis", x: place, y: height - 2, "text-anchor": anchor }, text));
   }
   lines.forEach(({ name, filled }, number) => {

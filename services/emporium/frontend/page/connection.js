@@ -1,12 +1,13 @@
 // The stream of the cluster's events, and what happens without it.
 //
 // It is read with `fetch`, not with EventSource: a planned end is followed by a new stream at once,
-// a refused one by polling. When a frontend falls silent the page says so within two seconds and
-// moves to another frontend that answers. Only open purchases go with it (purchases.js).
+// a refused or silent one by polling. When a frontend falls silent the page says so within two seconds
+// and moves to another frontend that answers. The purchases go with it (purchases.js).
 
+import { BASE, call, having } from "./api.js";
 import { pause } from "./dom.js";
 import {
-  emit, expectHistory, model, takeCluster, takeEvent, takeHistory, takeStep,
+  emit, expectHistory, model, on, takeCluster, takeEvent, takeHistory, takeStep,
 } from "./model.js";
 import { luggage } from "./purchases.js";
 
@@ -55,9 +56,8 @@ async function getHistory() {
   while (asking) {
     try {
       expectHistory();
-      const answer = await fetch("/v1/cluster/history", { signal: AbortSignal.timeout(5000) });
-      if (!answer.ok) throw new Error(`status ${answer.status}`);
-      takeHistory(await answer.json());
+      const history = await call("v1/cluster/history", having("changes", "seconds", "gaps"));
+      takeHistory(history);
       lastSecond = performance.now();
       asking = false;
     } catch (error) {
@@ -67,31 +67,59 @@ async function getHistory() {
   }
 }
 
-/** Reads one stream to its end. Returns false if it was refused. Raises when it breaks. */
-async function readStream() {
-  current = new AbortController();
-  const headers = lastEvent ? { "Last-Event-ID": lastEvent } : {};
-  const answer = await fetch("/v1/cluster/events", { headers, signal: current.signal });
-  if (!answer.ok) return false;
-  if (performance.now() - lastSecond > 2500) getHistory();
-  const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
+/** Reads events to the end of a stream and calls `alive` for each chunk. Returns whether any came. */
+async function readEvents(body, alive) {
+  const reader = body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
+  let received = false;
   for (;;) {
     const { value, done } = await reader.read();
-    if (done) return true;
+    if (done) return received;
+    alive();
     const events = (rest + value).split("\n\n");
     rest = events.pop();
     events.forEach(readEvent);
+    received ||= events.length > 0;
   }
 }
+
+/** Reads one stream to its end. Returns false if it was refused or fell silent, as it does behind a
+ * buffering proxy. Throws when it breaks. Each attempt gets its own time, however long the outage. */
+async function readStream() {
+  const stream = new AbortController();
+  current = stream;
+  let timer = 0;
+  const alive = () => {
+    clearTimeout(timer);
+    timer = setTimeout(() => stream.abort("silent"), HUNG_MS);
+  };
+  try {
+    alive();
+    const headers = lastEvent ? { "Last-Event-ID": lastEvent } : {};
+    const options = { headers, redirect: "manual", signal: stream.signal };
+    const answer = await fetch("v1/cluster/events", options);
+    const isStream = answer.ok && answer.headers.get("Content-Type")?.startsWith("text/event-stream");
+    if (!isStream) return false;
+    if (performance.now() - lastSecond > 2500) getHistory();
+    const received = await readEvents(answer.body, alive);
+    if (received) model.link.news = performance.now(); // the next stream needs a round trip or two
+    return received;
+  } catch (error) {
+    if (stream.signal.reason === "silent") return false;
+    throw error;
+  } finally {
+    clearTimeout(timer);
+    stream.abort();
+  }
+}
+
+const readCluster = () => call("v1/cluster", having("replicas", "leaders"), { timeoutMs: HUNG_MS });
 
 /** Asks for documents instead of a stream, for a while. */
 async function poll(ms) {
   const end = performance.now() + ms;
   for (let turn = 0; performance.now() < end; turn += 1) {
-    const answer = await fetch("/v1/cluster", { signal: AbortSignal.timeout(HUNG_MS) });
-    if (!answer.ok) throw new Error(`status ${answer.status}`);
-    takeCluster(await answer.json());
+    takeCluster(await readCluster());
     news("polling");
     if (turn % 3 === 0) getHistory();
     await pause(POLLED_MS);
@@ -130,23 +158,31 @@ function others() {
   const known = (model.cluster?.frontends || [])
     .filter(({ address }) => address)
     .map((each) => ({ ...each, port: each.address.split(":").pop() }));
-  const direct = known.some((each) => each.self && each.port === own);
+  const direct = BASE === "/" && known.some((each) => each.self && each.port === own);
   if (location.protocol !== "http:" || !direct) return [];
   return known
     .filter((each) => !each.self && each.healthy !== false && each.port !== own)
     .map((each) => ({ id: each.id, origin: `http://${location.hostname}:${each.port}` }));
 }
 
+/** Whether this frontend responds at all, if only to say that it is overloaded. */
+const isAlive = () => readCluster().then(() => true, (error) => Boolean(error.problem));
+
 let moving = false;
 async function move() {
   moving = true;
-  for (const { id, origin } of others()) {
+  // A late stream proves nothing: the frontend, or this browser, may just be busy.
+  const candidates = others().length && !(await isAlive()) ? others() : [];
+  for (const { id, origin } of candidates) {
+    if (model.link.state !== "lost") break;
     setLink("lost", { next: id });
-    const question = { mode: "no-cors", signal: AbortSignal.timeout(1000) };
+    const question = { mode: "no-cors", signal: AbortSignal.timeout(HUNG_MS) };
     const answers = await fetch(`${origin}/v1/cluster`, question).then(() => true, () => false);
     if (model.link.state !== "lost") break; // this frontend is back
     if (answers) {
-      location.replace(`${origin}/#${luggage()}`);
+      const leave = () => location.replace(`${origin}/#${luggage()}`);
+      on("placed", leave); // the visitor can still click until the other page arrives
+      leave();
       return; // `moving` stays: the browser loads the other frontend's page
     }
     setLink("lost", { next: null });
@@ -161,7 +197,6 @@ export function watch() {
   if (document.hidden) model.link.news = performance.now();
   else if (silence > SILENT_MS && model.link.state !== "polling") setLink("lost");
   else if (silence > SILENT_MS + POLLED_MS) setLink("lost");
-  if (silence > HUNG_MS) current?.abort();
   if (model.link.state === "lost" && silence > MOVE_MS && !moving) move();
 }
 

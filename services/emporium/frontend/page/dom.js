@@ -38,6 +38,17 @@ export function arrange(parent, nodes) {
   });
 }
 
+const SHORT_ID = 8;
+
+/** The table rows for one item; `cellsWith(id)` makes the cells. A long id is shown in a row of its
+ * own above them, so that the figures stay in view. */
+export function itemRows(item, cellsWith) {
+  if (item.length <= SHORT_ID) return [make("tr", {}, ...cellsWith(item))];
+  const cells = cellsWith(make("span", { class: "hidden" }, item));
+  const name = make("td", { colspan: cells.length }, item);
+  return [make("tr", { class: "long-id", "aria-hidden": "true" }, name), make("tr", {}, ...cells)];
+}
+
 /** A group of buttons of which one is pressed. Returns a function that presses one. */
 export function choices(parent, options, choose) {
   const buttons = new Map();
@@ -77,8 +88,11 @@ export function clockTime(at, exact = false) {
   return exact ? `${text}.${String(Math.floor(at) % 1000).padStart(3, "0")}` : text;
 }
 
-export const money = (cents, currency) =>
-  `${currency || ""}${cents % 100 ? (cents / 100).toFixed(2) : count(cents / 100)}`;
+/** An amount such as 1,299.00, $5.50 or CHF 5.50. */
+export function money(cents, currency = "") {
+  const space = /[\p{L}.]$/u.test(currency) ? "\u00a0" : "";
+  return currency + space + (cents / 100).toLocaleString("en", { minimumFractionDigits: 2 });
+}
 
 /** Makes a function that runs `show` with the next picture of the screen, once for many calls. */
 export function soon(show) {

@@ -129,7 +129,7 @@ const hatch = draw(
 /** Lights up the way of an own purchase, tier after tier, with the time that each has taken. */
 function lightUp({ timings }) {
   const leader = (role) => `${role}-${model.cluster.leaders[role]?.id}`;
-  const own = (model.cluster.frontends || []).find(({ self }) => self);
+  const own = (model.cluster?.frontends || []).find(({ self }) => self);
   if (!own || !timings.frontend) return;
   const stops = ["client", nameOf({ ...own, role: "frontend" }), leader("order"), leader("catalog")];
   const { frontend, order = 0, catalog = 0 } = timings;

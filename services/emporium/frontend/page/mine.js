@@ -2,9 +2,9 @@
 
 import { arrange, clockTime, make, money, set, write } from "./dom.js";
 import { model, on } from "./model.js";
+import { outcomeOf, titleOf } from "./outcomes.js";
 import { addView } from "./panel.js";
-import { forget, purchases, repeat, repeats } from "./purchases.js";
-import { outcomeOf } from "./shop.js";
+import { forget, needsAttention, purchases, repeat, repeats } from "./purchases.js";
 
 const rows = new Map(); // by key
 const STATES = { open: "open", order: "bought", refused: "refused" };
@@ -26,10 +26,10 @@ function makeRow({ key, side }) {
 }
 
 function showRow(purchase) {
-  const { key, title, quantity, side, state, price, at } = purchase;
+  const { key, quantity, side, state, price, at } = purchase;
   if (!rows.has(key)) rows.set(key, makeRow(purchase));
   const row = rows.get(key);
-  write(row.title, quantity > 1 ? `${quantity} × ${title}` : title);
+  write(row.title, titleOf(purchase));
   write(row.state, state === "order" && side === "sell" ? "sold" : STATES[state]);
   set(row.state, "class", `state ${state}`);
   const cost = price === undefined ? "" : `, price ${money(price * quantity, model.cluster?.currency)}`;
@@ -39,14 +39,14 @@ function showRow(purchase) {
 }
 
 export function startMine() {
-  const empty = make("p", { class: "soft" }, "Nothing yet. Each purchase stays here with its key.");
+  const empty = make("p", { class: "soft" }, "Nothing yet. This browser keeps your last 50 purchases.");
   const list = make("ul", { class: "purchases" });
   const badge = addView("mine", "Mine", make("div", {}, empty, list), () => show());
   const show = () => {
     const all = purchases();
     arrange(list, all.map(showRow));
     empty.hidden = all.length > 0;
-    badge(all.filter(({ state }) => state === "open").length);
+    badge(all.filter(needsAttention).length);
   };
   on("purchases", show);
 }

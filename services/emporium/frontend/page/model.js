@@ -1,7 +1,8 @@
 // What the page knows of the store, and who wants to hear when it changes.
 //
 // Topics: `cluster` (a new document), `history` (changes, seconds or gaps), `link` (the connection
-// to this frontend), `step` (of a scenario), `purchases`, `path` (the measured way of a purchase).
+// to this frontend), `step` (of a scenario), `purchases`, `placed` (the visitor started a purchase),
+// `path` (the measured way of a purchase).
 
 export const model = {
   cluster: null,

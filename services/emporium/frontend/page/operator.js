@@ -1,10 +1,11 @@
 // Requests that change the store's processes, prices or load: with the operator's token, which
 // stays in this tab, or without one under `--faults`.
 
+import { call, storageName } from "./api.js";
 import { make, write } from "./dom.js";
 import { emit, model } from "./model.js";
 
-const NAME = "emporium.token";
+const NAME = storageName("token");
 let token = "";
 try {
   token = sessionStorage.getItem(NAME) || "";
@@ -24,24 +25,18 @@ export function setToken(text) {
   emit("cluster", model.cluster);
 }
 
-/** Sends a request, with a document if there is one, and perhaps under a key. Returns the answer's document. Raises an Error with what was wrong. */
-export async function operate(method, path, document, key) {
-  const headers = document ? { "Content-Type": "application/json" } : {};
-  if (key) headers["Idempotency-Key"] = key;
+/** Like `call`, with the operator's token. */
+export async function operate(path, expected, options = {}) {
   const sent = token;
-  if (sent) headers.Authorization = `Bearer ${sent}`;
-  const body = document && JSON.stringify(document);
-  const signal = AbortSignal.timeout(15000);
-  const answer = await fetch(path, { method, headers, body, signal });
-  const told = await answer.json().catch(() => ({}));
-  if (answer.ok) return told;
-  const error = new Error(told.detail || told.title || `status ${answer.status}`);
-  error.status = answer.status;
-  if (answer.status === 401) {
-    error.message = sent ? "This isn't the operator's token." : "Only the operator can do that.";
-    if (sent && sent === token) setToken(""); // not one that was given meanwhile
+  try {
+    return await call(path, expected, { ...options, token: sent });
+  } catch (error) {
+    if (error.problem?.status === 401) {
+      error.message = sent ? "This isn't the operator's token." : "Only the operator can do that.";
+      if (sent && sent === token) setToken(""); // not one that was given meanwhile
+    }
+    throw error;
   }
-  throw error;
 }
 
 /** Does what an operator may do. Without the token it is asked for in `place`, and done then. */
@@ -51,8 +46,9 @@ export async function asOperator(place, said, act) {
     await act();
     write(said, "");
   } catch (error) {
-    write(said, error.message);
-    if (error.status !== 401 || place.querySelector("form.token")) return;
+    const { status, detail } = error.problem || {};
+    write(said, status === 401 ? error.message : detail || `Not confirmed: ${error.message}.`);
+    if (status !== 401 || place.querySelector("form.token")) return;
     const form = tokenForm(() => {
       form.remove();
       asOperator(place, said, act);

@@ -1,6 +1,7 @@
 // Orders: the ledger from its newest entry, and a search by number or key.
 
-import { clockTime, make, money, pause, write } from "./dom.js";
+import { having } from "./api.js";
+import { clockTime, itemRows, make, money, pause, write } from "./dom.js";
 import { model } from "./model.js";
 import { operate } from "./operator.js";
 import { addView, isShown } from "./panel.js";
@@ -9,21 +10,24 @@ const PAGE = 25;
 const PERIOD_MS = 3000;
 const COLUMNS = ["Order", "Item", "Pieces", "Price", "Time"];
 
-const get = (path) => operate("GET", path); // a store may show its orders only to the operator
-
-function rowOf({ number, item, quantity, side, price, committed_at: at }) {
+function rowsOf({ number, item, quantity, side, price, committed_at: at }) {
   const pieces = side === "sell" ? `+${quantity}` : quantity;
   const time = clockTime(Date.parse(at), true);
-  const cells = [number, item, pieces, money(price, model.cluster?.currency), time];
-  return make("tr", {}, ...cells.map((text) => make("td", {}, String(text))));
+  const cost = money(price, model.cluster?.currency);
+  return itemRows(item, (id) => [number, id, pieces, cost, time].map((each) => make("td", {}, each)));
 }
 
 /** An order by its number, or what became of a key: a page of one. */
 async function find(text) {
-  const only = async (path) => ({ orders: [await get(path)], next: null });
-  if (/^\d{1,15}$/.test(text)) return only(`/v1/orders/${text}`);
-  const found = await get(`/v1/purchases/${encodeURIComponent(text)}`);
-  if (found.state === "recorded") return only(`/v1/orders/${found.number}?request_id=${text}`);
+  const only = async (path) => {
+    const order = await operate(path, having("number", "request_id", "committed_at"));
+    return { orders: [order], next: null };
+  };
+  if (/^\d{1,15}$/.test(text)) return only(`v1/orders/${text}`);
+  if (!/^[\w.:-]{16,128}$/.test(text)) throw new Error("Enter an order number, or a key from Mine.");
+  const isOwn = (data) => data.request_id === text && data.state;
+  const found = await operate(`v1/purchases/${encodeURIComponent(text)}`, isOwn);
+  if (found.state === "recorded") return only(`v1/orders/${found.number}?request_id=${text}`);
   const reason = found.reason ? `: ${found.reason.replaceAll("_", " ")}` : "";
   throw new Error(`The purchase with this key is ${found.state}${reason}.`);
 }
@@ -45,17 +49,19 @@ export async function startOrders() {
       const found = await load();
       if (own !== last) return;
       next = found.next;
-      rows.replaceChildren(...found.orders.map(rowOf));
+      rows.replaceChildren(...found.orders.flatMap(rowsOf));
       write(said, found.orders.length ? "" : "There are no orders yet.");
     } catch (error) {
       if (own !== last) return;
       if (before === 0) rows.replaceChildren(); // nothing was found
-      write(said, error.message || "no answer");
+      write(said, error.message[0].toUpperCase() + error.message.slice(1));
     }
     older.hidden = !next;
     newest.hidden = before === null;
   };
-  const page = () => get(`/v1/ledger?limit=${PAGE}${before ? `&before=${before}` : ""}`);
+  // A store may show its orders only to the operator.
+  const page = () =>
+    operate(`v1/ledger?limit=${PAGE}${before ? `&before=${before}` : ""}`, having("orders", "next"));
   const turn = (to) => {
     before = to;
     show(page);

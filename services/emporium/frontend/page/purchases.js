@@ -4,16 +4,15 @@
 // A purchase: {key, item, title, quantity, side, at, state, tries, number?, price?, reason?, ms?}.
 // `state` is `open`, `order` or `refused`. One entry of the browser's storage for each, so that two
 // tabs don't overwrite each other's. docs/API.md says which answers close a key.
+// `resumed` marks a purchase that outlived the page that started it, until the visitor acknowledges
+// its outcome.
 
+import { call, rejectsKey, request, storageName } from "./api.js";
 import { pause } from "./dom.js";
 import { emit } from "./model.js";
 
-const PREFIX = "emporium.purchase.";
-// Refusals of the key. Others are about one request, and browsers repeat a lost one by themselves: it
-// may have bought.
-export const REFUSING = [404, 409, 422];
+const PREFIX = storageName("purchase.");
 const REPEATED_MS = 10 * 60 * 1000; // after that only the visitor's click buys
-const ANSWER_MS = 15000;
 const ORPHANED_MS = 15000; // no news of another tab's purchase for so long: it may be closed
 const KEPT = 50;
 
@@ -35,8 +34,8 @@ export const purchases = () =>
     (one, other) => (other.state === "open") - (one.state === "open") || other.at - one.at,
   );
 
-export const openOf = (item) =>
-  purchases().find((each) => each.item === item && each.state === "open");
+/** Whether the visitor may not know the outcome yet. */
+export const needsAttention = ({ state, resumed }) => state === "open" || Boolean(resumed);
 
 /** Whether the page repeats it by itself; else it only asks what became of it. */
 export const repeats = (purchase) => !purchase.foreign && Date.now() - purchase.at < REPEATED_MS;
@@ -63,18 +62,25 @@ export function forget(key) {
 
 /** A new purchase, which the visitor has asked for. */
 export function buy(wanted) {
-  const closed = purchases().filter((each) => each.state !== "open");
+  const closed = purchases().filter((each) => !needsAttention(each));
   for (const old of closed.slice(KEPT - 1)) forget(old.key);
   const purchase = { ...wanted, key: newKey(), at: Date.now(), state: "open", tries: 0 };
   keep(purchase);
   pursue(purchase.key);
-  return purchase;
+  emit("placed");
+}
+
+/** The visitor has seen the outcome of a resumed purchase. */
+export function acknowledge(key) {
+  const purchase = known.get(key);
+  if (purchase?.resumed && purchase.state !== "open") keep({ ...purchase, resumed: false });
 }
 
 /** The visitor wants an old purchase done now, under its key. */
 export function repeat(key) {
   keep({ ...known.get(key), at: Date.now(), foreign: false });
   pursue(key);
+  emit("placed");
 }
 
 /** `catalog;dur=11.6, order;dur=20.3` as an object. */
@@ -87,32 +93,29 @@ function timingsOf(answer) {
 /** "item 3: out of stock" and "out_of_stock" as people read them. */
 const plain = (reason) => (reason || "").replace(/^item \S+: /, "").replaceAll("_", " ");
 
-/** Sends it once. Returns what has become of it: nothing while it is open. */
-async function send({ key, item, quantity, side }) {
-  const started = performance.now();
-  const answer = await fetch("/v1/orders", {
-    method: "POST",
-    headers: { "Content-Type": "application/json", "Idempotency-Key": key },
-    body: JSON.stringify({ item, quantity, side }),
-    signal: AbortSignal.timeout(ANSWER_MS),
-  });
-  const told = await answer.json();
-  const ms = performance.now() - started;
-  if (answer.ok) {
-    if (answer.status === 201) emit("path", { ms, timings: timingsOf(answer), number: told.number });
-    return { state: "order", number: told.number, price: told.price, ms };
+/** Sends one attempt and returns the outcome. Throws RequestError if the outcome is unknown. */
+async function send({ key, item, quantity, side, at }) {
+  const isOwnOrder = (order) =>
+    Number.isInteger(order.number) &&
+    order.request_id === key && order.item === item && order.quantity === quantity && order.side === side;
+  try {
+    const options = { method: "POST", body: { item, quantity, side }, key };
+    const { data, response } = await request("v1/orders", isOwnOrder, options);
+    if (response.status === 201) emit("path", { timings: timingsOf(response) });
+    return { state: "order", number: data.number, price: data.price, ms: Date.now() - at };
+  } catch (error) {
+    if (rejectsKey(error, key, item)) return { state: "refused", reason: plain(error.message) };
+    throw error;
   }
-  if (REFUSING.includes(answer.status)) return { state: "refused", reason: plain(told.detail) };
-  return { why: told.detail || told.title };
 }
 
 /** Asks what became of it, without buying. */
 async function lookUp({ key }) {
-  const answer = await fetch(`/v1/purchases/${key}`, { signal: AbortSignal.timeout(ANSWER_MS) });
-  const found = answer.ok ? await answer.json() : {};
-  if (found.state === "recorded") return { state: "order", number: found.number };
+  const found = await call(`v1/purchases/${key}`, (data) => data.request_id === key && data.state);
+  const { number } = found;
+  if (found.state === "recorded" && Number.isInteger(number)) return { state: "order", number };
   if (found.state === "refused") return { state: "refused", reason: plain(found.reason) };
-  return { why: answer.ok ? "the store doesn't know it" : "the store can't say" };
+  return { why: "the store doesn't know it" };
 }
 
 /** Asks until the outcome is known. */
@@ -121,17 +124,21 @@ async function pursue(key) {
   pursued.add(key);
   for (let wait = 400; known.get(key)?.state === "open"; wait = Math.min(5000, wait * 1.6)) {
     const purchase = known.get(key);
-    let outcome = { why: "this frontend doesn't answer" };
-    try {
-      outcome = await (repeats(purchase) ? send(purchase) : lookUp(purchase));
-    } catch (error) {
-      // No answer: the purchase may have happened, so the same key is asked again.
-    }
+    const attempt = repeats(purchase) ? send(purchase) : lookUp(purchase);
+    // After an error the purchase may have happened, so the same key is tried again.
+    const outcome = await attempt.catch((error) => ({ why: error.message }));
     if (!known.has(key)) break;
     keep({ ...known.get(key), ...outcome, tries: purchase.tries + 1 });
     if (!outcome.state) await pause(wait);
   }
   pursued.delete(key);
+}
+
+/** Continues a purchase that another page started. */
+function takeOver(key) {
+  if (pursued.has(key)) return;
+  keep({ ...known.get(key), resumed: true });
+  pursue(key);
 }
 
 function takeStored(name, text) {
@@ -153,7 +160,7 @@ export function resume() {
     // The browser has no storage.
   }
   unpack();
-  for (const { key, state } of known.values()) if (state === "open") pursue(key);
+  for (const { key, state } of known.values()) if (state === "open") takeOver(key);
   emit("purchases", null);
 }
 
@@ -164,21 +171,24 @@ addEventListener("storage", ({ key, newValue }) => {
   else known.delete(own);
   const taken = known.get(own);
   if (taken?.state === "open") {
-    setTimeout(() => known.get(own) === taken && pursue(own), ORPHANED_MS);
+    setTimeout(() => known.get(own) === taken && takeOver(own), ORPHANED_MS);
   }
   emit("purchases", null);
 });
 
-// Open purchases go along when the page moves to another frontend, whose storage is another one.
+// Purchases go along when the page moves to another frontend, whose storage is another one.
 // They travel in the fragment, which isn't sent. A cookie proves that this page wrote it; another
 // site's link could otherwise buy here. Without the proof the page only asks for the outcome.
 const PROOF = "emporium-moved";
 
+const proofInCookie = () => document.cookie.match(`(?:^|; )${PROOF}=([0-9a-f]{32})`)?.[1];
+
 export function luggage() {
-  const proof = newKey();
+  const proof = proofInCookie() || newKey(); // several tabs may move at once
   document.cookie = `${PROOF}=${proof}; Max-Age=60; Path=/; SameSite=Strict`;
   const open = purchases().filter(({ state }) => state === "open");
-  return `moved=${encodeURIComponent(JSON.stringify({ proof, open }))}`;
+  const closed = purchases().filter(({ state }) => state !== "open");
+  return `moved=${encodeURIComponent(JSON.stringify({ proof, open, closed }))}`;
 }
 
 function unpack() {
@@ -186,14 +196,14 @@ function unpack() {
   if (!fragment.startsWith("moved=")) return;
   history.replaceState(null, "", location.pathname);
   try {
-    const { proof, open } = JSON.parse(decodeURIComponent(fragment.slice(6)));
-    const proven = document.cookie.split("; ").includes(`${PROOF}=${proof}`);
-    document.cookie = `${PROOF}=; Max-Age=0; Path=/; SameSite=Strict`;
+    const { proof, open, closed = [] } = JSON.parse(decodeURIComponent(fragment.slice(6)));
+    const proven = Boolean(proof) && proof === proofInCookie();
+    if (proven) closed.forEach(keep); // replaces what an earlier visit here left open
     for (const each of open) {
-      if (/^[0-9a-f]{32}$/.test(each.key) && !known.has(each.key)) {
-        const title = proven ? String(each.title) : `item ${each.item}`;
-        keep({ ...each, title, tries: 0, state: "open", foreign: !proven });
-      }
+      const { key, item, quantity, side, at } = each;
+      if (!/^[0-9a-f]{32}$/.test(key) || known.has(key)) continue;
+      const unproven = { key, item, quantity, side, at, title: `item ${item}`, foreign: true };
+      keep({ ...(proven ? each : unproven), tries: 0, state: "open" });
     }
   } catch (error) {
     // Not written by this page.

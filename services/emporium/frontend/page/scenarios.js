@@ -1,5 +1,7 @@
 // Scenarios: each can be played against this store; its captions are shown on the map.
 
+import { call, having } from "./api.js";
+import { confirmOrders } from "./confirm.js";
 import { announce, byId, make, set, write } from "./dom.js";
 import { on } from "./model.js";
 import { asOperator, operate } from "./operator.js";
@@ -30,8 +32,11 @@ export function startScenarios() {
   const list = make("ol", { class: "scenarios" });
   const said = make("p", { class: "said", role: "status" });
   const place = make("div", {}, said); // the token's form comes here, too
-  const play = (number) =>
-    asOperator(place, said, () => operate("POST", `/v1/scenarios/${number}`));
+  const play = async (number) => {
+    if (!(await confirmOrders(`Play scenario ${number}?`))) return;
+    const start = () => operate(`v1/scenarios/${number}`, having("number"), { method: "POST" });
+    await asOperator(place, said, start);
+  };
   const row = ({ number, name: id, teaches, playable }) => {
     const name = id[0].toUpperCase() + id.slice(1).replaceAll("-", " ");
     names.set(number, name);
@@ -43,12 +48,11 @@ export function startScenarios() {
   const load = async () => {
     if (list.children.length) return;
     try {
-      const answer = await fetch("/v1/scenarios", { signal: AbortSignal.timeout(5000) });
-      const found = await answer.json();
-      if (!answer.ok) throw new Error(found.detail);
+      const found = await call("v1/scenarios", (data) => data[0]?.teaches);
       list.replaceChildren(...found.map(row));
+      write(said, "");
     } catch (error) {
-      write(said, `The scenarios can't be read now: ${error.message || "no answer"}`);
+      write(said, `The scenarios can't be read now: ${error.message}.`);
     }
   };
   addView("scenarios", "Scenarios", make("div", {}, place, list), load);

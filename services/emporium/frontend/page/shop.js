@@ -1,37 +1,36 @@
 // The shop: items that change in place, and a purchase whose answer is beside its button.
 
-import { arrange, byId, count, duration, make, money, pause, plural, set, write } from "./dom.js";
+import { call, having, rejectsKey } from "./api.js";
+import { arrange, byId, count, make, money, pause, plural, set, write } from "./dom.js";
 import { model, on } from "./model.js";
 import { isOperator, operate, tokenForm } from "./operator.js";
+import { resumedNotices, showOutcome } from "./outcomes.js";
 import { addView, isShown } from "./panel.js";
-import { buy, newKey, openOf, REFUSING } from "./purchases.js";
+import { acknowledge, buy, needsAttention, newKey, purchases } from "./purchases.js";
 
 const RESTOCK = 10;
 const PERIOD_MS = 2500;
 const QUICK_MS = 500;
-const PAST = { buy: "bought", sell: "sold" };
+const RECENT_MS = 60000; // an order may have completed unseen just before a reload
 const cards = new Map(); // by item: its elements and the latest item
-const told = new Map(); // by item: its newest purchase of this page
-let items = [];
+const lines = new Map(); // by key: the outcome of each purchase that is shown at its card
+const loadedAt = Date.now();
+let items = null; // until the first read
 let pages = 1; // so many are shown
-let newest = 0; // the reading that was begun last; an older one that ends later is left out
+let reading = false;
+let outdated = false; // something changed during the current read
 
 const find = make("input", { type: "search", id: "find", placeholder: "Title, topic, number" });
 const pieces = make("input", { type: "number", id: "pieces", min: 1, max: 1000, value: 1 });
 const list = make("ul", { class: "items" });
 const more = make("button", { type: "button", class: "quiet", hidden: "" }, "More items");
-const trouble = make("p", { class: "said", role: "status" });
+const trouble = make("p", { class: "said", role: "status" }, "Loading items …");
+const nothing = make("p", { class: "said", id: "nothing", role: "status" });
 const operator = make("div", { class: "operator" });
 
 const quantity = () => Math.min(1000, Math.max(1, Math.floor(Number(pieces.value)) || 1));
 
-/** What became of the newest purchase, as people read it. */
-export function outcomeOf({ state, number, reason, side, tries, why, ms }) {
-  if (state === "order") return `Order ${number}${ms ? `, after ${duration(ms)}` : ""}`;
-  if (state === "refused") return `Not ${PAST[side]}: ${reason}`;
-  if (!tries) return side === "sell" ? "Selling …" : "Buying …";
-  return `Still open after ${plural(tries, "try", "tries")}: ${why || "no answer"}`;
-}
+const purchasesOf = (card) => purchases().filter(({ item }) => item === card.item.item);
 
 let clicked = null;
 /** A double click, a double tap and a held key are one wish: the rest of it doesn't buy. */
@@ -49,27 +48,42 @@ function takeOnce(buttons) {
   });
 }
 
-function place(card, side) {
-  const { item, title } = card.item;
-  told.set(item, buy({ item, title, side, quantity: quantity() }).key);
+/** Replaces the finished purchases at a card with a note, which may be empty. */
+function showNote(card, text) {
+  for (const each of purchasesOf(card)) if (!needsAttention(each)) lines.delete(each.key);
+  write(card.note, text);
+  showOutcomes(card);
 }
 
-/** Asks before it buys an item of which a purchase is open. */
+function place(card, side) {
+  const { item, title } = card.item;
+  for (const { key } of purchasesOf(card)) acknowledge(key);
+  buy({ item, title, side, quantity: quantity() });
+  card.said.scrollIntoView({ block: "nearest" });
+}
+
+/** Asks first if a purchase of this item is open, or became an order that the visitor may have missed. */
 function ask(card, side) {
-  const open = openOf(card.item.item);
-  if (!open) return place(card, side);
+  const earlier = purchasesOf(card).find((each) => needsAttention(each) && each.state !== "refused");
+  if (!earlier) return place(card, side);
+  const open = earlier.state === "open";
   const done = (another) => {
     card.question.replaceChildren();
     card[side].focus();
     if (another) place(card, side);
+    else acknowledge(earlier.key);
   };
-  const wait = make("button", { type: "button", click: () => done(false) }, "Wait for it");
+  const decline = open ? "Wait for it" : "No, thanks";
+  const wait = make("button", { type: "button", click: () => done(false) }, decline);
   const another = make(
     "button",
     { type: "button", class: "quiet", click: () => done(true) },
     side === "sell" ? "Sell another" : "Buy another",
   );
-  const text = "Wait for this one, or buy another?";
+  const text = open
+    ? `Wait for this one, or ${side} another?`
+    : `You already have order ${earlier.number} for this item. Do you want to ${side} another?`;
+  card.askedAbout = earlier;
   card.question.replaceChildren(make("p", { role: "alert" }, text), wait, another);
   wait.focus();
   return undefined;
@@ -77,17 +91,22 @@ function ask(card, side) {
 
 /** Until the outcome is known a further click repeats the same change. */
 async function restock(card) {
-  write(card.said, "Restocking …");
+  showNote(card, "Restocking …");
   card.key ||= newKey();
+  const { key, item: { item } } = card;
+  const isOwn = (data, { headers }) => data.item === item && headers.get("Idempotency-Key") === key;
+  const settle = (text) => {
+    if (card.key === key) card.key = null;
+    showNote(card, text);
+  };
   try {
-    const path = `/v1/items/${encodeURIComponent(card.item.item)}`;
-    const changed = await operate("PATCH", path, { restock: RESTOCK }, card.key);
-    card.key = null;
-    write(card.said, `${RESTOCK} more`);
-    showItem(card, changed);
+    const options = { method: "PATCH", body: { restock: RESTOCK }, key };
+    showItem(card, await operate(`v1/items/${encodeURIComponent(item)}`, isOwn, options));
+    settle(`${RESTOCK} more`);
   } catch (error) {
-    if (REFUSING.includes(error.status)) card.key = null;
-    write(card.said, error.message);
+    if (rejectsKey(error, key, item)) settle(`Not restocked: ${error.message}`);
+    else if (error.problem?.status === 401) showNote(card, error.message);
+    else showNote(card, `Restock not confirmed: ${error.message}. It is safe to click again.`);
   }
 }
 
@@ -103,17 +122,23 @@ function makeCard(item) {
   card.title = make("h3");
   card.about = make("p", { class: "soft" });
   card.price = make("p", { class: "price" });
-  card.said = make("p", { class: "said", role: "status", tabindex: -1 });
+  card.stock = make("p", { class: "stock" });
+  card.note = make("p");
+  card.said = make("div", { class: "said", role: "status", tabindex: -1 });
   card.question = make("div", { class: "question" });
-  const about = make("div", { class: "about" }, card.price, card.about, card.restock);
-  const what = make("div", { class: "what" }, card.title, about);
+  const offer = make("div", { class: "offer" }, card.price, card.stock, card.restock);
   const buttons = make("div", { class: "buttons" }, card.sell, card.buy);
-  card.root.append(what, buttons, card.said, card.question);
+  card.root.append(card.title, card.about, offer, buttons, card.said, card.question);
   takeOnce(buttons);
   takeOnce(card.question);
   card.question.addEventListener("keydown", ({ key }) => {
     if (key === "Escape") card.question.querySelector("button")?.click();
   });
+  const [last] = purchasesOf(card);
+  if (last?.state === "order" && last.at + (last.ms || 0) > loadedAt - RECENT_MS) {
+    lines.set(last.key, make("p"));
+  }
+  showOutcomes(card);
   return card;
 }
 
@@ -123,7 +148,10 @@ function showItem(card, item = card.item) {
   const left = card.soldOut ? "sold out" : `${count(item.stock)} left`;
   const many = quantity() > 1 ? ` ${quantity()}` : "";
   write(card.title, item.title);
-  write(card.about, item.title === item.item ? left : `${left} · ${item.topic}`);
+  const topic = item.topic !== model.cluster?.edition && item.topic; // the default says nothing
+  const id = item.title !== item.item && `#${item.item}`;
+  write(card.about, [topic, id].filter(Boolean).join(" · "));
+  write(card.stock, left);
   write(card.price, money(item.price, model.cluster?.currency));
   write(card.buy, `Buy${many}`);
   write(card.sell, `Sell${many}`);
@@ -137,43 +165,55 @@ function showItem(card, item = card.item) {
 }
 
 function showItems() {
+  if (!items) return;
   const words = find.value.trim().toLowerCase();
-  const fits = (item) => `${item.item} ${item.title} ${item.topic}`.toLowerCase().includes(words);
+  const fits = (item) => `#${item.item} ${item.title} ${item.topic}`.toLowerCase().includes(words);
   for (const item of items) {
     if (!cards.has(item.item)) cards.set(item.item, makeCard(item));
     showItem(cards.get(item.item), item);
   }
-  arrange(list, items.filter(fits).map((item) => cards.get(item.item).root));
+  const matches = items.filter(fits);
+  arrange(list, matches.map((item) => cards.get(item.item).root));
+  write(nothing, matches.length ? "" : nothingFound());
 }
 
-async function read(after) {
-  const path = after ? `/v1/items?after=${encodeURIComponent(after)}` : "/v1/items";
-  const answer = await fetch(path, { signal: AbortSignal.timeout(4500) });
-  const page = await answer.json();
-  if (!answer.ok) throw new Error(page.detail);
-  return page;
+function nothingFound() {
+  if (!items.length) return "This store has no items.";
+  const text = `Nothing found for “${find.value.trim()}”`;
+  if (more.hidden) return `${text}.`;
+  return `${text} in the first ${plural(items.length, "item")}. Load more items to search further.`;
 }
 
 /** Reads all pages that are shown. */
-async function refresh() {
-  newest += 1;
-  const own = newest;
+async function readItems() {
   try {
     const found = [];
     let next = null;
     for (let page = 0; page < pages && (next || !page); page += 1) {
-      const part = await read(next);
+      const path = next ? `v1/items?after=${encodeURIComponent(next)}` : "v1/items";
+      const part = await call(path, having("items", "next", "commit_index"));
       found.push(...part.items);
       next = part.next;
     }
-    if (own !== newest) return;
     items = found;
     more.hidden = !next;
     showItems();
     write(trouble, "");
   } catch (error) {
-    write(trouble, `The items can't be read now: ${error.message || "no answer"}`);
+    write(trouble, `The items can't be read now: ${error.message}.`);
   }
+}
+
+/** One read at a time: at a slow store, overlapping reads would use up the browser's connections. */
+async function refresh() {
+  outdated = true;
+  if (reading) return;
+  reading = true;
+  while (outdated) {
+    outdated = false;
+    await readItems();
+  }
+  reading = false;
 }
 
 function readMore() {
@@ -181,17 +221,26 @@ function readMore() {
   refresh();
 }
 
-/** The answer to a purchase is shown beside its button. */
-function showPurchase(purchase) {
-  if (!purchase || told.get(purchase.item) !== purchase.key) return;
-  const card = cards.get(purchase.item);
-  write(card.said, outcomeOf(purchase));
-  set(card.said, "class", `said ${purchase.state}`);
-  if (purchase.state !== "open") {
-    if (card.question.contains(document.activeElement)) card.said.focus();
-    card.question.replaceChildren();
-    refresh();
+/** Shows the outcomes of a card's purchases beside its button, and ends an outdated question. */
+function showOutcomes(card) {
+  const shown = purchasesOf(card).filter(({ key }) => lines.has(key));
+  const nodes = shown.map((purchase) => showOutcome(lines.get(purchase.key), purchase));
+  arrange(card.said, card.note.textContent ? [...nodes, card.note] : nodes);
+  const subject = shown.find(({ key }) => key === card.askedAbout?.key);
+  if (subject && needsAttention(subject) && subject.state === card.askedAbout.state) return;
+  if (card.question.contains(document.activeElement)) card.said.focus();
+  card.question.replaceChildren();
+}
+
+/** `changed` is null when any purchase may have changed, for example in another tab. */
+function showPurchases(changed) {
+  for (const { key, item } of purchases().filter(needsAttention)) {
+    if (lines.has(key)) continue;
+    lines.set(key, make("p"));
+    if (cards.has(item)) showNote(cards.get(item), "");
   }
+  for (const [item, card] of cards) if (!changed || changed.item === item) showOutcomes(card);
+  if (changed && changed.state !== "open") refresh();
 }
 
 function showOperator() {
@@ -211,15 +260,16 @@ export async function startShop() {
     { class: "fields" },
     ...[make("label", { for: "find" }, "Find"), find, make("label", { for: "pieces" }, "Pieces"), pieces],
   );
-  const view = make("div", { class: "shop" }, fields, trouble, list, more, operator);
+  const notices = resumedNotices(() => view.focus());
+  const view = make("div", { class: "shop" }, notices, fields, trouble, nothing, list, more, operator);
   addView("shop", "Shop", view, refresh);
   find.addEventListener("input", showItems);
   pieces.addEventListener("input", showItems);
   more.addEventListener("click", readMore);
-  on("purchases", showPurchase);
+  on("purchases", showPurchases);
   on("cluster", showOperator);
   for (;;) {
     await pause(PERIOD_MS);
-    if (isShown("shop") && byId("panel").offsetParent) await refresh();
+    if (!reading && isShown("shop") && byId("panel").offsetParent) await refresh();
   }
 }

@@ -117,16 +117,18 @@ function gapsOf({ now, start }) {
 }
 
 function drawGaps(gaps, { x, width }, height) {
-  let free = LABEL;
-  return gaps.flatMap(({ from, to }) => {
+  const labels = []; // where two labels would overlap, the longer gap keeps its own
+  const longestFirst = [...gaps].sort((one, other) => other.to - other.from - (one.to - one.from));
+  return longestFirst.flatMap(({ from, to }) => {
     const left = x(from);
     const wide = Math.max(3, x(to) - left);
     const bar = draw("rect", { class: "gap", x: left, y: TOP - 3, width: wide, height: height + 3 });
     const text = duration(to - from);
     const needed = text.length * 8;
     const middle = Math.min(Math.max(left + wide / 2, LABEL + needed / 2), width - needed / 2);
-    if (middle - needed / 2 < free) return [bar];
-    free = middle + needed / 2 + 6;
+    const overlaps = (label) => Math.abs(label.middle - middle) < (label.needed + needed) / 2 + 6;
+    if (labels.some(overlaps)) return [bar];
+    labels.push({ middle, needed });
     return [bar, draw("text", { class: "stop", x: middle, y: 11, "text-anchor": "middle" }, text)];
   });
 }

@@ -1,0 +1,95 @@
+// Requests to the store. A proxy, gateway or login page may respond in its place, so a response
+// counts only if it is the expected document or one of the store's problem documents.
+//
+// Paths are relative to the page, which a reverse proxy may serve under a sub-path.
+
+import { model } from "./model.js";
+
+/** The path under which the store is served: "/" or, for example, "/shop/". */
+export const BASE = new URL(".", location.href).pathname;
+
+/** A name in the browser's storage. Stores under different sub-paths of one origin share none. */
+export const storageName = (name) => `emporium${BASE === "/" ? "" : BASE}.${name}`;
+
+const PROBLEM = "urn:emporium:problem:";
+const DEFAULT_TIMEOUT_MS = 5000; // the store's deadline, until the cluster document states it
+const NETWORK_MS = 10000;
+
+/** A failed request. The message is for visitors; `problem` is set if the store itself responded. */
+export class RequestError extends Error {
+  constructor(message, problem = null) {
+    super(message);
+    this.problem = problem;
+  }
+}
+
+/** The details of transient errors are written for programmers, so visitors get a summary. */
+function describe({ status, detail, title }) {
+  if (status === 429) return "too many requests";
+  return status >= 500 ? "the store is temporarily unavailable" : detail || title;
+}
+
+/** Fetches a response and its body. The deadline is evaluated while waiting, because the first
+ * requests start before the cluster document says how slow this store may be. */
+async function exchange(path, options, timeoutMs) {
+  const started = performance.now();
+  const controller = new AbortController();
+  const timer = setInterval(() => {
+    const storeMs = model.cluster?.request_timeout_ms ?? DEFAULT_TIMEOUT_MS;
+    if (performance.now() - started > (timeoutMs ?? storeMs + NETWORK_MS)) controller.abort();
+  }, 250);
+  try {
+    const response = await fetch(path, { ...options, redirect: "manual", signal: controller.signal });
+    return [response, await response.text()];
+  } catch (error) {
+    const late = controller.signal.aborted;
+    throw new RequestError(late ? "the store did not respond in time" : "the store cannot be reached");
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+function parse(text) {
+  try {
+    return JSON.parse(text) ?? {};
+  } catch (error) {
+    return {};
+  }
+}
+
+/** Sends a request and returns {data, response}. `expected(data, response)` recognizes the store's
+ * successful response to it. Throws RequestError for anything else. */
+export async function request(path, expected, { method = "GET", body, key, token, timeoutMs } = {}) {
+  const headers = {};
+  if (method !== "GET") headers["Emporium-Same-Origin"] = "1"; // see http/cross_site.py
+  if (body) headers["Content-Type"] = "application/json";
+  if (key) headers["Idempotency-Key"] = key;
+  if (token) headers.Authorization = `Bearer ${token}`;
+  const options = { method, headers, body: JSON.stringify(body) };
+  const [response, text] = await exchange(path, options, timeoutMs);
+  const data = parse(text);
+  if (response.ok && expected(data, response)) return { data, response };
+  if (String(data.type).startsWith(PROBLEM) && data.status === response.status) {
+    throw new RequestError(describe(data), data);
+  }
+  const kind = response.type === "opaqueredirect" ? "a redirect" : `HTTP ${response.status}`;
+  throw new RequestError(`another server responded instead of the store (${kind})`);
+}
+
+/** Like `request`, but returns only the document. */
+export const call = async (...parts) => (await request(...parts)).data;
+
+/** Recognizes a document by its fields. */
+export const having = (...fields) => (data) => fields.every((field) => data[field] !== undefined);
+
+const REJECTIONS = { 404: "not-found", 409: "out-of-stock", 422: "conflict" };
+
+/** Whether the store rejected this idempotency key for good. Other problems concern one attempt,
+ * and an earlier attempt may have succeeded. */
+export function rejectsKey({ problem }, key, item) {
+  if (!problem?.definite || problem.type !== PROBLEM + REJECTIONS[problem.status]) return false;
+  if (problem.request_id !== undefined) return problem.request_id === key;
+  // Older frontends and restocks name no key. An unknown path is also `not-found`.
+  if (problem.status === 404) return problem.detail === `there is no item ${item}`;
+  return (/^item (\S+): /.exec(problem.detail)?.[1] ?? item) === item;
+}
