@@ -2,59 +2,120 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+import os
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
 from pathlib import Path
 
-from emporium.admin.replay import PAGE_ROWS_OF_FILE, ReplayedState, read_log, replay
+from emporium.admin.replay import PAGE_ROWS_OF_FILE, DamagedState, ReplayedState, read_log, replay
 from emporium.catalog.inventory import view_of
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts.edition import Edition
+from emporium.contracts.json_text import BadState
 from emporium.contracts.tables import Table, item_lines, order_lines
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.orders_files import sha256_of
+from emporium.ops.errors import JournalError
+from emporium.ops.files import sync_file
 
 Progress = Callable[[str], None]
+TEXT_COLUMNS = ("title", "topic")
+DESIGNS_WITH_ITEM_FILES = ("002", "003", "004")
+BOM = "\ufeff"  # without it, Excel reads a CSV file in the system's legacy encoding
 
 
 def table_of(
-    folder: StoreFolder, name: str, edition: Edition, progress: Progress = lambda _: None
+    folder: StoreFolder,
+    name: str,
+    edition: Edition,
+    progress: Progress = lambda _: None,
+    *,
+    like: str = "",
 ) -> tuple[str, Iterator[str]]:
-    """The path of a replica's table, from the folder of all, and its text in pieces, replayed from
-    the journal. Raises LocalError."""
+    """The relative path of a replica's table, and its text in chunks, replayed from the journal.
+    `like` is the store's course design. Raises LocalError, also while iterating."""
     role, _, number = name.partition("-")
-    state = replay(role, read_log(name, folder.replica(name)))
-    is_catalog = isinstance(state.machine, CatalogState)
-    table = edition.items_table if is_catalog else edition.orders_table
-    shown: Progress = lambda text: progress(text and f"{name}: {text}")  # noqa: E731
-    return f"{role}{number}/{table.file}", _texts(state, table, shown)
-
-
-def _texts(state: ReplayedState, table: Table, progress: Progress) -> Iterator[str]:
-    yield table.header
+    log = read_log(name, folder.replica(name))
+    if not log.report.whole:
+        raise LocalError(f"{name}: {'; '.join(log.report.problems)}")
+    state = replay(role, log)
     if isinstance(state.machine, CatalogState):
-        yield item_lines(table, [view_of(item, 0) for item in state.machine.inventory.all()])
-        return
+        table, texts = edition.items_table, _items(state.machine, edition, like)
+    else:
+        table, texts = edition.orders_table, _orders(state, edition.orders_table, progress)
+    return f"{role}{number}/{table.file}", texts
+
+
+def _items(catalog: CatalogState, edition: Edition, like: str) -> Iterator[str]:
+    items = [view_of(item, 0) for item in catalog.inventory.all()]
+    table = edition.items_table
+    implied = all((view.title, view.topic) == (view.item, edition.name) for view in items)
+    if not (implied and like in DESIGNS_WITH_ITEM_FILES):
+        added = tuple(column for column in TEXT_COLUMNS if column not in table.columns)
+        table = replace(table, columns=table.columns + added)
+    text = table.header + item_lines(table, items)
+    yield text if text.isascii() else BOM + text
+
+
+def _orders(state: ReplayedState, table: Table, progress: Progress) -> Iterator[str]:
+    yield table.header
     length = state.sales.length
-    for after in range(0, length, PAGE_ROWS_OF_FILE):
-        progress(f"{after:,} of {length:,}")
-        yield order_lines(table, state.sales.after(after, length, PAGE_ROWS_OF_FILE))
-    progress("")
+    try:
+        for after in range(0, length, PAGE_ROWS_OF_FILE):
+            progress(f"{state.name}: {after:,} of {length:,}")
+            yield order_lines(table, state.sales.after(after, length, PAGE_ROWS_OF_FILE))
+    except (JournalError, BadState, LookupError) as error:
+        raise DamagedState(state.name, error) from None
+    finally:
+        progress("")
 
 
 def export(
-    folder: StoreFolder, names: list[str], edition: Edition, target: Path, progress: Progress
+    folder: StoreFolder,
+    names: list[str],
+    edition: Edition,
+    target: Path,
+    progress: Progress,
+    *,
+    like: str = "",
 ) -> Iterator[str]:
     """Write the tables of these replicas into `target`, whether the store runs or not. Yields a
-    line for each. Raises LocalError and OSError."""
+    line for each file. After trying every replica, raises LocalError if any has failed."""
+    failures = []
     for name in names:
         try:
-            place, texts = table_of(folder, name, edition, progress)
+            place, texts = table_of(folder, name, edition, progress, like=like)
+            _write(target / place, texts)
         except LocalError as error:
-            yield str(error)
-            continue
-        path = target / place
+            failures.append(str(error))
+        else:
+            yield f"{target / place}  sha256 {sha256_of(target / place)}"
+    if failures:
+        summary = f"exported {len(names) - len(failures)} of {len(names)} replicas"
+        raise LocalError(
+            "\n  ".join([summary, *failures]),
+            f"any earlier files of the failed replicas in {target} are unchanged",
+        )
+
+
+def _write(path: Path, texts: Iterable[str]) -> None:
+    """Replace a file atomically. As with a plain write, it follows a symbolic link and keeps the
+    file's permissions. Raises LocalError."""
+    real = Path(os.path.realpath(path))
+    temporary = real.with_name(f".{real.name}.{os.getpid()}")
+    try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        with path.open("w", encoding="utf-8") as file:
-            file.writelines(texts)
-        yield f"{path}  sha256 {sha256_of(path)}"
+        if real.exists() and not real.is_file():
+            raise LocalError(f"{path}: not a regular file")
+        try:
+            with temporary.open("w", encoding="utf-8") as file:
+                if real.exists():
+                    temporary.chmod(real.stat().st_mode)
+                file.writelines(texts)
+            sync_file(temporary)
+            temporary.replace(real)
+        finally:
+            temporary.unlink(missing_ok=True)
+    except OSError as error:
+        raise LocalError(f"{path}: {error.strerror}") from None

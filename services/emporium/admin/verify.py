@@ -61,6 +61,19 @@ def read_logs(
     return [read(name) for name in names]
 
 
+def read_groups(
+    folder: StoreFolder, names: dict[str, list[str]], progress: Progress, *, every_row: bool
+) -> dict[str, list[ReplicaLog]]:
+    """The journals of both groups. The orders are read first, so that the catalog's ledger includes
+    them all even while the store sells."""
+    logs = {
+        role: read_logs(folder, names[role], progress, every_row=every_row)
+        for role in ("order", "catalog")
+    }
+    progress("")
+    return logs
+
+
 def fetching_rows(replicas: Iterable[Endpoint]) -> dict[str, str]:
     """Those of these replicas that fetch their rows from others, and how far they are: they have no
     journal yet, or one without a state."""

@@ -7,6 +7,12 @@ import sys
 from pathlib import Path
 
 from emporium.admin import store_backup
+from emporium.admin.standalone import (
+    DEFAULT_ROOT,
+    StandaloneFolder,
+    find_standalone,
+    replica_directories,
+)
 from emporium.admin.tables import export
 from emporium.admin.verify import (
     check_journals,
@@ -15,7 +21,7 @@ from emporium.admin.verify import (
     compare_running,
     fetching_rows,
     members_of,
-    read_logs,
+    read_groups,
 )
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, folder_of, store_in
@@ -23,10 +29,12 @@ from emporium.client import html_report
 from emporium.client.cluster import GROUPS
 from emporium.client.conservation import Finding
 from emporium.client.report import Report, ScenarioResult, plural
-from emporium.editions import find_edition
-from emporium.local.errors import CommandLineError
+from emporium.contracts.edition import Edition
+from emporium.editions import EditionError, find_edition
+from emporium.local.errors import CommandLineError, LocalError
+from emporium.local.folder import StoreFolder
 from emporium.local.modes import add_mode
-from emporium.local.orders_files import compare_orders_files
+from emporium.local.orders_files import compare_files, compare_orders_files
 
 
 def register(commands: Commands) -> None:
@@ -52,9 +60,31 @@ def register(commands: Commands) -> None:
     restore.set_defaults(run=restore_store)
 
 
-def verify_store(arguments: argparse.Namespace, console: Console) -> int:
-    """Check the journals, compare the replicas, print the findings. Exit code 1 when one fails."""
+def _data_of(arguments: argparse.Namespace) -> StoreFolder:
+    """The store that `up` has made in the data directory, otherwise the replicas that were started
+    by hand there, or without `--data` in ./data."""
     folder = folder_of(arguments)
+    if not folder.store_file.exists():
+        return find_standalone(folder.root if arguments.data else DEFAULT_ROOT) or folder
+    if not arguments.data and replica_directories(DEFAULT_ROOT):
+        Console(sys.stderr).line(
+            f"Using {folder.root}. For the services started by hand, add --data {DEFAULT_ROOT}.",
+            "yellow",
+        )
+    return folder
+
+
+def _edition(name: str) -> Edition:
+    try:
+        return find_edition(name)
+    except EditionError as error:
+        raise LocalError(str(error)) from None
+
+
+def _check_store(
+    folder: StoreFolder, arguments: argparse.Namespace, console: Console
+) -> list[Finding]:
+    """Check a store that `up` has made, by its processes if all of them run."""
     store = store_in(folder)
     members = members_of(folder, store)
     launcher = members.launcher
@@ -63,9 +93,7 @@ def verify_store(arguments: argparse.Namespace, console: Console) -> int:
     )
     fetching = fetching_rows(replicas)
     names = {role: [n for n in members.names[role] if n not in fetching] for role in GROUPS}
-    shown = console.progress
-    logs = {role: read_logs(folder, names[role], shown, every_row=arguments.all) for role in GROUPS}
-    shown("")
+    logs = read_groups(folder, names, console.progress, every_row=arguments.all)
     findings = [
         Finding(f"{name} isn't compared", passed=True, detail=how_far)
         for name, how_far in fetching.items()
@@ -86,9 +114,39 @@ def verify_store(arguments: argparse.Namespace, console: Console) -> int:
         findings += [found for role in GROUPS for found in compare_journals(role, logs[role])]
         findings += compare_groups(logs)
         running = False
-    edition = find_edition(store["edition"])
-    file = edition.orders_table.file
-    findings += compare_orders_files(folder, names["order"], file, running=running)
+    file = _edition(store["edition"]).orders_table.file
+    return findings + compare_orders_files(folder, names["order"], file, running=running)
+
+
+def _check_standalone(
+    folder: StandaloneFolder, arguments: argparse.Namespace, console: Console
+) -> list[Finding]:
+    """Check replicas that were started by hand, by their files alone."""
+    names = {role: folder.names(role) for role in GROUPS}
+    logs = read_groups(folder, names, console.progress, every_row=arguments.all)
+    walked = "entry and every sale" if arguments.all else "entry"
+    findings = [found for role in GROUPS for found in check_journals(logs[role])]
+    if folder.single:
+        console.line(f"Checked: every {walked} of one journal, without comparing it to others.")
+        return findings
+    console.line(f"Checked: every {walked} of each journal in {folder.root}; the replayed state.")
+    if not all(path.exists() for path in folder.directories.values()):
+        console.line("If some replicas are elsewhere, give --data the directory of one replica.")
+    findings += [found for role in GROUPS for found in compare_journals(role, logs[role])]
+    findings += compare_groups(logs)
+    file = _edition(folder.edition).orders_table.file
+    paths = {name: folder.csv_file(name, file) for name in names["order"]}
+    written = {name: path for name, path in paths.items() if path.parent.is_dir()}
+    return findings + compare_files(written, file, running=folder.all_running())
+
+
+def verify_store(arguments: argparse.Namespace, console: Console) -> int:
+    """Check the journals, compare the replicas, print the findings. Exit code 1 when one fails."""
+    folder = _data_of(arguments)
+    if isinstance(folder, StandaloneFolder):
+        findings = _check_standalone(folder, arguments, console)
+    else:
+        findings = _check_store(folder, arguments, console)
     console.line()
     show_findings(console, findings)
     if arguments.html:
@@ -113,12 +171,17 @@ def show_findings(console: Console, findings: list[Finding]) -> None:
 
 
 def export_store(arguments: argparse.Namespace, console: Console) -> int:
-    """Write the tables of all replicas, and print the SHA-256 of each."""
-    folder = folder_of(arguments)
-    store = store_in(folder)
-    names = [name for role in GROUPS for name in members_of(folder, store).names[role]]
-    target, edition = Path(arguments.folder), find_edition(store["edition"])
-    for line in export(folder, names, edition, target, console.progress):
+    """Write the tables of all replicas, and print the SHA-256 of each. Raises LocalError unless all
+    were written."""
+    folder = _data_of(arguments)
+    if isinstance(folder, StandaloneFolder):
+        names, edition, like = sorted(folder.directories), folder.edition, folder.like
+    else:
+        store = store_in(folder)
+        names = [name for role in GROUPS for name in members_of(folder, store).names[role]]
+        edition, like = store["edition"], store.get("like", "")
+    target = Path(arguments.folder)
+    for line in export(folder, names, _edition(edition), target, console.progress, like=like):
         console.line(line)
     return 0
 

@@ -88,11 +88,13 @@ def folder_of(arguments: argparse.Namespace) -> StoreFolder:
     return folder
 
 
-def check_settings(environ: Mapping[str, str], role: str, options: Mapping[str, str]) -> None:
+def check_settings(
+    environ: Mapping[str, str], role: str, options: Mapping[str, str]
+) -> settings.Settings:
     """Check the settings of a process before it starts. `options` has the option that stands for a
     setting, by the setting's name in the environment. Raises CommandLineError, which names it."""
     try:
-        settings.read(environ, role)
+        return settings.read(environ, role)
     except SettingsError as error:
         names = re.compile(rf"{PREFIX}[A-Z_]+")
         text = names.sub(lambda found: options.get(found[0], found[0]), error.detail)

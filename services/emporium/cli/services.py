@@ -9,10 +9,11 @@ from __future__ import annotations
 
 import argparse
 import os
+import sys
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any, Final
 
+from emporium.admin.standalone import DEFAULT_ROOT, prepare_directory
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, check_settings
 from emporium.client.cluster import GROUPS, ROLES
@@ -20,7 +21,7 @@ from emporium.editions import designs, find_edition
 from emporium.local.launcher import SERVE
 from emporium.local.layout import config_endpoints, with_third_voters
 from emporium.ops.setting_kinds import PREFIX, Kind, Setting
-from emporium.ops.settings import RECORDS, SETTINGS, settings_of
+from emporium.ops.settings import RECORDS, SETTINGS, ReplicaSettings, settings_of
 
 ID: Final[Setting[Any]] = SETTINGS["replica"]
 DATA_DIR: Final[Setting[Any]] = SETTINGS["data_dir"]
@@ -105,8 +106,13 @@ def serve(arguments: argparse.Namespace, _console: Console) -> int:
     environ = designed | os.environ | given
     if role in GROUPS and not environ.get(DATA_DIR.variable):
         replica = ID.kind.parse(environ.get(ID.variable) or ID.default)
-        environ[DATA_DIR.variable] = str(Path("data") / f"{role}-{replica}")
+        environ[DATA_DIR.variable] = str(DEFAULT_ROOT / f"{role}-{replica}")
     names = {each.variable: _option(each) for each in SETTINGS.values()}
     from_outside = {name for name in names if environ.get(name) and not given.get(name)}
-    check_settings(environ, role, {n: o for n, o in names.items() if n not in from_outside})
+    found = check_settings(environ, role, {n: o for n, o in names.items() if n not in from_outside})
+    if isinstance(found, ReplicaSettings):
+        try:
+            prepare_directory(found, arguments.like or "")
+        except OSError as error:  # the replica decides whether it can run in that directory
+            Console(sys.stderr).line(f"emporium: cannot prepare {found.data_dir}: {error.strerror}")
     os.execve(SERVE[0], [*SERVE, role], environ)  # noqa: S606 (no shell is wanted)

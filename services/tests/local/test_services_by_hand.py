@@ -42,6 +42,22 @@ def addresses(endpoints: Sequence[Endpoint]) -> dict[str, str]:
     }
 
 
+def check_data(data: Path, target: Path) -> None:
+    """`verify` passes, and `export` gives the files that the replicas write by themselves."""
+    files = {
+        target / "catalog0/toys_db.csv": data / "catalog-0/csv/toys_db.csv",
+        target / "order2/orders.csv": data / "third-order/csv/orders.csv",
+    }
+
+    def equal() -> bool:
+        assert cli.main(["export", str(target), "--data", str(data)]) == 0
+        return all(exported.read_bytes() == own.read_bytes() for exported, own in files.items())
+
+    eventually(equal, "the CSV files are up to date", timeout_s=30)
+    assert ",Bird,1," in (target / "order2/orders.csv").read_text()
+    assert cli.main(["verify", "--data", str(data)]) == 0
+
+
 @pytest.mark.slow
 def test_the_documented_commands_make_a_store(tmp_path: Path) -> None:
     """They are run as they stand there, on other ports. The store sells what 004 does, its order
@@ -87,6 +103,7 @@ def test_the_documented_commands_make_a_store(tmp_path: Path) -> None:
         assert "noticed: no" in told.stdout
         folders = {path.name for path in (tmp_path / "data").iterdir()}
         assert folders == {"catalog-0", "order-0", "order-1", "third-order"}
+        check_data(tmp_path / "data", tmp_path / "running")
     finally:
         os.killpg(shell.pid, signal.SIGTERM)
         eventually(
@@ -95,6 +112,7 @@ def test_the_documented_commands_make_a_store(tmp_path: Path) -> None:
             timeout_s=30,
         )
         shell.wait(10)
+    check_data(tmp_path / "data", tmp_path / "stopped")
 
 
 def test_a_wrong_value_is_refused_with_what_is_allowed(capsys: pytest.CaptureFixture[str]) -> None:
@@ -126,7 +144,7 @@ def test_each_role_has_its_own_options(capsys: pytest.CaptureFixture[str]) -> No
 @pytest.mark.parametrize("design", designs())
 @pytest.mark.parametrize("role", ["catalog", "order", "frontend"])
 def test_like_gives_what_no_option_and_no_variable_says(
-    role: str, design: str, monkeypatch: pytest.MonkeyPatch
+    role: str, design: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Each process of each design has settings that it accepts."""
     started: list[dict[str, str]] = []
@@ -135,6 +153,7 @@ def test_like_gives_what_no_option_and_no_variable_says(
         started.append(environ)
         raise SystemExit  # as it never returns
 
+    monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(os, "execve", execve)
     monkeypatch.setenv("EMPORIUM_ORDER_MODE", "raft")
     with pytest.raises(SystemExit):

@@ -84,4 +84,7 @@ def test_clients_notice_the_delay_alone(store: tuple[StoreFolder, Up]) -> None:
     run_apart("export", str(folder.root.parent / "tables"), "--data", str(folder.root))
     for file in (*files, folder.output / "catalog0" / "catalog.csv"):
         exported = folder.root.parent / "tables" / file.relative_to(folder.output)
-        assert exported.read_bytes() == file.read_bytes()
+        lines = zip(exported.read_text().splitlines(), file.read_text().splitlines(), strict=True)
+        assert all(
+            line == own if file in files else line.startswith(f"{own},") for line, own in lines
+        )
