@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import argparse
 import json
+import sys
 import time
 
 from emporium.cli.console import Console
-from emporium.cli.customers import add_shop
+from emporium.cli.customers import add_shop, edition_of
 from emporium.cli.options import Commands, add_data, add_json, folder_of
 from emporium.client.arguments import share, whole_number
 from emporium.client.http_client import StoreError
@@ -49,13 +50,18 @@ def register(commands: Commands) -> None:
 
 
 def run_load(arguments: argparse.Namespace, console: Console) -> int:
-    """Run the clients, and print the figures. Exit code 1 when a purchase has no known outcome."""
+    """Run the clients, and print the figures. Exit code 1 when a purchase has no known outcome,
+    or when every read has failed."""
+    if arguments.restock and arguments.frontends:
+        Console(sys.stderr).line("emporium: --restock is ignored with --frontends; use --data")
     cluster = None if arguments.frontends else LocalCluster.running(folder_of(arguments))
     token = cluster.operator_token() if cluster and arguments.restock else ""
     rate = float(arguments.rate or RATE_OF_ONE * arguments.clients)
     settings = PaceSettings(arguments.clients, rate, arguments.p, token)
     urls = arguments.frontends or (cluster.frontends() if cluster else [])
     try:
+        if arguments.edition:
+            edition_of(urls, arguments.edition)
         load = SteadyLoad(urls, settings)
     except StoreError as error:
         raise LocalError(str(error)) from None
@@ -75,7 +81,7 @@ def run_load(arguments: argparse.Namespace, console: Console) -> int:
     console.progress("")
     figures = load.figures()
     console.line(json.dumps(figures) if arguments.json else _line(figures))
-    return 1 if figures["unknown"] else 0
+    return 1 if figures["unknown"] or (figures["failed_reads"] and not figures["reads"]) else 0
 
 
 def _line(figures: dict[str, float | int]) -> str:
