@@ -42,6 +42,7 @@ def register(commands: Commands) -> None:
     add_shop(parser, "the store of the data folder")
     add("--p", type=share, default=CustomerSettings().p, metavar="P", help="of a trade (0.5)")
     add_customers(parser)
+    add("--verbose", "-v", action="store_true", help="print each request and its response")
     add("--json", metavar="FILE", default="", help="write the figures there too")
     add("--csv", metavar="FILE", default="", help="write a line for each request")
     parser.set_defaults(run=run_client)
@@ -74,7 +75,13 @@ def run_client(arguments: argparse.Namespace, console: Console) -> int:
         with stop_signals_interrupt():
             edition = edition_of(urls, arguments.edition)
             visit = customers_of(arguments, arguments.p, edition)
-            report = customers.run(urls, visit, console.progress, checks_when_interrupted=True)
+            report = customers.run(
+                urls,
+                visit,
+                (lambda _text: None) if arguments.verbose else console.progress,
+                checks_when_interrupted=True,
+                show=console.line if arguments.verbose else None,
+            )
     except StoreError as error:
         raise LocalError(str(error)) from None
     finally:

@@ -8,6 +8,7 @@ the next one succeeds: these are the failures that clients can notice.
 
 from __future__ import annotations
 
+import json
 import random
 import threading
 import time
@@ -25,7 +26,7 @@ from emporium.client.customer_report import (
     CustomerRequest,
 )
 from emporium.client.history import BUY, SELL
-from emporium.client.http_client import Client, StoreError
+from emporium.client.http_client import Client, HttpAnswer, StoreError
 from emporium.client.shops import Shop, read_answer, shop_of
 from emporium.ops.random_ids import new_request_id
 
@@ -55,8 +56,12 @@ class CustomerSettings:
 class _Visit:
     """What all customers of a run share."""
 
-    def __init__(self, settings: CustomerSettings) -> None:
+    def __init__(
+        self, settings: CustomerSettings, show: Callable[[str], None] | None = None
+    ) -> None:
         self.settings = settings
+        self.show = show
+        self.showing = threading.Lock()
         self.began = time.monotonic()
         self.closing = threading.Event()  # no further iteration
         self.interrupted = threading.Event()  # no further request
@@ -137,8 +142,10 @@ class _Customer:
         began = time.monotonic()
         noticed: list[str] = []
         status, found, cached = 0, dict[str, Any](), False
+        attempts: list[tuple[HttpAnswer | None, str]] = []
         while not status and len(noticed) < self._settings.tries:
             answer, reason = self._store.attempt(method, path, request_id, body)
+            attempts.append((answer, reason))
             if answer is not None:
                 (status, found), cached = read_answer(answer), answer.cached
             if status not in DEFINITE:
@@ -150,6 +157,12 @@ class _Customer:
         self.report.requests.append(
             CustomerRequest(self._number, kind, began_s, latency_ms, status, tuple(noticed), cached)
         )
+        if self._visit.show:  # after the measurement: a slow terminal is not the store's latency
+            sent = f"{method} {path} {json.dumps(body)}" if body else f"{method} {path}"
+            with self._visit.showing:
+                for answer, reason in attempts:
+                    received = f"{answer.status} {json.dumps(answer.content)}" if answer else reason
+                    self._visit.show(f"client {self._number}: {sent} -> {received}")
         return status, found
 
 
@@ -172,10 +185,12 @@ def run(
     meanwhile: Callable[[], None] | None = None,
     *,
     checks_when_interrupted: bool = False,
+    show: Callable[[str], None] | None = None,
 ) -> CustomerReport:
     """Send the customers into a store. With `meanwhile` they go on until it has returned, however
     many iterations that takes. With `checks_when_interrupted` a first KeyboardInterrupt only ends
-    the lookups: the customers check their orders, and there is a report. Raises StoreError."""
+    the lookups: the customers check their orders, and there is a report. `show` receives a line for
+    each response or failed attempt. Raises StoreError."""
     shop = shop_of(settings.edition or edition_of(frontends))
     with Client(frontends, deadline_s=START_S) as client:
         items = [found.item for found in client.items()]
@@ -183,7 +198,7 @@ def run(
         raise StoreError("the store has no items")
     if settings.sell_share and not shop.side:
         raise StoreError("customers of this edition only buy; a sell share needs stocks")
-    visit = _Visit(settings)
+    visit = _Visit(settings, show)
     customers = [
         _Customer(number, Client(frontends, first=number), shop, items, visit)
         for number in range(settings.clients)
