@@ -59,6 +59,14 @@ class FaultHookCalled:
 
 
 @dataclass(frozen=True, slots=True)
+class CacheRead:
+    """A frontend looked for the item in its own cache."""
+
+    item: str
+    hit: bool
+
+
+@dataclass(frozen=True, slots=True)
 class CopyInvalidated:
     """The cache dropped its copies that show the item."""
 

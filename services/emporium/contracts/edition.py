@@ -65,6 +65,9 @@ class Edition(Protocol):
     dialect: str = COURSE
     """The one in which they do (the setting EMPORIUM_DIALECT)."""
 
+    logs_frontend_cache: bool = False
+    """Whether a frontend logs the hits, misses and invalidations of its own cache."""
+
     restock_interval_ms: int = 0
     """How often items that are sold out get new pieces by themselves; 0: never."""
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from emporium.contracts.activity import (
+    CacheRead,
     CopyInvalidated,
     FaultHookCalled,
     InitialItem,
@@ -51,6 +52,8 @@ def _cache_line(fact: object) -> str:
             return f"put_lookup_cache,{view.item}"
         case PutCache(value=ItemList(topic=topic)):
             return f"put_search_cache,{topic}"
+        case CacheRead(item=item, hit=hit):
+            return f"cache_{'hit' if hit else 'miss'},{item}"
         case CopyInvalidated(item=item):
             return f"invalidate_cache,{item}"
         case _:

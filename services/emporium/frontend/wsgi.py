@@ -9,6 +9,7 @@ from flask import Flask
 from emporium.contracts.edition import Edition
 from emporium.frontend.app import create_app
 from emporium.frontend.audit import Auditor
+from emporium.frontend.cache_log import LoggingCacheClient
 from emporium.frontend.checks import Checks
 from emporium.frontend.cluster_client import ClusterClient
 from emporium.frontend.controls import Controls
@@ -37,6 +38,7 @@ from emporium.net import outgoing
 from emporium.net.connection_manager import ConnectionManager, build_connections
 from emporium.net.frames import Peer
 from emporium.ops import descriptors, tracing
+from emporium.ops.activity_log import open_log
 from emporium.ops.errors import SettingsError
 from emporium.ops.lifecycle import PROCESS
 from emporium.ops.metrics import FrontendMetrics
@@ -57,7 +59,7 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
     view = _view(settings)
     cluster = _cluster(view, connections, _picker(settings, view))
     cache_client = (
-        _cache_client(settings, connections) if settings.cache_mode == "frontend" else None
+        _cache_client(settings, connections, edition) if settings.cache_mode == "frontend" else None
     )
     permits = RequestPermits(settings.waiters, settings.patience_ms, settings.waiting_requests)
     timeout_ms = float(settings.request_timeout_ms)
@@ -163,11 +165,20 @@ def _picker(settings: FrontendSettings, view: ClusterView) -> Picker | None:
     return Picker(view, roles, float(settings.failure_timeout_ms)) if roles else None
 
 
-def _cache_client(settings: FrontendSettings, connections: ConnectionManager) -> CacheClient:
+def _cache_client(
+    settings: FrontendSettings, connections: ConnectionManager, edition: Edition
+) -> CacheClient:
     """This frontend as a lease holder."""
     name = f"{settings.name}-{new_suffix()}"
     holder = LeaseHolder(name, copies=settings.cache_items, lease_ms=float(settings.lease_ms))
-    cache_client = CacheClient(holder, connections, float(settings.failure_timeout_ms))
+    timeout_ms = float(settings.failure_timeout_ms)
+    cache_client: CacheClient
+    if edition.logs_frontend_cache:
+        log = open_log(settings.output_dir, settings.role, settings.replica, edition.activity_line)
+        PROCESS.on_stop(log.close)
+        cache_client = LoggingCacheClient(holder, connections, timeout_ms, log.write)
+    else:
+        cache_client = CacheClient(holder, connections, timeout_ms)
     cache_client.start()
     PROCESS.on_leave(cache_client.close)
     return cache_client

@@ -73,6 +73,9 @@ class Replica(Protocol):
         """Add a voter to the group, or remove one: the ids of the new set, and whether the change
         has begun just now. Raises EmporiumError."""
 
+    def nominate(self, replica: int, epoch: int) -> None:
+        """Deliver a nomination (PROTOCOL 2.5). Raises NotServing."""
+
     def log_activity(self, fact: object) -> None:
         """Log a fact of `contracts.activity`."""
 

@@ -58,6 +58,11 @@ class Market(Edition):
         """See `Edition`."""
         return self.forms.sells_within_stock
 
+    @property
+    def logs_frontend_cache(self) -> bool:  # type: ignore[override]
+        """See `Edition`."""
+        return self.forms.logs_frontend_cache
+
     def routes(self, role: str, dependencies: Any) -> Any:
         """See `Edition`. Only the role's own are imported: its image has no other code."""
         if role not in ROLES:

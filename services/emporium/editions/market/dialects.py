@@ -45,6 +45,8 @@ class Dialect:
     body_field: str = "name"  # the same in the body of a request
     sides: tuple[str, ...] = (BUY,)
     sells_within_stock: bool = False  # see `Edition`
+    logs_frontend_cache: bool = False  # see `Edition`
+    internal_routes: bool = False  # whether replicas serve /buy_qty and /set_leader
     item: Callable[[ItemView, int], object]
     """An item, and the pieces that customers have traded."""
     placed: Callable[[int], object]
@@ -180,6 +182,8 @@ TOYS: Final = replace(
 
 TOYS_003: Final = replace(
     TOYS,
+    logs_frontend_cache=True,
+    internal_routes=True,
     item=lambda view, _traded: {
         "data": {"name": view.item, "price": money(view.price), "stock": view.stock}
     },

@@ -50,18 +50,27 @@ def blueprint(dependencies: ReplicaDependencies, forms: Dialect) -> Blueprint:
 
     @routes.post("/restock")
     def restock() -> Response:
+        return change_stock(1)
+
+    if forms.internal_routes:
+
+        @routes.post("/buy_qty")
+        def deduct_stock() -> Response:
+            return change_stock(-1)
+
+    def change_stock(sign: int) -> Response:
         web.require_operator(dependencies.limits)
         query = web.parameters("request_id")
         given = requests.body_fields(*requests.NAMES, "quantity")
         item, quantity = requests.item_name(given, forms.body_field), requests.quantity_of(given)
         key = request_ids.given(query) or new_request_id()
-        change = ChangeItem(item, None, quantity, key)
+        change = ChangeItem(item, None, sign * quantity, key)
         told, _ = dependencies.replica.ask(change, dependencies.timeout_ms, key)
         match told:
             case ItemChanged() | ItemMissing():
                 try:
                     return get_item(item, {KEY_HEADER: key})
-                except errors.ServiceError as error:  # the pieces are there already
+                except errors.ServiceError as error:  # the stock has changed already
                     raise errors.OutcomeUnknown(key) from error
             case TakeRefused(reason=reason):
                 return reply(forms.refused[reason], {KEY_HEADER: key})

@@ -20,6 +20,8 @@ def blueprint(dependencies: ReplicaDependencies, forms: Dialect) -> Blueprint:
     requests.add_messages(routes)
     _add_health(routes, dependencies, forms)
     _add_orders(routes, dependencies, forms)
+    if forms.internal_routes:
+        _add_nomination(routes, dependencies)
 
     @routes.post("/order")
     def place_order() -> Response:
@@ -31,6 +33,24 @@ def blueprint(dependencies: ReplicaDependencies, forms: Dialect) -> Blueprint:
         return requests.purchased(forms, purchase, outcome, headers)
 
     return routes
+
+
+def _add_nomination(routes: Blueprint, dependencies: ReplicaDependencies) -> None:
+    """Design 003 counts replicas from 1. Its `current_term` is a counter of its frontend, unrelated
+    to the group's epochs, so it is ignored."""
+
+    @routes.post("/set_leader")
+    def nominate() -> Response:
+        web.require_operator(dependencies.limits)
+        web.parameters()
+        given = requests.body_fields("leader_id", "current_term")
+        status = dependencies.replica.status()
+        if not status.get("voters"):
+            raise errors.NotServing("this replica has not joined a group")
+        highest = max(replica for replica, _ in status["voters"])
+        leader = requests.positive_integer(given, "leader_id", highest + 1)
+        dependencies.replica.nominate(leader - 1, status["epoch"])
+        return Response("OK", 200, content_type="text/plain; charset=utf-8")
 
 
 def _add_health(routes: Blueprint, dependencies: ReplicaDependencies, forms: Dialect) -> None:

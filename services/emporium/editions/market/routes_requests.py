@@ -72,11 +72,16 @@ def item_name(given: Mapping[str, Any], usual: str) -> str:
 
 def quantity_of(given: Mapping[str, Any]) -> int:
     """Pieces: a number, or its digits as text. Raises BadRequest."""
-    value = given.get("quantity")
+    return positive_integer(given, "quantity", QUANTITY_LIMIT)
+
+
+def positive_integer(given: Mapping[str, Any], field: str, limit: int) -> int:
+    """A required field from 1 to `limit`, as a number or a string. Raises BadRequest."""
+    value = given.get(field)
     if value is None:
-        raise errors.BadRequest("quantity", "quantity is missing")
+        raise errors.BadRequest(field, f"{field} is missing")
     read = web.whole_number if isinstance(value, str) else web.json_number
-    return read("quantity", value, 1, QUANTITY_LIMIT)
+    return read(field, value, 1, limit)
 
 
 def order_number(given: Mapping[str, Any]) -> int:
