@@ -104,7 +104,7 @@ def allow_purchase(limits: Limits, request_id: str) -> None:
         or (limits.operator_token and is_operator(limits))
     ):
         return
-    wait_ms = limits.purchases.take(request.remote_addr or "", request_id)
+    wait_ms = limits.purchases.charge(request.remote_addr or "", request_id)
     if wait_ms:
         most = limits.purchases.per_minute
         raise errors.TooMany(math.ceil(wait_ms), f"one client may ask for {most} a minute")
