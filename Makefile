@@ -126,6 +126,22 @@ test: $(READY) ## Run the tests, in less than ten minutes (TESTS=services/tests/
 test-long: $(READY) ## Run the tests that `make test` leaves out: large stores, more bugs and modes
 	@$(RUN) -m pytest -n $(WORKERS) --dist loadgroup -m long $(TESTS) $(ARGS)
 
+LOWEST_TESTS := http local/test_traces.py local/test_serve.py $(foreach name,frames wire metrics \
+  request_buffer connections client_store parameter_sweep,unit/test_$(name).py)
+
+# Old releases use deprecated names of their own dependencies, so those warnings are no errors here.
+.PHONY: test-lowest
+test-lowest: build/lowest/installed ## Run the demo and library-facing tests on the lowest declared versions
+	@PYTHONPATH=services build/lowest/bin/python -m emporium demo --output output/lowest
+	@build/lowest/bin/python -m pytest -q -n $(WORKERS) --dist loadgroup -m "not long" \
+	  -W ignore::DeprecationWarning $(addprefix services/tests/,$(LOWEST_TESTS)) $(ARGS)
+
+build/lowest/installed: requirements/lowest.txt $(READY)
+	@$(RUN) -m venv --clear build/lowest
+	@build/lowest/bin/python -m pip --disable-pip-version-check install --quiet --require-hashes \
+	  --no-compile -r requirements/lowest.txt
+	@touch $@
+
 .PHONY: fuzz
 fuzz: $(READY) build/fuzz/installed ## Ask a running store what nobody would (MINUTES=60 SEED=1)
 	@cd services && ../$(RUN) -m tests.fuzz --minutes $(MINUTES) --seed $(or $(SEED),1) \
@@ -176,14 +192,21 @@ coverage: $(READY) ## Run the tests that need no processes, and print what they 
 	@$(BIN)/coverage report
 
 .PHONY: lock
-lock: ## Lock requirements/*.in again, for every platform (needs uv)
-	@command -v uv >/dev/null || { echo "make lock: needs uv (pip install uv)" >&2; exit 1; }
+lock: lock-lowest ## Lock requirements/*.in again, for every platform (needs uv)
 	@for name in runtime client dev aws-stand-in checkov fuzz page profile rivals; do \
 	  echo "locking requirements/$$name.txt"; \
 	  uv pip compile --quiet --universal --generate-hashes --python-version 3.11 --upgrade \
 	    --no-emit-index-url --no-emit-find-links --custom-compile-command "make lock" \
 	    requirements/$$name.in -o requirements/$$name.txt || exit 1; \
 	done
+
+.PHONY: lock-lowest
+lock-lowest: ## Lock the lowest versions that pyproject.toml declares (needs uv)
+	@command -v uv >/dev/null || { echo "make: locking needs uv (pip install uv)" >&2; exit 1; }
+	@uv pip compile --quiet --universal --generate-hashes --python-version 3.11 --upgrade \
+	  --no-emit-index-url --no-emit-find-links --custom-compile-command "make lock-lowest" \
+	  --resolution lowest-direct --all-extras pyproject.toml requirements/lowest.in \
+	  -o requirements/lowest.txt
 
 .PHONY: clean
 clean: ## Remove what can be made again: .venv, output, caches (never a store's data)
