@@ -63,6 +63,7 @@ REPEATING_TIMEOUTS = REPLACED_TIMEOUTS - 1
 leads."""
 READER_STEPS = 4
 """So many steps in a row a thread makes that has a stream to read."""
+CHECK_STORAGE_MS = 1_000.0
 LONGEST_WAIT_MS = 250.0
 LONGEST_CALL_MS = 60_000.0
 STATUS_WAIT_S = 2.0
@@ -157,8 +158,13 @@ class Driver:
         on_activity: Callable[[object], None],
         on_fatal: Callable[[str, int], None],
         settings: DriverSettings = DEFAULTS,
+        *,
+        check_storage: Callable[[], None] = lambda: None,
     ) -> None:
-        """`on_fatal(sentence, exit code)` ends the process; in tests it only records."""
+        """`on_fatal(sentence, exit code)` ends the process; in tests it only records.
+        `check_storage` raises FatalError, so that an idle replica also notices a lost journal."""
+        self._check_storage = check_storage
+        self._storage_checked_at = clock.now_ms()
         self._node = node
         self._journal = journal
         self._clock = clock
@@ -336,6 +342,9 @@ class Driver:
             self._drain(events)
         if self._stopping.is_set():
             return
+        if self._stepped_at - self._storage_checked_at >= CHECK_STORAGE_MS:
+            self._storage_checked_at = self._stepped_at
+            self._check_storage()
         # After the queue was drained: a read must not meet a lease that was over when it arrived.
         self._step_began = now = self._clock.now_ms()
         processor = self._clock.processor_ms()

@@ -32,6 +32,7 @@ from emporium.node.row_copying import copy_rows, lacks_many
 from emporium.node.store_delay import DelayedService
 from emporium.node.table_writer import start_tables
 from emporium.node.traced_node import TracedNode
+from emporium.node.waiter import Waiter
 from emporium.ops import errors, logs, tracing
 from emporium.ops.activity_log import ActivityLog, open_log
 from emporium.ops.clock import SYSTEM, Clock
@@ -50,8 +51,9 @@ from emporium.replication.messages import (
     VotersChanging,
 )
 from emporium.replication.rows import NoTable, RowTable
+from emporium.replication.settings import CoreSettings
 from emporium.replication.state_machine import StateMachine
-from emporium.storage.data_folder import AMNESIAC, DataFolder
+from emporium.storage.data_folder import AMNESIAC, DataFolder, Opened
 from emporium.storage.failing_journal import failing_journal
 from emporium.storage.journal import Journal
 from emporium.storage.restore import placed_backup, restore_bootstrap
@@ -67,32 +69,6 @@ arrive."""
 
 _log = logs.logger("driver")
 Machine = TypeVar("Machine", bound=StateMachine)
-
-
-class Waiter:
-    """The correlation id of a request from a thread of this process."""
-
-    __slots__ = ("_open", "_ready", "payload", "timings", "trace_id")
-
-    def __init__(self) -> None:
-        """No answer has come."""
-        self._open = threading.Lock()  # taken by the first answer, and never released
-        self._ready = threading.Lock()
-        self._ready.acquire()
-        self.payload: object = None
-        self.timings: tuple[tuple[str, float], ...] = ()
-        self.trace_id = logs.trace_id()
-
-    def answer(self, payload: object, timings: tuple[tuple[str, float], ...]) -> None:
-        """Set the answer; the first one counts. The driver's thread calls it, and after the fault
-        hook `shutdown` also the request's thread and that of the hook."""
-        if self._open.acquire(blocking=False):
-            self.payload, self.timings = payload, timings
-            self._ready.release()
-
-    def wait(self, timeout_ms: float) -> bool:
-        """Whether the answer came in time."""
-        return self._ready.acquire(timeout=max(timeout_ms, 0.0) / 1000)
 
 
 @dataclass(frozen=True, slots=True)
@@ -424,19 +400,12 @@ def _assemble(
     activity: ActivityLog,
     copy: Callable[[Path], bool],
 ) -> Running:
-    place, fails_at = Path(settings.data_dir), settings.fails_at_order
-    journal = failing_journal(fails_at) if fails_at else Journal
-    folder = DataFolder(place, settings.lock_wait_ms, journal=journal, copy_rows=copy)
+    folder = _data_folder(settings, copy)
     opened = folder.open()
     _log.log(logging.WARNING if opened.outcome == AMNESIAC else logging.INFO, opened.sentence)
-    machine, own = make_machine(opened.journal.table), settings.core("" if callable(data) else data)
+    machine = make_machine(opened.journal.table)
     try:
-        if opened.durable.bootstrap is None and (backup := placed_backup(place, settings.role)):
-            # The first entry names the digest alone: a replica that joins later lacks the rows.
-            data = restore_bootstrap(backup, opened.journal.table)
-            own = replace(own, data=data, bootstrap_bytes=0)
-        elif opened.durable.bootstrap is None and callable(data):
-            own = settings.core(data())
+        own = _core_settings(settings, folder, opened, data)
         core = Core(own, machine, opened.durable, SYSTEM.now_ms(), LeaseManager)
     except ValueError as error:
         folder.close()
@@ -459,13 +428,14 @@ def _assemble(
         activity.write,
         leave_at_once,
         DriverSettings(settings.step_events, own.heartbeat_interval_ms, own.failure_timeout_ms),
+        check_storage=folder.check_files,
     )
     identity = Identity(
         Peer(settings.role, settings.replica),
         opened.durable.incarnation,
         lambda: core.replica.group,
     )
-    rows = RowSource(place / JOURNAL, identity.group, lambda: machine.rows.on_disk).answer
+    rows = RowSource(folder.folder / JOURNAL, identity.group, lambda: machine.rows.on_disk).answer
     listen = (settings.host, settings.internal_port)
     transport = StreamTransport(identity, listen, connections, SYSTEM, driver.submit, rows)
     driver.start(transport)
@@ -476,6 +446,32 @@ def _assemble(
         folder.close()
         raise
     return Running(folder, driver, transport)
+
+
+def _data_folder(settings: ReplicaSettings, copy: Callable[[Path], bool]) -> DataFolder:
+    place, fails_at = Path(settings.data_dir), settings.fails_at_order
+    journal = failing_journal(fails_at) if fails_at else Journal
+    wait_ms, sole_voter = settings.lock_wait_ms, len(settings.public(settings.role)) == 1
+    return DataFolder(place, wait_ms, journal=journal, copy_rows=copy, sole_voter=sole_voter)
+
+
+def _core_settings(
+    settings: ReplicaSettings, folder: DataFolder, opened: Opened, data: str | Callable[[], str]
+) -> CoreSettings:
+    """Decide whether this replica may form a group, and from what. Raises ValueError."""
+    own = settings.core("" if callable(data) else data)
+    if opened.durable.bootstrap is not None:
+        return own
+    if backup := placed_backup(folder.folder, settings.role):
+        # The first entry names the digest alone: a replica that joins later lacks the rows.
+        return replace(own, data=restore_bootstrap(backup, opened.journal.table), bootstrap_bytes=0)
+    if settings.role == "catalog" and folder.had_journal:  # orders are rebuilt from the ledger
+        _log.warning(
+            "this replica lost its journal and waits to rejoin its group; if no catalog replica has"
+            " a journal left, run `emporium restore FILE`"
+        )
+        return replace(own, join_only=True)
+    return settings.core(data()) if callable(data) else own
 
 
 def _warn_of_lease(core: Core) -> None:

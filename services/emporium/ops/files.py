@@ -13,6 +13,10 @@ from pathlib import Path
 from typing import Final
 
 JOURNAL: Final = "journal.sqlite"
+RESTORE: Final = "restore"
+"""In a replica's directory: the backup from which a new group begins."""
+REJOIN: Final = "rejoin"
+"""In a replica's directory: its group has formed, so it must not form another."""
 PATH_BYTES: Final = 504
 """The longest path that SQLite opens: of its 512 it keeps 8 for a suffix."""
 

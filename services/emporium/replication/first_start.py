@@ -56,7 +56,10 @@ class FirstStart:
         return self._next_offer if self.replica.state is State.EMPTY else math.inf
 
     def _seen(self) -> tuple[tuple[int, str], ...]:
-        """The empty replicas that are known here, this one among them."""
+        """The empty replicas that are known here, this one among them. A replica that may
+        only join names none, so that no offer agrees with its own."""
+        if self.replica.settings.join_only:
+            return ()
         seen = {replica: o.incarnation for replica, o in self._offers.items() if o.empty}
         seen[self.replica.id] = self.replica.incarnation
         return tuple(sorted(seen.items()))

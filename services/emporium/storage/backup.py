@@ -33,8 +33,9 @@ from emporium.storage import journal_rows as rows
 from emporium.storage import row_table
 from emporium.storage.high_water_mark import behind, read_slots
 from emporium.storage.journal import HIGH_WATER_MARK
-from emporium.storage.journal_failures import POISONED
+from emporium.storage.journal_failures import POISONED, is_corruption, unavailable
 from emporium.storage.row_table import Progress
+from emporium.storage.sqlite_access import check_version, connect_read_only, retry_busy
 
 FORMAT, VERSION = "emporium-backup", 3
 LONGEST_LINE = 1 << 30
@@ -170,6 +171,7 @@ class JournalReport:
     last_epoch: int = 0
     last_chain: str = ""
     entries: int = 0
+    inaccessible: bool = False  # it could not be checked, and may be intact
 
     @property
     def whole(self) -> bool:
@@ -193,7 +195,17 @@ def read_journal(
     `path` is the data folder or the journal in it. It only reads, as of one moment, and a process
     that uses the journal doesn't notice; but never call it inside that process.
     """
-    path = path / JOURNAL if path.is_dir() else path
+    try:
+        path = path / JOURNAL if path.is_dir() else path
+        return _check_journal(path, show_rows, keys_of)
+    except (sqlite3.Error, OSError) as error:
+        problem = unavailable("read", error, path).detail
+        return JournalReport(str(path), (problem,), inaccessible=True), None
+
+
+def _check_journal(
+    path: Path, show_rows: Progress | None, keys_of: KeysOf
+) -> tuple[JournalReport, rows.Contents | None]:
     if not path.is_file():
         return JournalReport(str(path), (f"there is no journal at {path}",)), None
     note = path.with_name(POISONED)
@@ -202,10 +214,12 @@ def read_journal(
         path.with_name(HIGH_WATER_MARK)
     )  # first: the journal only moves away from it
     try:
-        contents = _read(path, show_rows, keys_of)
+        contents = retry_busy(lambda: _read(path, show_rows, keys_of))
     except JournalError as error:
         return JournalReport(str(path), (*problems, error.detail)), None
     except sqlite3.Error as error:
+        if not is_corruption(error):
+            raise
         return JournalReport(str(path), (*problems, f"SQLite can't read it: {error}")), None
     if reason := behind(slots, contents.state):
         problems.append(reason)
@@ -216,9 +230,8 @@ def read_journal(
 
 def _read(path: Path, show_rows: Progress | None, keys_of: KeysOf) -> rows.Contents:
     """Raises Corrupt, JournalError for a newer format, and sqlite3.Error."""
-    location = f"{path.absolute().as_uri()}?mode=ro"
-    connection = sqlite3.connect(location, uri=True, isolation_level=None)
-    with contextlib.closing(connection):
+    check_version()
+    with contextlib.closing(connect_read_only(path)) as connection:
         connection.execute("PRAGMA cell_size_check = ON")
         try:
             contents = rows.read_contents(connection)

@@ -7,6 +7,7 @@
                                   it is called restore.used as soon as the group has formed
     restored-7.sqlite             its rows, or those of another replica, until they become the
                                   journal
+    rejoin                        from `emporium up`: the group has formed before
     failed-once                   a simulated failure has happened (see `failing_journal`)
     lock                          held by the process that runs; its id is in it
     set-aside-1, -2 …             journals that were not trusted, with all that belongs to them;
@@ -20,7 +21,8 @@
 | a high-water mark without a journal                              | amnesiac  |
 
 An amnesiac replica has forgotten its votes, so that it may not vote: the old files are set aside,
-and a new journal with a new incarnation makes it a learner (PROTOCOL 1.6).
+and a new journal with a new incarnation makes it a learner (PROTOCOL 1.6). A sole voter has no
+peer to recover from, so its files stay in place and every start fails until an operator acts.
 """
 
 from __future__ import annotations
@@ -33,9 +35,10 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+from emporium.ops import files
 from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.errors import Corrupt, DataFolderInUse, DiskFull, FatalError, JournalError
-from emporium.ops.files import JOURNAL, sync_folder
+from emporium.ops.files import JOURNAL, REJOIN, sync_folder
 from emporium.replication.effects import Durable, Persist
 from emporium.replication.rows import RowTable
 from emporium.storage.journal import HIGH_WATER_MARK, RESTORED_ROWS, Journal, Storage
@@ -43,7 +46,7 @@ from emporium.storage.journal_failures import POISONED, is_full
 
 INTACT, FRESH, AMNESIAC = "intact", "fresh", "amnesiac"
 
-RESTORE, RESTORED = "restore", "restore.used"
+RESTORE, RESTORED = files.RESTORE, "restore.used"
 """The backup, in a data folder, from which a new group begins, and its name afterwards."""
 
 _LOCK, _SET_ASIDE = "lock", "set-aside-"
@@ -191,10 +194,12 @@ class DataFolder:
         *,
         journal: Callable[[Path], Storage] = Journal,
         copy_rows: Callable[[Path], bool] = lambda _: False,
+        sole_voter: bool = False,
     ) -> None:
         """No file is touched before `open`. `journal` makes the storage; tests give one whose disk
         fails. `copy_rows` copies the rows of another replica into a new file, for a new journal;
-        whether it has."""
+        whether it has. `sole_voter`: the group has no other replica."""
+        self._sole_voter = sole_voter
         self.folder = folder
         self._lock_wait_ms = lock_wait_ms
         self._lock = FolderLock(folder)
@@ -208,7 +213,8 @@ class DataFolder:
         """Lock the folder, then open the journal that is in it or a new one.
 
         Raises DataFolderInUse, DiskFull, JournalError for a newer format or a folder that can't be
-        used, and what `copy_rows` raises. A broken journal is no error: it is set aside.
+        used, and what `copy_rows` raises. A broken journal is no error: it is set aside, unless
+        it is a sole voter's.
         """
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
@@ -223,10 +229,39 @@ class DataFolder:
             self.close()
             raise
 
+    @property
+    def had_journal(self) -> bool:
+        """Whether the directory shows an earlier journal, and no backup is placed to succeed it."""
+        names = {each.name for each in self.folder.iterdir()}
+        return RESTORE not in names and any(
+            name in (RESTORED, REJOIN) or name.startswith(_SET_ASIDE) for name in names
+        )
+
+    def check_files(self) -> None:
+        """Raise JournalError if the open journal was deleted or replaced."""
+        if isinstance(self._journal, Journal):
+            self._journal.check_files()
+
+    def _needs_operator(self, reason: str) -> JournalError:
+        retry = ""
+        if (self.folder / POISONED).exists():
+            retry = (
+                " To check and reuse this journal, repair the disk, reboot to clear the page"
+                f" cache, and delete {self.folder / POISONED}."
+            )
+        return JournalError(
+            f"{reason}. This replica is the only voter of its group and cannot recover from a peer;"
+            f" its files stay in {self.folder}.{retry} To go back to a backup, run `emporium"
+            " restore FILE`. An order replica is rebuilt from the catalog if you move its"
+            " directory away."
+        )
+
     def _open(self) -> Opened:
         reason = self._poisoned()
         if not reason:
             fresh = not (self.folder / JOURNAL).exists()
+            if fresh and self._sole_voter and self.had_journal:
+                raise self._needs_operator("the journal is missing")
             try:
                 return self._found(FRESH if fresh else INTACT)
             except Corrupt as error:
@@ -235,6 +270,8 @@ class DataFolder:
                 if not any((self.folder / name).exists() for name in _TRUSTED_FILES):
                     self._drop_rows(reason)
                     return self._found(FRESH)
+        if self._sole_voter:
+            raise self._needs_operator(reason)
         place = set_aside(self.folder)
         opened = self._found(AMNESIAC)
         sentence = f"{reason}: set aside as {place.name}; {opened.sentence}"

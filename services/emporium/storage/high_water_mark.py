@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
+from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -112,6 +113,14 @@ class HighWaterMark:
         if self._file >= 0:
             os.close(self._file)
             self._file = -1
+
+
+def leave_mark(path: Path, state: JournalState) -> None:
+    """Record how far a lost journal had come, so that the next start accepts neither an older copy
+    nor an empty directory. The mark of another or a newer journal is kept. Raises OSError."""
+    if not behind(read_slots(path), state):
+        with closing(HighWaterMark(path)) as mark:
+            mark.start(state)
 
 
 def _write(file: int, data: bytes, offset: int) -> None:

@@ -25,6 +25,7 @@ from functools import partial
 from pathlib import Path
 from typing import Protocol
 
+from emporium.ops.clock import SYSTEM
 from emporium.ops.errors import Corrupt, JournalError
 from emporium.ops.files import JOURNAL, sync_file, sync_folder
 from emporium.replication.effects import Durable, Persist, VotedFor
@@ -32,8 +33,20 @@ from emporium.replication.messages import Entry, Snapshot
 from emporium.replication.rows import RowTable
 from emporium.storage import journal_rows as rows
 from emporium.storage import row_table
-from emporium.storage.high_water_mark import HighWaterMark, behind, read_slots
-from emporium.storage.journal_failures import opening_failed, reading_failed, writing_failed
+from emporium.storage.high_water_mark import HighWaterMark, behind, leave_mark, read_slots
+from emporium.storage.journal_failures import (
+    opening_failed,
+    poisoned,
+    reading_failed,
+    writing_failed,
+)
+from emporium.storage.journal_files import JournalFiles, JournalLost
+from emporium.storage.sqlite_access import (
+    access_problem,
+    check_version,
+    connect_read_only,
+    retry_busy,
+)
 
 HIGH_WATER_MARK, TEMPORARY = "high-water-mark", "journal.new"
 RESTORED_ROWS = f"restored-{rows.FORMAT_VERSION}.sqlite"
@@ -43,6 +56,7 @@ _CHECKPOINT_PAGES = 1_000  # pages in the log after which a checkpoint is made (
 _PAGES_A_WRITE = 2  # at least: the state row's page and that of the entries
 _PAGE_CHARACTERS = 4_000
 _READERS_WAIT_MS = 2_000  # how long an open waits for a reader of the file (verify, backup)
+_REMOVAL_MS = 200.0  # for a running `rm -r` to finish: a new file would make it fail
 
 _INSERT_ENTRY = "INSERT INTO entries VALUES (?, ?, ?, ?, ?, ?)"
 _INSERT_DOCUMENT = "INSERT OR REPLACE INTO documents VALUES (?, ?, ?)"
@@ -95,6 +109,7 @@ class Journal:
         self._connect = connect
         self._new_incarnation = incarnation
         self._connection: sqlite3.Connection | None = None
+        self._files: JournalFiles | None = None
         self._high_water = HighWaterMark(folder / HIGH_WATER_MARK)
         self._state = rows.JournalState(incarnation="")
         self._since_checkpoint = 0  # pages written since the last checkpoint, as an estimate
@@ -106,8 +121,7 @@ class Journal:
 
     @property
     def table(self) -> RowTable:
-        """The rows of the state, as the disk has them. What they raise is fatal: the next start
-        doesn't trust this journal."""
+        """The rows of the state, as the disk has them. What they raise is fatal."""
         if self._connection is None:
             raise JournalError("the journal isn't open")
         return row_table.SqliteRows(self._connection, partial(reading_failed, path=self.path))
@@ -121,15 +135,19 @@ class Journal:
         high-water mark is still there), DiskFull, and JournalError for what is wrong around it, a
         newer format included.
         """
+        check_version()
+        if problem := access_problem(self.path, write=True):
+            raise JournalError(f"the journal can't be opened: {problem}")
         try:
             self._make_missing()
             slots = read_slots(self._high_water_path)
             self._sync()
             self._connection = self._connect(self.path)
-            contents = self._read(self._connection)
+            contents = retry_busy(partial(self._read, self._connection))
             if reason := behind(slots, contents.state):
                 raise Corrupt(reason)
             self._checkpoint("TRUNCATE")
+            self._files = JournalFiles(self.path)
             self._high_water.start(contents.state)
         except (sqlite3.Error, OSError) as error:
             self.close()
@@ -172,8 +190,14 @@ class Journal:
         syncs them too, but not all of them while another process reads the file."""
         for end in ("", "-wal"):
             path = self.path.with_name(self.path.name + end)
-            if path.exists():
+            try:
                 sync_file(path)
+            except FileNotFoundError:
+                continue
+            except OSError as error:
+                if error.filename:  # from `open`, not from the fsync
+                    raise
+                raise poisoned("syncing", error, self.path) from error
 
     @staticmethod
     def _read(connection: sqlite3.Connection) -> rows.Contents:
@@ -197,29 +221,57 @@ class Journal:
         """Close the files; a second call does nothing. Errors are ignored, because earlier ones
         were raised already."""
         connection, self._connection = self._connection, None
+        self._files = None
         if connection is not None:
             with contextlib.suppress(sqlite3.Error):
                 connection.close()
         with contextlib.suppress(OSError):
             self._high_water.close()
 
+    def check_files(self) -> None:
+        """Raise JournalError if the journal was deleted, replaced or overwritten."""
+        self._check_files(self._state)
+
+    def _check_files(self, expected: rows.JournalState) -> None:
+        try:
+            if self._files is not None and self._files.modified():
+                self._check_contents(expected)
+        except JournalLost:
+            SYSTEM.sleep_ms(_REMOVAL_MS)
+            with contextlib.suppress(OSError):
+                leave_mark(self._high_water_path, self._state)
+            self.close()  # its checkpoint saves the contents of a deleted write-ahead log
+            raise
+        except (sqlite3.Error, OSError, Corrupt) as error:
+            raise reading_failed(error, self.path) from error
+
+    def _check_contents(self, expected: rows.JournalState) -> None:
+        """Another program wrote to the database: a checkpoint is harmless, a `cp` over it is not.
+        A new connection has no cached pages that could hide the difference."""
+        with contextlib.closing(connect_read_only(self.path)) as reader:
+            if rows.read_contents(reader).state != expected:
+                raise JournalLost(f"{self.path} was overwritten while in use")
+
     # --- write ---
 
     def write(self, persist: Persist) -> None:
         """One transaction, in the order that `Persist` documents; on the disk when it returns.
 
-        Raises DiskFull (nothing was written and the journal is intact) and JournalError (the
-        journal is poisoned, or `persist` can't follow what the journal holds: then nothing was
-        written). After any of them the journal is closed.
+        Raises DiskFull (nothing was written and the journal is intact) and JournalError (see
+        `journal_failures` and `check_files`; or `persist` can't follow what the journal holds).
+        After any of them the journal is closed.
         """
         connection = self._connection
         if connection is None:
             raise JournalError("the journal isn't open")
         try:
             if persist.fetched:
-                self._put_fetched(connection, persist)
+                retry_busy(partial(self._put_fetched, connection, persist))
+                self.check_files()
             else:
-                self._state = self._transact(connection, persist)
+                state = retry_busy(partial(self._transact, connection, persist))
+                self._check_files(state)  # after the commit, so that no deletion slips in between
+                self._state = state
                 self._high_water.write(self._state)
             if self._since_checkpoint >= _CHECKPOINT_PAGES:
                 self._checkpoint("PASSIVE")
@@ -234,8 +286,7 @@ class Journal:
     def _put_fetched(self, connection: sqlite3.Connection, persist: Persist) -> None:
         """Write rows that no state counts yet, without waiting for the disk: after a power cut the
         last ones are fetched again. The next transaction that waits brings them there first."""
-        if connection.in_transaction:  # it has read the rows
-            connection.execute("COMMIT")
+        connection.rollback()  # as in `_transact`
         connection.execute("PRAGMA synchronous = NORMAL")
         connection.execute("BEGIN IMMEDIATE")
         self._since_checkpoint += row_table.put_rows(connection, persist.keys, persist.rows)
@@ -243,8 +294,10 @@ class Journal:
         connection.execute("PRAGMA synchronous = FULL")
 
     def _transact(self, connection: sqlite3.Connection, persist: Persist) -> rows.JournalState:
-        if not connection.in_transaction:  # otherwise it has read the rows
-            connection.execute("BEGIN IMMEDIATE")
+        # End the read of the rows, or a failed attempt: SQLite does not wait for the write lock
+        # inside a read transaction.
+        connection.rollback()
+        connection.execute("BEGIN IMMEDIATE")
         state = self._state
         if persist.voted_for is not None:
             state = _vote(state, persist.voted_for)
@@ -275,9 +328,12 @@ class Journal:
 
     def _checkpoint(self, how: str) -> None:
         """Copy the log's pages into the database and sync both. A reader makes it partial."""
-        if self._connection is not None:
-            self._connection.execute(f"PRAGMA wal_checkpoint({how})").fetchall()
+        if (connection := self._connection) is not None:
+            retry_busy(lambda: connection.execute(f"PRAGMA wal_checkpoint({how})").fetchall())
             self._since_checkpoint = 0
+            if self._files is not None:
+                with contextlib.suppress(OSError, JournalLost):  # the next check reports these
+                    self._files.modified()  # by this checkpoint
 
 
 def create_tables(connection: sqlite3.Connection, state: rows.JournalState) -> None:

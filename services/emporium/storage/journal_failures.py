@@ -1,9 +1,15 @@
-"""Classifies a failure of the disk: full, broken, or caused by this program's environment.
+"""Classifies journal failures by SQLite's result codes (https://sqlite.org/rescode.html).
 
-A full disk fails a transaction before it is on the disk, so that the journal stays intact and its
-replica comes back as a voter. After any other failed write or fsync the content of the disk isn't
-known: the page cache still shows pages that never reached it. Such a journal is poisoned: a note
-beside it says so, and the next start sets it aside (PROTOCOL 1.7).
+| failure                                                        | journal     |
+|----------------------------------------------------------------|-------------|
+| corruption, found by SQLite or by a checksum                   | poisoned    |
+| a device error during a write, or any failed fsync             | poisoned    |
+| a full disk                                                    | kept        |
+| anything else: locks, permissions, memory, a failed read       | kept        |
+
+A failed write or fsync is corruption that no check can see: the page cache still shows pages that
+never reached the disk. A note beside a poisoned journal keeps the next start from using it
+(PROTOCOL 1.7). After the other failures SQLite has the transaction entirely or not at all.
 """
 
 from __future__ import annotations
@@ -17,6 +23,7 @@ from pathlib import Path
 
 from emporium.ops.errors import Corrupt, DiskFull, JournalError
 from emporium.ops.files import sync_file, sync_folder
+from emporium.storage.sqlite_access import access_problem, error_code
 
 POISONED = "poisoned"
 
@@ -27,22 +34,37 @@ _NEEDS_SPACE = (  # what SQLite reports when a file can't grow and the errno isn
     sqlite3.SQLITE_IOERR_SHMSIZE,
     sqlite3.SQLITE_IOERR_SHMMAP,
 )
-_OUTSIDE = (  # errors of the environment: the journal isn't known to be broken
-    sqlite3.SQLITE_BUSY,
-    sqlite3.SQLITE_LOCKED,
-    sqlite3.SQLITE_NOMEM,
-    sqlite3.SQLITE_PERM,
-    sqlite3.SQLITE_AUTH,
-    sqlite3.SQLITE_PROTOCOL,
-    sqlite3.SQLITE_INTERRUPT,
-    sqlite3.SQLITE_CANTOPEN,  # no descriptor is left, or the path is too long for SQLite
+_CORRUPTION = (
+    sqlite3.SQLITE_CORRUPT,
+    sqlite3.SQLITE_NOTADB,
+    # The statements are fixed, so these mean that the schema or a stored value has changed.
+    sqlite3.SQLITE_ERROR,
+    sqlite3.SQLITE_CONSTRAINT,
+    sqlite3.SQLITE_MISMATCH,
 )
+# By name: Python defines only the constants of the SQLite that it was built with.
+_CORRUPTION_IO = ("SQLITE_IOERR_DATA", "SQLITE_IOERR_CORRUPTFS")
+_LOST_WRITE = (
+    sqlite3.SQLITE_IOERR,
+    sqlite3.SQLITE_IOERR_WRITE,
+    sqlite3.SQLITE_IOERR_FSYNC,
+    sqlite3.SQLITE_IOERR_DIR_FSYNC,
+    sqlite3.SQLITE_IOERR_TRUNCATE,
+)
+_WRITE_VERSION_OFFSET = 18  # in the database header
 _PROBE_BYTES = 64 * 1024
 
 
-def error_code(error: BaseException) -> int:
-    """SQLite's extended error code; 0 when the error has none."""
-    return int(getattr(error, "sqlite_errorcode", 0) or 0)
+def is_corruption(error: BaseException) -> bool:
+    """Whether the error shows that the contents of the database are wrong."""
+    code = error_code(error)
+    if not code:  # Python raises OperationalError without a code for text that is not UTF-8
+        return isinstance(error, Corrupt | sqlite3.OperationalError)
+    return (
+        code & 0xFF in _CORRUPTION
+        or code == sqlite3.SQLITE_IOERR_SHORT_READ
+        or _name(error) in _CORRUPTION_IO
+    )
 
 
 def is_full(error: BaseException, path: Path) -> bool:
@@ -101,41 +123,57 @@ def poison(path: Path, reason: str) -> None:
         sync_folder(note.parent)
 
 
+def poisoned(action: str, error: Exception, path: Path) -> JournalError:
+    """Poison the journal, and return the fatal error."""
+    reason = f"{action} the journal failed: {error} ({_name(error)})"
+    poison(path, reason)
+    return JournalError(
+        f"{reason}; if its group has other replicas, this replica will start again without it,"
+        " as a learner"
+    )
+
+
+def unavailable(action: str, error: Exception, path: Path) -> JournalError:
+    """The error for a journal that cannot be "opened", "read" or "written" but is not corrupt."""
+    cause = access_problem(path, write=action != "read") or f"{error} ({_name(error)})"
+    return JournalError(f"the journal {path} can't be {action}: {cause}")
+
+
 def writing_failed(error: Exception, path: Path) -> JournalError:
-    """The fatal error of a failed write; the journal is poisoned unless the disk is full."""
+    """The fatal error of a failed write. An OSError comes from the high-water mark."""
     if is_full(error, path):
         return DiskFull(f"no space left for the journal in {path.parent}: {error}")
-    reason = f"writing the journal failed: {error} ({_name(error)})"
-    poison(path, reason)
-    return JournalError(f"{reason}; this replica will start again without it, as a learner")
+    device_failed = error_code(error) in (*_LOST_WRITE, sqlite3.SQLITE_IOERR_READ)
+    if device_failed or isinstance(error, OSError) or is_corruption(error):
+        return poisoned("writing", error, path)
+    return unavailable("written", error, path)
 
 
 def reading_failed(error: Exception, path: Path) -> JournalError:
-    """The fatal error of a failed read while the replica runs: the journal is poisoned."""
-    reason = f"reading the journal failed: {error} ({_name(error)})"
-    poison(path, reason)
-    return JournalError(f"{reason}; this replica will start again without it, as a learner")
+    """The fatal error of a failed read while the replica runs."""
+    if is_corruption(error):
+        return poisoned("reading", error, path)
+    return unavailable("read", error, path)
 
 
 def opening_failed(error: Exception, path: Path) -> JournalError:
-    """The fatal error of a failed opening, or Corrupt when the file is to be set aside."""
-    if isinstance(error, OSError):
-        if error.errno == errno.EIO or is_full(error, path):
-            return writing_failed(error, path)
-        return JournalError(f"the journal {path} can't be opened: {error}")
-    code = error_code(error) & 0xFF
-    if error_code(error) == sqlite3.SQLITE_IOERR_SHORT_READ:
-        return Corrupt(f"the journal ends in the middle: {error}")
-    if code in (sqlite3.SQLITE_FULL, sqlite3.SQLITE_IOERR):
+    """The fatal error of a failed opening, or Corrupt. The connection must be closed."""
+    code = error_code(error)
+    if code in _LOST_WRITE or getattr(error, "errno", 0) == errno.EIO or is_full(error, path):
         return writing_failed(error, path)
-    if code in _OUTSIDE or not _may_write(path):
-        return JournalError(f"the journal {path} can't be opened: {error} ({_name(error)})")
-    return Corrupt(f"the journal is broken: {error} ({_name(error)})")
+    if is_corruption(error) or (code == sqlite3.SQLITE_READONLY and _bad_write_version(path)):
+        return Corrupt(f"the journal is broken: {error} ({_name(error)})")
+    return unavailable("opened", error, path)
 
 
-def _may_write(path: Path) -> bool:
-    names = (path.parent, *(path.with_name(path.name + end) for end in ("", "-wal", "-shm")))
-    return all(os.access(name, os.R_OK | os.W_OK) for name in names if name.exists())
+def _bad_write_version(path: Path) -> bool:
+    """SQLite reports a header with a write version above 2 as a read-only database."""
+    try:
+        with path.open("rb") as file:
+            file.seek(_WRITE_VERSION_OFFSET)
+            return file.read(1) > b"\x02"
+    except OSError:
+        return False
 
 
 def _name(error: BaseException) -> str:

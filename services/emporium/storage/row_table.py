@@ -31,6 +31,8 @@ from zlib import crc32
 
 from emporium.ops.errors import Corrupt, JournalError
 from emporium.replication.rows import INDEXED, PAGE_ROWS, KeysOf, Row, key_hash
+from emporium.storage.journal_failures import is_corruption, unavailable
+from emporium.storage.sqlite_access import connect_read_only, retry_busy
 
 Progress = Callable[[str], None]
 
@@ -50,10 +52,10 @@ _A_STATEMENT = 64
 """So many rows are put by one statement: a statement for each costs two to three times as much."""
 _KEYS_A_PAGE, _ROWS_A_PAGE = 4, 32  # that are written; a new key mostly has its own
 SHOWN_ROWS: Final = 400 * PAGE_ROWS  # between two lines of progress
-_KEY = f"SELECT number, hash = ?1, checksum = {_KEY_CHECKSUM} FROM row_keys WHERE hash"  # noqa: S608
+_KEY = f"SELECT number, hash = :hash, checksum = {_KEY_CHECKSUM} FROM row_keys WHERE hash"  # noqa: S608
 _FIND = f"""
-SELECT * FROM ({_KEY} < ?1 ORDER BY hash DESC LIMIT 1) UNION ALL {_KEY} = ?1
-UNION ALL SELECT * FROM ({_KEY} > ?1 ORDER BY hash LIMIT 1)
+SELECT * FROM ({_KEY} < :hash ORDER BY hash DESC LIMIT 1) UNION ALL {_KEY} = :hash
+UNION ALL SELECT * FROM ({_KEY} > :hash ORDER BY hash LIMIT 1)
 """  # noqa: S608
 _AFTER = "SELECT number, text, checksum FROM rows WHERE number > ? ORDER BY number LIMIT ?"
 
@@ -124,7 +126,7 @@ class SqliteRows:
     def find(self, key: str) -> Sequence[tuple[int, str]]:
         """(number, text) of the rows whose keys have the hash of this one."""
         found = []
-        for number, wanted, whole in self._read(_FIND, (key_hash(key),)):
+        for number, wanted, whole in self._read(_FIND, {"hash": key_hash(key)}):
             if not whole:
                 raise self._failed(Corrupt("a key of the state's rows doesn't have its checksum"))
             if wanted and (text := self.text(number)) is not None:
@@ -139,23 +141,23 @@ class SqliteRows:
         except Corrupt as error:
             raise self._failed(error) from error
 
-    def _read(self, query: str, values: tuple[int, ...]) -> list[Any]:
+    def _read(self, query: str, values: tuple[int, ...] | dict[str, int]) -> list[Any]:
         """The first read begins a transaction, which the next write ends: the locks for each read
         would take three times as long as the read."""
         try:
             if not self._connection.in_transaction:
                 self._connection.execute("BEGIN")
-            return self._connection.execute(query, values).fetchall()
+            return retry_busy(lambda: self._connection.execute(query, values).fetchall())
         except sqlite3.Error as error:
             raise self._failed(error) from error
 
 
 class RowsOfFile:
     """`replication.rows.RowTable` of a journal that another process may use: each read is by
-    itself, for rows never change. Raises Corrupt."""
+    itself, for rows never change. Raises JournalError."""
 
     def __init__(self, path: Path) -> None:
-        self._location = f"{path.absolute().as_uri()}?mode=ro"
+        self._path = path
 
     @property
     def last(self) -> int:
@@ -182,23 +184,25 @@ class RowsOfFile:
     def _connection(self) -> sqlite3.Connection:
         """It stays open, for each open reads the whole write-ahead log of a journal that no process
         uses."""
-        connection = sqlite3.connect(
-            self._location, uri=True, isolation_level=None, check_same_thread=False
-        )
+        try:
+            connection = connect_read_only(self._path)
+        except (sqlite3.Error, OSError) as error:
+            raise self._failed(error) from error
         weakref.finalize(self, connection.close)
         return connection
 
     @contextlib.contextmanager
     def _reader(self) -> Iterator[SqliteRows]:
+        connection = self._connection
         try:
-            yield SqliteRows(self._connection, _as_corrupt)
+            yield SqliteRows(connection, self._failed)
         finally:
-            if self._connection.in_transaction:
-                self._connection.execute("ROLLBACK")
+            connection.rollback()
 
-
-def _as_corrupt(error: Exception) -> JournalError:
-    return Corrupt(f"the rows of the state can't be read: {error}")
+    def _failed(self, error: Exception) -> JournalError:
+        if is_corruption(error):
+            return Corrupt(f"the rows of the state can't be read: {error}")
+        return unavailable("read", error, self._path)
 
 
 def check_rows(

@@ -1,0 +1,33 @@
+"""Hands the driver's response to the request thread that waits for it."""
+
+from __future__ import annotations
+
+import threading
+
+from emporium.ops import logs
+
+
+class Waiter:
+    """The correlation id of a request from a thread of this process."""
+
+    __slots__ = ("_open", "_ready", "payload", "timings", "trace_id")
+
+    def __init__(self) -> None:
+        """No answer has come."""
+        self._open = threading.Lock()  # taken by the first answer, and never released
+        self._ready = threading.Lock()
+        self._ready.acquire()
+        self.payload: object = None
+        self.timings: tuple[tuple[str, float], ...] = ()
+        self.trace_id = logs.trace_id()
+
+    def answer(self, payload: object, timings: tuple[tuple[str, float], ...]) -> None:
+        """Set the answer; the first one counts. The driver's thread calls it, and after the fault
+        hook `shutdown` also the request's thread and that of the hook."""
+        if self._open.acquire(blocking=False):
+            self.payload, self.timings = payload, timings
+            self._ready.release()
+
+    def wait(self, timeout_ms: float) -> bool:
+        """Whether the answer came in time."""
+        return self._ready.acquire(timeout=max(timeout_ms, 0.0) / 1000)

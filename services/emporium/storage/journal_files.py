@@ -1,0 +1,38 @@
+"""Detects that the files of an open journal were deleted or replaced.
+
+Writes and fsyncs to an unlinked file succeed, and SQLite does not notice in WAL mode. The check
+uses `stat` only: closing a second descriptor of the database would drop SQLite's POSIX locks.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from emporium.ops.errors import JournalError
+
+
+class JournalLost(JournalError):
+    """The next start would not find the files that this process writes to."""
+
+
+class JournalFiles:
+    """The identity of a database and its write-ahead log. An open file's inode is never reused."""
+
+    def __init__(self, path: Path) -> None:
+        """Record the files that SQLite has open. Raises OSError."""
+        self._path = path
+        self._opened = {each: each.stat() for each in (path, Path(f"{path}-wal"))}
+
+    def modified(self) -> bool:
+        """Whether the database file was written in place since the last call. Raises JournalLost
+        if a file was deleted or replaced, and OSError."""
+        before = self._opened[self._path].st_mtime_ns
+        for path, opened in self._opened.items():
+            try:
+                found = path.stat()
+            except (FileNotFoundError, NotADirectoryError):
+                raise JournalLost(f"{path} was deleted or moved while in use") from None
+            if (found.st_dev, found.st_ino) != (opened.st_dev, opened.st_ino):
+                raise JournalLost(f"{path} was replaced while in use")
+            self._opened[path] = found
+        return self._opened[self._path].st_mtime_ns != before
