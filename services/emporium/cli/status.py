@@ -44,6 +44,7 @@ class ProcessReport:
     group: str | None = None
     mode: str | None = None
     note: str = ""
+    ledger_mismatch: bool | None = None
 
 
 def read_reports(launcher: Launcher) -> list[ProcessReport]:
@@ -82,6 +83,8 @@ def _report(
         return report
     stopped = status.get("up") is False
     why = fetches(status) or ("shut down, not serving" if stopped else "")
+    if status.get("ledger_mismatch"):
+        why = "ledger mismatch: purchases are rejected; restore both groups from one backup"
     report = replace(report, note=", ".join(filter(None, [endpoint.note, why])))
     if stopped:
         return report
@@ -99,6 +102,7 @@ def _report(
         incarnation=str(status.get("incarnation", "")),
         group=str(status.get("group", "")),
         mode=str(status.get("mode", "")),
+        ledger_mismatch=_flag(status, "ledger_mismatch"),
     )
 
 

@@ -110,6 +110,8 @@ class Supervisor:
             except LocalError as error:
                 delay = self._restarts.crashed(name, time.monotonic())
                 self.console.line(f"{name} can't be started: {error}; again in {delay:g} s", "red")
+                if error.hint:
+                    self.console.line(f"  {error.hint}")
                 continue
             self._restarts.started(name, time.monotonic())
             if key is not None:  # `emporium kill` hasn't ended it meanwhile

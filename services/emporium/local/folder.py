@@ -1,6 +1,9 @@
 """The data folder of a store on this machine: its files, and who may read them.
 
     store.json        the store's edition and numbers of replicas; stays after `down`
+    formed            the catalog has served, so it must not start from the initial stock again
+    restoring         a restore has begun to replace the journals and has not finished
+    settings.json     the options that `up` remembers
     run.json          the run file: settings and processes of the store while it runs
     run.lock          locked while a command changes the run file
     events            kills, pauses and starts since the store was started, a line each
@@ -32,6 +35,7 @@ from pathlib import Path
 from typing import Any
 
 from emporium.client.cluster import GROUPS
+from emporium.local import processes
 from emporium.local.errors import LocalError
 from emporium.local.layout import GROUP_SIZES
 from emporium.ops.files import PATH_BYTES, fits, replace_file
@@ -43,7 +47,17 @@ FORMAT = 2
 """Version of store.json and run.json."""
 REMOVE_HINT = "remove the file once no process of the store runs any more"
 FIRST_PID, LAST_PID = 2, 2**31 - 1
-FILES = ("store.json", "run.json", "run.lock", "events", "operator-token", "secret", "items")
+FILES = (
+    "store.json",
+    "run.json",
+    "run.lock",
+    "events",
+    "operator-token",
+    "secret",
+    "items",
+    "settings.json",
+)
+MARKERS = ("formed", "restoring")
 FOREIGN_SHOWN = 3
 LONGEST_NAME = "catalog-0"  # of a replica
 
@@ -85,6 +99,16 @@ class StoreFolder:
     def store_file(self) -> Path:
         """The description of the store."""
         return self.root / "store.json"
+
+    @property
+    def formed_file(self) -> Path:
+        """Exists once the catalog has served."""
+        return self.root / "formed"
+
+    @property
+    def restoring_file(self) -> Path:
+        """Names the backup of an unfinished restore."""
+        return self.root / "restoring"
 
     @property
     def run_file(self) -> Path:
@@ -187,8 +211,10 @@ class StoreFolder:
         if self._owner():
             raise self._unusable(f"isn't that of user id {os.geteuid()}{self._owner()}")
         if not os.access(self.root, os.W_OK):
-            raise self._unusable("can't be written")
-        known = {*FILES, *FOLDERS, "lost+found"}
+            read_only = os.statvfs(self.root).f_flag & os.ST_RDONLY
+            cause = "read-only file system" if read_only else "permission denied"
+            raise self._unusable(f"can't be written: {cause}")
+        known = {*FILES, *MARKERS, *FOLDERS, "lost+found"}
         foreign = sorted(
             each.name
             for each in self.root.iterdir()
@@ -319,7 +345,8 @@ def read_json(path: Path) -> dict[str, Any] | None:
 
 
 def read_run_file(path: Path) -> dict[str, Any] | None:
-    """The run file with all its parts checked; None when it doesn't exist. Raises LocalError."""
+    """The run file with all its parts checked; None when it doesn't exist, or was copied from
+    another directory, whose processes it lists. Raises LocalError."""
     content = read_json(path)
     if content is None:
         return None
@@ -333,7 +360,28 @@ def read_run_file(path: Path) -> dict[str, Any] | None:
     keys = [*(entries.values() if isinstance(entries, dict) else ()), *filter(None, [supervisor])]
     if not whole or not all(_is_key(each) for each in keys):
         raise LocalError(f"{path}: broken: it isn't what `emporium up` writes", REMOVE_HINT)
-    return content
+    return None if _is_copied(content, path) else content
+
+
+def directory_identity(root: Path) -> dict[str, str]:
+    """What ties a run file to its directory. A copy has neither this path nor this inode."""
+    identity = {"path": os.path.realpath(root)}
+    with contextlib.suppress(OSError):  # deleted meanwhile
+        found = root.stat()
+        identity["inode"] = f"{found.st_dev}:{found.st_ino}"
+    return identity
+
+
+def _is_copied(content: dict[str, Any], path: Path) -> bool:
+    if isinstance(recorded := content.get("directory"), dict):
+        return all(recorded.get(key) != own for key, own in directory_identity(path.parent).items())
+    # Earlier releases record no directory, but their processes run in it, which Linux shows.
+    for process in content["processes"].values():
+        directory = Path(f"/proc/{process['pid']}/cwd")
+        with contextlib.suppress(OSError):
+            if processes.runs(processes.ProcessKey(process["pid"], process["started"])):
+                return (directory / path.name).exists() and not directory.samefile(path.parent)
+    return False
 
 
 def _is_key(entry: object) -> bool:
@@ -345,13 +393,35 @@ def _is_key(entry: object) -> bool:
     return isinstance(pid, int) and FIRST_PID <= pid <= LAST_PID
 
 
+def _replica_files(folder: StoreFolder) -> set[str]:
+    """The file names in the replicas' directories. Raises LocalError if missing permissions hide
+    all of them: the store must not be taken for empty."""
+    replicas = folder.root / "replicas"
+    try:
+        return {each.name for each in replicas.glob("*/*")} or {
+            each.name for path in replicas.iterdir() if path.is_dir() for each in path.iterdir()
+        }
+    except (FileNotFoundError, NotADirectoryError):
+        return set()
+    except OSError as error:
+        raise LocalError(f"{error.filename} can't be read: {error.strerror}") from None
+
+
 def read_store(folder: StoreFolder) -> dict[str, Any] | None:
     """The store.json of the data in `folder`; None in a fresh folder. Raises LocalError when the
-    data has no description or a broken one."""
-    if not any((folder.root / "replicas").glob("*/*")):
+    data has no description or a broken one, is unreadable, or is partly restored."""
+    if folder.restoring_file.exists():
+        raise LocalError(
+            f"a restore into {folder.root} did not finish",
+            f"run {folder.command('restore FILE')} again",
+        )
+    names = _replica_files(folder)
+    if not names:
         return None
     store = read_json(folder.store_file)
     if store is None:
+        if names == {"lock"}:  # left by a restore that failed before it changed anything
+            return None
         raise LocalError(
             f"{folder.root} has replicas' data and no store.json that describes it",
             "give another folder with --data",

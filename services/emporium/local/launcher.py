@@ -22,10 +22,10 @@ from typing import IO, Any, cast
 
 import emporium
 from emporium.client.cluster import GROUPS, ROLES
-from emporium.local import ports, processes
+from emporium.local import lost_data, ports, processes
 from emporium.local.errors import LocalError
 from emporium.local.event_file import add_event
-from emporium.local.folder import StoreFolder, read_run_file, write_json
+from emporium.local.folder import StoreFolder, directory_identity, read_run_file, write_json
 from emporium.local.interrupts import shielded
 from emporium.local.layout import HEALTH_OFFSET, INTERNAL_OFFSET, Endpoint, Plan
 from emporium.local.processes import ProcessKey
@@ -83,7 +83,7 @@ class Launcher:
     def prepare(self, *, restart: bool = False) -> None:
         """Make the folder, its secrets and an empty run file for this process. `restart`: this
         process restarts crashed ones, so that `kill` has to record whom it killed. Raises
-        LocalError when a store runs in the folder or a port is taken."""
+        LocalError when a store runs in the folder, its catalog is lost, or a port is taken."""
         self.folder.make()
         with self.folder.locked():
             running = _alive_names(read_run_file(self.folder.run_file))
@@ -92,6 +92,9 @@ class Launcher:
                     f"a store runs in {self.folder.root} already ({', '.join(running)})",
                     f"{self.folder.command('down')} stops it",
                 )
+            lost_data.check_catalog(self.folder)
+            if not self.folder.store_file.exists():
+                self.folder.formed_file.unlink(missing_ok=True)
             self.check_ports(self.plan.endpoints)
             self.folder.make_secrets()
             self.folder.events_file.unlink(missing_ok=True)
@@ -101,7 +104,11 @@ class Launcher:
             self._prepared = True
 
     def _own(self) -> dict[str, Any]:
-        return {"plan": self.plan.to_json(), "command": list(self.command)}
+        return {
+            "plan": self.plan.to_json(),
+            "command": list(self.command),
+            "directory": directory_identity(self.folder.root),
+        }
 
     def _write(self, changes: dict[str, Any]) -> None:
         """Change the run file. Another command may have recorded another plan meanwhile."""
@@ -231,6 +238,8 @@ class Launcher:
         key = self.keys().get(endpoint.name)
         if key is not None and processes.alive(key):
             raise LocalError(f"{endpoint.name} runs already (pid {key.pid})")
+        if endpoint.role == "catalog":
+            lost_data.check_catalog(self.folder)
         self.check_ports([endpoint])
         child = self._spawn(endpoint)
         gate = cast("IO[bytes]", child.stdin)
@@ -263,6 +272,8 @@ class Launcher:
         try:
             if endpoint.role in GROUPS:
                 self.folder.replica(endpoint.name).mkdir(parents=True, exist_ok=True, mode=0o700)
+            if endpoint.role == "catalog":
+                lost_data.require_rejoin(self.folder, endpoint.name)
             with self.folder.log(endpoint.name).open("ab") as log:
                 return subprocess.Popen(
                     [*START_GATE, *self.command, endpoint.role],

@@ -25,6 +25,7 @@ from emporium.client.cluster import GROUPS, read_status
 from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
+from emporium.local.lost_data import record_formed
 
 POLL_S = 0.1
 READ_TIMEOUT_S = 2.0
@@ -63,7 +64,7 @@ def _get(host: str, port: int, path: str, token: str = "") -> tuple[int, bytes]:
 
 def status_of(endpoint: Endpoint) -> dict[str, Any] | None:
     """The status that a process reports at its health port; None when it doesn't answer."""
-    return read_status(f"{endpoint.host}:{endpoint.health_port}", READ_TIMEOUT_S)
+    return read_status(endpoint.health_address, READ_TIMEOUT_S)
 
 
 def fetches(status: dict[str, Any] | None) -> str:
@@ -157,6 +158,7 @@ def wait_until_answers(
         found, fetching = _not_ready(launcher)
         now = time.monotonic()
         if found is None:
+            record_formed(launcher.folder)
             answers_since = min(answers_since, now)
             if not fetching or now - answers_since >= FETCHES_S:
                 return fetching

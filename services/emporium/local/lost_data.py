@@ -1,0 +1,50 @@
+"""Keeps a store whose catalog journals were deleted from starting over with its initial stock.
+
+A replica cannot tell a deleted directory from a first start, so the store's directory records that
+the catalog group has formed. The order group needs no guard: it is rebuilt from the ledger.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder, write_private
+from emporium.ops.files import JOURNAL, REJOIN, RESTORE
+
+
+def record_formed(folder: StoreFolder) -> None:
+    """Record that the catalog has served. Raises LocalError."""
+    if folder.store_file.exists() and not _formed(folder) and _catalog_has_data(folder):
+        write_private(folder.formed_file, "")
+
+
+def check_catalog(folder: StoreFolder) -> None:
+    """Raise LocalError if the catalog has served and none of its journals is left."""
+    if _formed(folder) and not _catalog_has_data(folder):
+        raise LocalError(
+            f"every catalog journal in {folder.root / 'replicas'} is missing",
+            f"with the store stopped, put the journals back or run {folder.command('restore FILE')}"
+            f"; to start over with the initial stock, delete {folder.root}",
+        )
+
+
+def require_rejoin(folder: StoreFolder, name: str) -> None:
+    """Forbid a catalog replica without data to form a second group. Raises LocalError."""
+    if _formed(folder) and not _has_data(folder.replica(name)):
+        write_private(folder.replica(name) / REJOIN, "")
+
+
+def _formed(folder: StoreFolder) -> bool:
+    return folder.formed_file.exists() and folder.store_file.exists()
+
+
+def _catalog_has_data(folder: StoreFolder) -> bool:
+    return any(map(_has_data, (folder.root / "replicas").glob("catalog-?")))
+
+
+def _has_data(replica: Path) -> bool:
+    try:
+        return (replica / JOURNAL).exists() or (replica / RESTORE).exists()
+    except OSError:  # inaccessible, not lost: the replica reports the cause
+        return True
