@@ -21,6 +21,7 @@ from emporium.admin.replay import (
     logs_of_voters,
     read_log,
     replay,
+    require_access,
     voters_at_end,
 )
 from emporium.admin.store_backup import check_stopped
@@ -69,6 +70,7 @@ def make_plan(folder: StoreFolder, role: str, store: dict[str, Any]) -> ForceNew
     runs, a journal wasn't pulled, a majority is left, or no journal is usable."""
     check_stopped(folder)
     logs = _read(folder, role, store)
+    require_access(logs)
     _refuse_repeated(folder, role, logs)
     _refuse_not_pulled(folder, logs)
     chosen = _choose(role, logs)

@@ -44,7 +44,10 @@ def copy(folder: Path, out: BinaryIO) -> None:
         for name in COPIED:
             if name == JOURNAL and (folder / name).exists():
                 stack.enter_context(_reader(folder / name))
-            with contextlib.suppress(FileNotFoundError), (folder / name).open("rb") as file:
+            with contextlib.suppress(FileNotFoundError):
+                # Open until the end: closing any descriptor of the journal drops the reader's POSIX
+                # lock, and a replica that stops would then delete the write-ahead log.
+                file = stack.enter_context((folder / name).open("rb"))
                 tar.addfile(tar.gettarinfo(arcname=name, fileobj=file), file)
 
 

@@ -24,6 +24,7 @@ from typing import IO, Any, Final, Protocol
 
 from emporium.admin import in_pod
 from emporium.client.cluster import GROUPS
+from emporium.contracts.edition import COURSE
 from emporium.local.errors import LocalError
 from emporium.local.folder import NOT_PULLED, StoreFolder, read_store, write_json
 from emporium.local.layout import GROUP_SIZES
@@ -279,6 +280,14 @@ def _setting(statefulset: dict[str, Any], name: str) -> str:
     )
 
 
+def _dialect(statefulset: dict[str, Any]) -> str:
+    """The dialect of a group's pods; empty for the default, which the chart does not set."""
+    try:
+        return _setting(statefulset, "DIALECT")
+    except LocalError:
+        return ""
+
+
 # --- the commands ---
 
 
@@ -294,6 +303,8 @@ def pull(pods: Source, folder: StoreFolder) -> Iterator[str]:
         store["edition"] = _setting(statefulset, "EDITION")
         store[role] = len(_setting(statefulset, role.upper()).split(","))
         store[f"{role}_mode"] = _setting(statefulset, "MODE")
+        if dialect := _dialect(statefulset):
+            store["dialect"] = dialect
     folder.make()
     made = f"{pods.namespace}/{pods.store}, {time.strftime('%Y-%m-%d %H:%M:%S')}"
     write_json(folder.store_file, {**store, "made": made})
@@ -339,6 +350,9 @@ def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
                 f"the release has {have} {role} replicas, and {folder.root} has {len(states)}",
                 "install a release with the same number first",
             )
+    dialect = (read_store(folder) or {}).get("dialect")
+    if dialect and any((_dialect(each) or COURSE) != dialect for each in sets.values()):
+        yield f"warning: the data is of a store with dialect {dialect}; set the chart's `dialect`"
     for role in parts:
         pods.scale(role, 0)
         yield f"{role}: stopped"

@@ -159,6 +159,8 @@ def replay(role: str, log: ReplicaLog, upto: int = 0) -> ReplayedState:
     journal has a gap before that entry."""
     upto = upto or log.report.last_index
     contents = log.contents
+    if contents is None and log.report.problems:
+        raise LocalError(f"{log.name}: {'; '.join(log.report.problems)}")
     if contents is None or contents.bootstrap is None:
         raise LocalError(f"{log.name}: the journal holds no group yet")
     machine = CatalogState(log.table) if role == "catalog" else OrderState(log.table)
@@ -222,6 +224,13 @@ def logs_of_voters(logs: Iterable[ReplicaLog], voters: VoterList) -> list[Replic
     return [log for log in logs if (log.replica, log.report.incarnation) in voters]
 
 
+def require_access(logs: Iterable[ReplicaLog]) -> None:
+    """Raise LocalError for a journal that could not be checked: it must not count as lost."""
+    for log in logs:
+        if log.report.inaccessible:
+            raise LocalError(f"{log.name}: {'; '.join(log.report.problems)}")
+
+
 def choose_log(role: str, logs: list[ReplicaLog]) -> ReplicaLog:
     """The group's log; `logs` are those of its replicas. Raises LocalError unless the
     journals of a majority of the voters are whole and of one group."""
@@ -234,6 +243,7 @@ def choose_log(role: str, logs: list[ReplicaLog]) -> ReplicaLog:
             whole = logs_of_voters(usable, voters)
             if len(whole) >= majority(size):
                 return max(whole, key=lambda log: log.last_position)
+    require_access(logs)
     raise LocalError(
         f"less than a majority of the {size} {role} journals is whole and of one group",
         "`emporium verify` shows the state of each",

@@ -1,7 +1,8 @@
 """`emporium backup` and `restore`: both groups in one file.
 
     {"format": "emporium-store-backup", "version": 3, "edition": …, "made": …,
-     "replicas": {"catalog": 3, "order": 3}, "modes": {"catalog": …, "order": …}}
+     "replicas": {"catalog": 3, "order": 3}, "modes": {"catalog": …, "order": …},
+     "like": …, "dialect": …}
     the lines of the order group's backup
     the lines of the catalog's
 
@@ -14,12 +15,13 @@ state as one text, is read whole.
 
 from __future__ import annotations
 
+import contextlib
 import json
 import re
 import stat
 import time
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import islice
 from pathlib import Path
 from typing import Any
@@ -27,15 +29,16 @@ from typing import Any
 from emporium.admin import old_backup
 from emporium.admin.replay import DamagedState, ReplayedState, choose_log, read_log, replay
 from emporium.client.cluster import GROUPS
+from emporium.contracts.edition import COURSE
 from emporium.contracts.ledger import keys_of_rows
 from emporium.editions import EditionError, find_edition
 from emporium.local import modes
 from emporium.local.errors import LocalError
-from emporium.local.folder import StoreFolder, read_store, write_json
+from emporium.local.folder import StoreFolder, read_json, read_store, write_json
 from emporium.local.launcher import Launcher
 from emporium.local.layout import GROUP_SIZES
 from emporium.ops.errors import FatalError, JournalError
-from emporium.ops.files import replace_lines
+from emporium.ops.files import JOURNAL, replace_lines, sync_folder
 from emporium.replication.policies import policy_of
 from emporium.storage.backup import (
     Backup,
@@ -44,11 +47,13 @@ from emporium.storage.backup import (
     read_lines,
     read_rows,
 )
-from emporium.storage.restore import place_restore, retire
+from emporium.storage.restore import retire, staged_restore
 
 FORMAT, VERSION = "emporium-store-backup", 3
 ROLES = ("order", "catalog")
 """The parts of a file, in their order."""
+PRESET = ("like", "dialect")
+"""Fields of store.json that a backup keeps. Backups of earlier releases lack them."""
 SHOWN_ROWS = 100_000
 
 Progress = Callable[[str], None]
@@ -67,6 +72,7 @@ class StoreBackup:
     catalog: Backup
     modes: dict[str, str]  # of each group; `restore` may choose others
     row_texts: RowTexts
+    preset: dict[str, str] = field(default_factory=dict)  # see PRESET
 
     def part(self, role: str) -> Backup:
         """The backup of one group."""
@@ -133,6 +139,7 @@ def _take_backup(folder: StoreFolder, store: dict[str, Any], damaged: set[str]) 
         catalog=parts["catalog"],
         modes=modes.recorded(store),
         row_texts=lambda role: states[role].row_texts(),
+        preset={name: str(store.get(name, "")) for name in PRESET},
     )
 
 
@@ -186,6 +193,7 @@ def _file_lines(backup: StoreBackup, progress: Progress) -> Iterator[str]:
         "made": backup.made,
         "replicas": backup.replicas,
         "modes": backup.modes,
+        **backup.preset,
     }
     yield json.dumps(head) + "\n"
     for role in ROLES:
@@ -204,14 +212,16 @@ def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
             texts: RowTexts = lambda role: found[role][1]  # noqa: E731 - the other is a method
         else:
             parts, texts = _read_parts(path), lambda role: _texts_of(path, role)
+        preset = {name: str(head[name]) for name in PRESET if name in head}
         backup = StoreBackup(
-            _edition(path, head["edition"]),
+            _edition(path, head["edition"], preset),
             _date(head["made"]),
             replicas,
             parts["order"],
             parts["catalog"],
             _modes(dict(head.get("modes", {}))),
             texts,
+            preset,
         )
         if any(type(count) is not int or count not in GROUP_SIZES for count in replicas.values()):
             raise LocalError(f"{path}: the backup is damaged: replicas {backup.replicas}")
@@ -262,9 +272,9 @@ def _check_rows(backup: StoreBackup, progress: Progress) -> None:
         raise _apart(order, backup.catalog)
 
 
-def _edition(path: Path, name: object) -> str:
+def _edition(path: Path, name: object, preset: dict[str, str]) -> str:
     try:
-        return find_edition(str(name)).name
+        return find_edition(str(name), preset.get("like", ""), preset.get("dialect") or COURSE).name
     except EditionError as error:
         raise LocalError(f"{path}: the backup can't be used here: {error}") from None
 
@@ -315,6 +325,11 @@ def _head(path: Path) -> dict[str, Any]:
 
 def dropped_by(folder: StoreFolder, backup: StoreBackup) -> str:
     """A sentence about what a restore would drop of the store in `folder`; empty for nothing."""
+    if (unfinished := read_json(folder.restoring_file)) is not None:
+        same = unfinished.get("backup") == backup.catalog.chain
+        return "" if same else "the unfinished restore of another backup is dropped"
+    if not folder.store_file.exists() and not any(folder.root.glob(f"replicas/*/{JOURNAL}")):
+        return ""
     store = read_store(folder)
     if store is None:
         return ""
@@ -357,16 +372,39 @@ def restore(
     runs."""
     check_stopped(folder)
     folder.make()
-    done: list[str] = []
+    store = {"edition": backup.edition, **backup.replicas, **_preset(folder, backup)}
+    store |= modes.as_record(backup.modes | chosen)
     try:
+        done = _replace_groups(folder, backup, progress)
+        write_json(folder.store_file, {**store, "made": f"the backup of {backup.made}"})
+        folder.restoring_file.unlink()
+        sync_folder(folder.root)
+    except (FatalError, OSError, LocalError) as error:
+        raise LocalError(f"not restored: {error}", "nothing is lost; try again") from None
+    return done
+
+
+def _replace_groups(folder: StoreFolder, backup: StoreBackup, progress: Progress) -> list[str]:
+    """Stage both groups, then replace them. The marker keeps a mix of old and new from starting."""
+    with contextlib.ExitStack() as stack:
+        commits = {}
         for role in ROLES:
             folders = [folder.replica(f"{role}-{n}") for n in range(backup.replicas[role])]
-            done += place_restore(folders, backup.lines(role, progress), keys_of_rows, progress)
-            done += retire(folder.removed(role, backup.replicas[role]))
-    except (FatalError, OSError) as error:
-        raise LocalError(f"not restored: {error}", "nothing is lost; try again") from None
-    made = f"the backup of {backup.made}"
-    store = {"edition": backup.edition, **backup.replicas}
-    store |= modes.as_record(backup.modes | chosen)
-    write_json(folder.store_file, {**store, "made": made})
-    return done
+            staged = staged_restore(folders, backup.lines(role, progress), keys_of_rows, progress)
+            commits[role] = stack.enter_context(staged)
+        write_json(folder.restoring_file, {"backup": backup.catalog.chain})
+        done: list[str] = []
+        for role, commit in commits.items():
+            done += commit() + retire(folder.removed(role, backup.replicas[role]))
+        return done
+
+
+def _preset(folder: StoreFolder, backup: StoreBackup) -> dict[str, str]:
+    """The backup's design and dialect. If it records neither, a store of the same edition keeps its
+    own."""
+    source = backup.preset
+    if not source:
+        with contextlib.suppress(LocalError):  # a restore also replaces a corrupt store.json
+            store = read_json(folder.store_file) or {}
+            source = store if store.get("edition") == backup.edition else {}
+    return {name: source[name] for name in PRESET if source.get(name)}

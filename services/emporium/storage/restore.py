@@ -6,7 +6,7 @@ While none of its replicas runs, each gets in its data folder (`place_restore`):
     restore           the first line of the backup
 
 and its old journal is set aside. So a volume needs room for the state once more, and no more than
-that: the table is made in the last folder, and becomes that folder's own. A folder that has the
+that: the table is made in the first folder, and copied to the others. A folder that has the
 backup already, because the command was interrupted, stays as it is.
 
 At the next start the table becomes the new journal (`journal.Journal`), and the group begins with
@@ -21,7 +21,7 @@ import contextlib
 import json
 import shutil
 import sqlite3
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
 from pathlib import Path
 
@@ -61,26 +61,36 @@ def place_restore(
     Raises DataFolderInUse when one of them runs, Corrupt and JournalError for lines that are no
     backup, and OSError.
     """
+    with staged_restore(folders, lines, keys_of, progress) as commit:
+        return commit()
+
+
+@contextlib.contextmanager
+def staged_restore(
+    folders: Sequence[Path], lines: Iterable[str], keys_of: KeysOf, progress: Progress
+) -> Iterator[Callable[[], list[str]]]:
+    """The first half of `place_restore`: write every table under a temporary name, so that a full
+    disk is found before any journal is replaced. Yields the function that does the rest."""
     lines = iter(lines)
     backup = decode_backup(next(lines, ""))
-    with contextlib.ExitStack() as locks:
+    with contextlib.ExitStack() as stack:
+        stack.callback(progress, "")
         for folder in folders:
             folder.mkdir(parents=True, exist_ok=True)
-            locks.enter_context(locked(folder))
+            stack.enter_context(locked(folder))
+            for partial in folder.glob(f"{RESTORED_ROWS}.*"):  # of an attempt that was killed
+                partial.unlink()
         left = [folder for folder in folders if not _is_placed(folder, backup)]
         done = [f"{each.name}: has this backup already" for each in folders if each not in left]
-        if not left:
-            return done
-        rows = left[-1] / f"{RESTORED_ROWS}.new"
-        try:
-            write_rows(rows, read_rows(lines, backup.ledger_length), keys_of)
-            for folder in left:
-                progress(f"{folder.name}: writes its table")
-                done.append(place(folder, backup, rows))
-        finally:
-            progress("")
-            rows.unlink(missing_ok=True)
-        return done
+        tables = [folder / f"{RESTORED_ROWS}.new" for folder in left]
+        for table in tables:
+            stack.callback(table.unlink, missing_ok=True)
+            if table == tables[0]:
+                write_rows(table, read_rows(lines, backup.ledger_length), keys_of)
+            progress(f"{table.parent.name}: writes its table")
+            if table != tables[0]:
+                shutil.copy(tables[0], table)
+        yield lambda: done + [place(table.parent, backup, table) for table in tables]
 
 
 def retire(folders: Iterable[Path]) -> list[str]:
