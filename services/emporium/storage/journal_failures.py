@@ -161,9 +161,14 @@ def opening_failed(error: Exception, path: Path) -> JournalError:
     code = error_code(error)
     if code in _LOST_WRITE or getattr(error, "errno", 0) == errno.EIO or is_full(error, path):
         return writing_failed(error, path)
-    if is_corruption(error) or (code == sqlite3.SQLITE_READONLY and _bad_write_version(path)):
+    bad_header = code == sqlite3.SQLITE_READONLY and _bad_write_version(path)
+    if (is_corruption(error) or bad_header) and _may_write(path):
         return Corrupt(f"the journal is broken: {error} ({_name(error)})")
     return unavailable("opened", error, path)
+
+
+def _may_write(path: Path) -> bool:
+    return not access_problem(path, write=True)
 
 
 def _bad_write_version(path: Path) -> bool:

@@ -40,6 +40,7 @@ NOBODY = 65534
 
 @pytest.fixture
 def run(capsys):
+    """Run a command on a store, check its exit code, and return its output."""
     def command(folder, *words, code=0):
         found = cli.main([*map(str, words), "--data", str(folder.root)])
         output = "".join(capsys.readouterr())
@@ -51,6 +52,7 @@ def run(capsys):
 
 @pytest.fixture
 def folder(tmp_path):
+    """A stopped store with three sales."""
     made = StoreFolder(tmp_path / "data")
     write_store(made, logs_with(3))
     return made
@@ -58,6 +60,7 @@ def folder(tmp_path):
 
 @contextlib.contextmanager
 def running(folder, catalogs=1):
+    """A small store under `up`."""
     config = folder.root.with_name("config")
     config.write_text(config_text({"frontend": 1, "catalog": catalogs, "order": 1}))
     up = Up("--data", str(folder.root), "--config", str(config))
@@ -68,12 +71,14 @@ def running(folder, catalogs=1):
 
 
 def buy(folder):
+    """Make one purchase."""
     frontend = Launcher.running(folder).plan.endpoint("frontend-0")
     with contextlib.closing(Store([frontend.url])) as client:
         assert client.buy("1").number
 
 
 def test_restore_keeps_design_and_dialect(folder, run, tmp_path):
+    """They travel in the backup file."""
     preset = {"edition": "toys", "like": "004", "dialect": "004"}
     write_json(folder.store_file, read_store(folder) | preset)
     run(folder, "backup", tmp_path / "backup")
@@ -84,6 +89,7 @@ def test_restore_keeps_design_and_dialect(folder, run, tmp_path):
 
 @pytest.mark.parametrize(("edition", "like"), [("bookstore", "001"), ("toys", None)])
 def test_older_backup_keeps_the_design_of_the_same_edition(folder, run, tmp_path, edition, like):
+    """The design of another edition would not start."""
     write_json(folder.store_file, read_store(folder) | {"like": "001"})
     write_store_backup(tmp_path / "backup", replace(large_backup(1), edition=edition), print)
     run(folder, "restore", tmp_path / "backup", "--yes")
@@ -92,6 +98,7 @@ def test_older_backup_keeps_the_design_of_the_same_edition(folder, run, tmp_path
 
 @pytest.mark.parametrize("existing", [False, True])
 def test_restore_is_retried_until_the_disk_has_room(folder, run, tmp_path, existing):
+    """The disk grows by one page per attempt, so the restore fails at each of its steps."""
     run(folder, "backup", tmp_path / "backup")
     with tmpfs(tmp_path / "disk", "4m") as disk:
         target = StoreFolder(disk / "data")
@@ -111,6 +118,7 @@ def test_restore_is_retried_until_the_disk_has_room(folder, run, tmp_path, exist
 
 @pytest.mark.parametrize("step", ["write_rows", "place"])
 def test_failed_restore_leaves_the_old_store_or_blocks_it(folder, run, tmp_path, monkeypatch, step):
+    """A mix of old and restored groups never starts."""
     real = getattr(restore, step)
 
     def fail_for_the_catalog(path, *more):
@@ -131,6 +139,7 @@ def test_failed_restore_leaves_the_old_store_or_blocks_it(folder, run, tmp_path,
 
 
 def test_read_only_store_can_be_read_but_not_started(folder, run, tmp_path):
+    """Writers name the read-only mount as the cause."""
     bring_to_disk(folder, "catalog-0")
     with mounted(tmp_path / "mount", "-o", "bind,ro", str(folder.root)) as place:
         mount = StoreFolder(place)
@@ -145,6 +154,7 @@ def test_read_only_store_can_be_read_but_not_started(folder, run, tmp_path):
 
 @pytest.mark.parametrize("omitted", ["", "*-shm"])
 def test_read_only_journal_includes_its_write_ahead_log(tmp_path, omitted):
+    """The last transactions of a killed replica are in that log only."""
     (data := tmp_path / "data").mkdir()
     with contextlib.closing(Journal(data)) as journal:
         journal.open()
@@ -157,6 +167,7 @@ def test_read_only_journal_includes_its_write_ahead_log(tmp_path, omitted):
 
 @contextlib.contextmanager
 def unprivileged(root):
+    """Act as an owner of `root` to whom permissions apply."""
     if os.getuid():
         yield
         return
@@ -170,6 +181,7 @@ def unprivileged(root):
 
 @pytest.mark.parametrize("pattern", ["replicas", "*/catalog-[01]", f"*/catalog-[01]/{JOURNAL}"])
 def test_missing_permission_is_named(folder, run, pattern):
+    """An inaccessible journal counts as neither corrupt nor lost."""
     run(folder, "verify")  # imports, which the other user may not be allowed to do
     with tempfile.TemporaryDirectory() as name:
         target = StoreFolder(Path(shutil.copytree(folder.root, f"{name}/data")))
@@ -197,6 +209,7 @@ journal.close()
 
 
 def test_copy_in_a_pod_is_whole_if_the_replica_stops_meanwhile(tmp_path, monkeypatch):
+    """The reader's lock keeps the replica from deleting its write-ahead log."""
     real, out = Path.open, io.BytesIO()
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
     with subprocess.Popen(
@@ -219,6 +232,7 @@ def test_copy_in_a_pod_is_whole_if_the_replica_stops_meanwhile(tmp_path, monkeyp
 
 @pytest.mark.slow
 def test_commands_on_a_copy_leave_the_original_alone(tmp_path, run):
+    """A symbolic link or a renamed directory is still the original."""
     original, copy = StoreFolder(tmp_path / "data"), StoreFolder(tmp_path / "copy")
     with running(original) as up:
         up.ready()
@@ -240,6 +254,7 @@ def test_commands_on_a_copy_leave_the_original_alone(tmp_path, run):
 @pytest.mark.slow
 @pytest.mark.parametrize("catalogs", [1, 3])
 def test_deleted_store_waits_for_a_restore(tmp_path, run, catalogs):
+    """Neither the automatic restart nor the next `up` serves the initial stock."""
     folder = StoreFolder(tmp_path / "data")
     with running(folder, catalogs) as up:
         up.ready()
@@ -260,6 +275,7 @@ def test_deleted_store_waits_for_a_restore(tmp_path, run, catalogs):
 
 @pytest.mark.slow
 def test_status_shows_a_ledger_mismatch(tmp_path, run, capsys):
+    """All processes are up, but the catalog lacks a recorded sale."""
     folder = StoreFolder(tmp_path / "data")
 
     def shown():

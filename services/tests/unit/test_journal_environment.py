@@ -24,11 +24,13 @@ ENVIRONMENT = ["NOMEM", "READONLY", "PERM", "CANTOPEN", "INTERRUPT", "IOERR_LOCK
 
 @pytest.fixture
 def history():
+    """The source of transactions."""
     return History()
 
 
 @pytest.fixture
 def journal(tmp_path, history):
+    """An open journal of a formed group, whose connection can be made to fail."""
     (tmp_path / "data").mkdir()
     opened = Journal(tmp_path / "data", connect=lambda path: connect(path, FailingConnection))
     opened.open()
@@ -39,6 +41,7 @@ def journal(tmp_path, history):
 
 @pytest.mark.parametrize("fetched", [False, True])
 def test_write_after_a_read_waits_for_another_writer(journal, history, fetched):
+    """A lock that outlasts SQLite's busy timeout only delays the write."""
     attempts = threading.Semaphore(0)
     journal._connection.execute("PRAGMA busy_timeout = 1")
     journal.table.find("key")
@@ -63,6 +66,7 @@ def test_write_after_a_read_waits_for_another_writer(journal, history, fetched):
 
 @pytest.mark.parametrize("name", [*ENVIRONMENT, "BUSY", "BUSY_SNAPSHOT", "LOCKED", "PROTOCOL"])
 def test_write_failure_of_the_environment_keeps_the_journal(tmp_path, monkeypatch, name):
+    """The replica exits and returns as the same voter."""
     monkeypatch.setattr("emporium.storage.sqlite_access.BUSY_TIMEOUT_MS", 20)
     fail_at(tmp_path, "UPDATE", getattr(sqlite3, f"SQLITE_{name}"), done_first=False)
     assert open_folder(tmp_path).outcome == INTACT
@@ -70,6 +74,7 @@ def test_write_failure_of_the_environment_keeps_the_journal(tmp_path, monkeypatc
 
 @pytest.mark.parametrize("name", [*ENVIRONMENT, "IOERR_READ", "CORRUPT", "NOTADB"])
 def test_only_corruption_quarantines_after_a_read(journal, name):
+    """A failed read alone says nothing about the contents."""
     journal._connection.fails = "SELECT"
     journal._connection.code = getattr(sqlite3, f"SQLITE_{name}")
     with pytest.raises(JournalError):
@@ -81,6 +86,7 @@ def test_only_corruption_quarantines_after_a_read(journal, name):
 
 @pytest.mark.parametrize("name", [*ENVIRONMENT, "IOERR_READ"])
 def test_open_failure_of_the_environment_keeps_the_journal(journal, monkeypatch, name):
+    """The next start finds the group."""
     journal.close()
     monkeypatch.setattr(FailingConnection, "fails", "SELECT")
     monkeypatch.setattr(FailingConnection, "code", getattr(sqlite3, f"SQLITE_{name}"))
@@ -90,6 +96,7 @@ def test_open_failure_of_the_environment_keeps_the_journal(journal, monkeypatch,
 
 
 def test_fsync_that_fails_for_lack_of_space_poisons(journal, monkeypatch):
+    """Unlike a failed write, it may leave pages in the cache only."""
     def fail(_path):
         raise OSError(errno.ENOSPC, "No space left on device")
 
@@ -101,6 +108,7 @@ def test_fsync_that_fails_for_lack_of_space_poisons(journal, monkeypatch):
 
 
 def test_old_sqlite_is_rejected(tmp_path, monkeypatch):
+    """The error names the minimum version."""
     monkeypatch.setattr(sqlite3, "sqlite_version_info", (3, 35, 5))
     with pytest.raises(JournalError, match=r"3\.36"):
         open_folder(tmp_path)
@@ -108,6 +116,7 @@ def test_old_sqlite_is_rejected(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize("name", ["", JOURNAL, f"{JOURNAL}-wal"])
 def test_no_write_succeeds_after_a_deletion(journal, history, name):
+    """SQLite itself would write to the unlinked file."""
     if name:
         journal.path.with_name(name).unlink()
     else:
@@ -118,6 +127,7 @@ def test_no_write_succeeds_after_a_deletion(journal, history, name):
 
 @pytest.mark.parametrize("how", ["replaced", "overwritten", "emptied"])
 def test_restart_does_not_accept_a_substitute(journal, history, tmp_path, how):
+    """An older copy or an empty directory counts as a lost journal."""
     data, old = journal.path.parent, tmp_path / "old"
     shutil.copytree(data, old)
     for _ in range(3):
@@ -133,6 +143,7 @@ def test_restart_does_not_accept_a_substitute(journal, history, tmp_path, how):
 
 
 def test_checkpoint_by_another_program_is_harmless(journal, history):
+    """It modifies the file but not the contents."""
     with contextlib.closing(connect(journal.path)) as other:
         other.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchall()
     journal.write(history.append())
@@ -150,6 +161,7 @@ def test_checkpoint_by_another_program_is_harmless(journal, history):
     ],
 )
 def test_sole_voter_stops_at_every_start_and_keeps_its_files(journal, damage):
+    """The error says how to recover."""
     journal.close()
     data = journal.path.parent
     damage(journal.path)
@@ -162,6 +174,7 @@ def test_sole_voter_stops_at_every_start_and_keeps_its_files(journal, damage):
 
 @pytest.mark.parametrize("join_only", [False, True])
 def test_no_group_forms_with_a_replica_that_lost_its_journal(join_only):
+    """Its empty peers do not form one either."""
     replicas = [
         empty_replica(replace(own_settings(), replica=n, join_only=join_only and n == 0))
         for n in range(3)
