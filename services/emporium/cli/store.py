@@ -208,7 +208,7 @@ def _stop(launcher: Launcher, console: Console, ending: str = DATA_STAYS) -> Non
 
 def show_status(arguments: argparse.Namespace, console: Console) -> int:
     """Print the table once, or every second until an interrupt. Exit code 1 when a process is dead
-    or silent."""
+    or silent, or reports a ledger mismatch."""
     launcher = Launcher.running(folder_of(arguments))
     while True:
         reports = status.read_reports(launcher)
@@ -224,7 +224,7 @@ def show_status(arguments: argparse.Namespace, console: Console) -> int:
         else:
             status.show(console, reports)
         if not arguments.watch:
-            return 0 if all(report.state == "up" for report in reports) else 1
+            return 0 if all(r.state == "up" and not r.ledger_mismatch for r in reports) else 1
         time.sleep(REFRESH_S)
         launcher = Launcher.running(launcher.folder)
 
