@@ -101,9 +101,7 @@ async function readStream() {
     const isStream = answer.ok && answer.headers.get("Content-Type")?.startsWith("text/event-stream");
     if (!isStream) return false;
     if (performance.now() - lastSecond > 2500) getHistory();
-    const received = await readEvents(answer.body, alive);
-    if (received) model.link.news = performance.now(); // the next stream needs a round trip or two
-    return received;
+    return await readEvents(answer.body, alive);
   } catch (error) {
     if (stream.signal.reason === "silent") return false;
     throw error;
