@@ -11,9 +11,10 @@ from typing import Any
 
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
-from tests.local.up_process import Up, config_text, run_apart
+from tests.local.up_process import HOST, Up, config_text, run_apart
 
 COUNTS = {"frontend": 2, "cache": 1, "catalog": 3, "order": 3}
+SMALL = COUNTS | {"catalog": 1, "order": 1}
 BOOKS = (
     ("How to get a good grade in 677 in 20 minutes a day", "distributed systems", 10),
     ("RPCs for Dummies", "distributed systems", 20),
@@ -29,11 +30,13 @@ STOCK = 100_000
 class RunningStore:
     """A store of nine processes, whose faults and operator's routes are open."""
 
-    def __init__(self, folder: Path, *options: str, counts: dict[str, int] = COUNTS) -> None:
+    def __init__(
+        self, folder: Path, *options: str, counts: dict[str, int] = COUNTS, host: str = HOST
+    ) -> None:
         """Start it with its data in this folder, and with further options of `up`."""
         self.data = folder / "data"
         config, items = folder / "config", folder / "items"
-        config.write_text(config_text(counts))
+        config.write_text(config_text(counts).replace(HOST, host))
         lines = [
             f"init,{number},{STOCK},{cost},{topic},{title}\n"
             for number, (title, topic, cost) in enumerate(BOOKS, 1)
@@ -61,8 +64,8 @@ class RunningStore:
 
     @contextlib.contextmanager
     def _answer(self, path: str, frontend: int) -> Iterator[http.client.HTTPResponse]:
-        host, port = self.addresses[frontend].removeprefix("http://").rstrip("/").split(":")
-        with contextlib.closing(http.client.HTTPConnection(host, int(port), timeout=30)) as line:
+        host = self.addresses[frontend].removeprefix("http://").rstrip("/")
+        with contextlib.closing(http.client.HTTPConnection(host, timeout=30)) as line:
             line.request("GET", f"/{path}")
             yield line.getresponse()
 

@@ -16,12 +16,11 @@ import pytest
 from emporium.local import ports
 from tests.page import browsing
 from tests.page.browsing import BUY, Browser, says
-from tests.page.running_store import RunningStore
+from tests.page.running_store import SMALL, RunningStore
 from tests.repository import ROOT
 from tests.waiting import eventually
 
 NGINX = shutil.which("nginx") or shutil.which("/usr/sbin/nginx")
-SMALL = {"frontend": 2, "cache": 1, "catalog": 1, "order": 1}
 SAID = ".items .said"
 PLAIN = """server {
     listen 80;
