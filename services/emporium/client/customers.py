@@ -18,6 +18,7 @@ from dataclasses import dataclass
 from typing import Any
 from urllib.parse import quote
 
+from emporium.client import responses
 from emporium.client.customer_report import (
     LOOKUP,
     ORDER,
@@ -146,7 +147,11 @@ class _Customer:
         while not status and len(noticed) < self._settings.tries:
             answer, reason = self._store.attempt(method, path, request_id, body)
             attempts.append((answer, reason))
-            if answer is not None:
+            if answer is not None and (
+                responses.settles(answer, path, request_id, body)
+                if body
+                else kind == LOOKUP or responses.is_about(answer, path)  # _look_up checks its own
+            ):
                 (status, found), cached = read_answer(answer), answer.cached
             if status not in DEFINITE:
                 status = 0
@@ -174,7 +179,7 @@ def _kind_of(reason: str) -> str:
 
 def edition_of(frontends: Sequence[str]) -> str:
     """The edition that a store reports. Raises StoreError."""
-    with Client(frontends, deadline_s=START_S) as client:
+    with Client(frontends, retry_s=START_S) as client:
         return str(client.get("/v1/cluster").get("edition"))
 
 
@@ -192,7 +197,7 @@ def run(
     the lookups: the customers check their orders, and there is a report. `show` receives a line for
     each response or failed attempt. Raises StoreError."""
     shop = shop_of(settings.edition or edition_of(frontends))
-    with Client(frontends, deadline_s=START_S) as client:
+    with Client(frontends, retry_s=START_S) as client:
         items = [found.item for found in client.items()]
     if not items:
         raise StoreError("the store has no items")
