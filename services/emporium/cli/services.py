@@ -20,7 +20,7 @@ from emporium.client.cluster import GROUPS, ROLES
 from emporium.editions import designs, find_edition
 from emporium.local.launcher import SERVE
 from emporium.local.layout import config_endpoints, with_third_voters
-from emporium.ops.setting_kinds import PREFIX, Kind, Setting
+from emporium.ops.setting_kinds import FLAG, PREFIX, Kind, Setting
 from emporium.ops.settings import RECORDS, SETTINGS, ReplicaSettings, settings_of
 
 ID: Final[Setting[Any]] = SETTINGS["replica"]
@@ -47,8 +47,10 @@ def _add_setting(parser: argparse.ArgumentParser, setting: Setting[Any]) -> None
     option = _option(setting)
     names = ("--data", option) if setting.name == DATA_DIR.name else (option,)
     default = f" (default: {setting.default})" if setting.default else ""
+    bare: dict[str, Any] = {"nargs": "?", "const": "true"} if setting.kind is FLAG else {}
     parser.add_argument(
         *names,
+        **bare,
         dest=setting.variable,
         type=_checked(setting.kind),
         metavar=setting.name.rpartition("_")[2],

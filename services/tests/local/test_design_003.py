@@ -29,7 +29,7 @@ def store(tmp_path_factory):
         up.close([])
 
 
-def call(store, name, path, **body):
+def call(store, name, path, /, **body):
     """GET from a process, or POST with a body; no token is sent."""
     url = store.plan.endpoint(name).url + path
     response = requests.request("POST" if body else "GET", url, json=body or None, timeout=30)

@@ -157,8 +157,9 @@ def test_like_gives_what_no_option_and_no_variable_says(
     monkeypatch.setattr(os, "execve", execve)
     monkeypatch.setenv("EMPORIUM_ORDER_MODE", "raft")
     with pytest.raises(SystemExit):
-        cli.main([role, "--like", design, "--lease-ms", "77"])
+        cli.main([role, "--like", design, "--faults", "--lease-ms", "77"])
     [environ] = started
+    assert environ["EMPORIUM_FAULTS"] == "true"
     edition = find_edition(designs()[design], design)
     assert environ["EMPORIUM_EDITION"] == edition.name
     assert environ["EMPORIUM_DIALECT"] == edition.defaults.dialect
