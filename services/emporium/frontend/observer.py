@@ -90,7 +90,7 @@ class ClusterObserver:
         """`verdict` returns what this frontend's checks have found, `viewers` how many people watch
         its events; `caches` is the number of cache processes."""
         self.cluster, self.meter, self.peers = cluster, meter, peers
-        self.history, self.sales = History(), SalesRecord()
+        self.history, self.sales = History(), SalesRecord(lambda: cluster.store_delay_ms)
         self._link, self._clock, self._viewers, self._caches = link, clock, viewers, caches
         self._verdict = verdict
         self._started, self._began = clock.stamp_ms(), clock.now_ms()
@@ -140,6 +140,8 @@ class ClusterObserver:
         waits = [self.meter.waiting_since(), *(each.waiting_since for each in reports)]
         decided = max([self.meter.decided_at, *(each.decided_at for each in reports)])
         since = max(decided, min(filter(None, waits), default=stamp))
+        if stamp - since <= STOPPED_MS + self.cluster.store_delay_ms:
+            since = stamp  # an ordinary wait
         since = min(since, self._no_leader_since or since)
         return since if stamp - since > STOPPED_MS else None
 

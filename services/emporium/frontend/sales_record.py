@@ -8,7 +8,7 @@ decided anywhere. Every frontend adds up the same reports, so all show the same.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Final
 
@@ -40,8 +40,9 @@ class Gap:
 class SalesRecord:
     """Adds up the seconds of all frontends. Its callers hold a lock."""
 
-    def __init__(self) -> None:
-        """Nothing is known."""
+    def __init__(self, store_delay_ms: Callable[[], int] = lambda: 0) -> None:
+        """`store_delay_ms` returns the simulated delay of every purchase, which is not a gap."""
+        self._store_delay_ms = store_delay_ms
         self.seconds: deque[SalesSecond] = deque(maxlen=WINDOW_MS // SECOND_MS)
         self.gaps: deque[Gap] = deque(maxlen=MOST_GAPS)
         self._open: dict[int, dict[int, SalesSecond]] = {}
@@ -80,6 +81,7 @@ class SalesRecord:
         found = []
         usual = self._latency(0.5) or 0.0
         shortest = min(max(SHORTEST_GAP_MS, LATENCIES_IN_GAP * usual), SURE_GAP_MS)
+        shortest += self._store_delay_ms()
         for decided, waiting in second.decided:
             start = max(self._decided_at, waiting)
             if self._decided_at and decided - start >= shortest:
