@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+import socket
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -19,7 +20,18 @@ from tests.local.up_process import HOST, SERVICES, Up, config_text, run_apart
 from tests.waiting import eventually, never
 
 COUNTS = {"frontend": 1, "catalog": 1, "order": 1}
-needs_ipv6 = pytest.mark.skipif(not ports.is_free("::1", 0), reason="no IPv6 loopback")
+
+
+def has_ipv6():
+    """Whether this machine has IPv6 loopback; some containers do not."""
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError:
+        return False
+    return True
+
+
+needs_ipv6 = pytest.mark.skipif(not has_ipv6(), reason="no IPv6 loopback")
 
 
 class ByHand:
