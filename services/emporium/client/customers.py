@@ -150,7 +150,7 @@ class _Customer:
             if answer is not None and (
                 responses.settles(answer, path, request_id, body)
                 if body
-                else kind == LOOKUP or responses.is_about(answer, path)  # _look_up checks its own
+                else responses.is_about(answer, path)
             ):
                 (status, found), cached = read_answer(answer), answer.cached
             if status not in DEFINITE:

@@ -137,14 +137,14 @@ def test_a_summary_without_an_answer_has_only_failures() -> None:
     )
 
 
-def test_a_page_that_is_no_item_is_a_mismatch() -> None:
+def test_a_page_that_is_no_item_is_a_failure() -> None:
     """A store whose answers can't be read isn't taken for one that has sold out."""
     shop = FakeShop("toys")
     with shop.served() as url:
         report = customers.run(
             [url], CustomerSettings(edition="stocks", iterations=5, sell_share=0.0)
         )
-    assert (report.good, report.noticed, report.orders) == (False, {"mismatch": 5}, 0)
+    assert (report.good, report.noticed, report.orders) == (False, {"404": 25}, 0)
 
 
 def test_ctrl_c_ends_the_lookups_and_the_orders_are_checked() -> None:
