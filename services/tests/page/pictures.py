@@ -118,7 +118,7 @@ def main() -> None:
             start_customers(page)
             page.locator(BUY).first.click()
             says(page, ".items .said", "Order")
-            seconds = "document.querySelector('#lanes .on') && performance.now() / 1000"
+            seconds = "document.querySelector('#lanes .on') ? performance.now() / 1000 : 0"
             eventually(lambda: page.evaluate(seconds) > WARM_UP_S, "history", WARM_UP_S * 3)
             film_a_kill(page, store)
         with browser.visit(store.address) as page:
