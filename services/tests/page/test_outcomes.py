@@ -65,6 +65,23 @@ def test_no_foreign_response_settles_a_restock(
     assert fake.stock["1"] == 998 + 10
 
 
+def test_a_request_that_the_store_forbids_is_retried_only_by_hand(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """The card keeps showing the cause, and the retry uses the same key."""
+    forbidden = problem("forbidden", "this Host is not allowed") | {"status": 403}
+    with browser.visit(address) as page:
+        page.route("**/v1/orders", lambda route: route.fulfill(status=403, json=forbidden), times=1)
+        page.locator(BUY).first.click()
+        eventually(lambda: page.evaluate("1") and len(fake.requests) > 1, "two lookups")
+        says(page, CARD, forbidden["detail"])
+        assert fake.orders == []
+        page.locator("#tab-mine").click()
+        page.get_by_role("button", name="Buy it now").click()
+        says(page, "#view-mine", "Order 1")
+    assert len({key for *_, key in fake.requests}) == 1
+
+
 def test_a_foreign_response_to_a_read_is_an_error(browser: Browser, address: str) -> None:
     """It is not shown as an empty shop, ledger or audit."""
     views = {"orders": "ledger*", "audit": "audit", "scenarios": "scenarios", "shop": "items"}

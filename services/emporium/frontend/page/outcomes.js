@@ -9,10 +9,12 @@ const PAST = { buy: "bought", sell: "sold" };
 export const titleOf = ({ title, quantity }) => (quantity > 1 ? `${quantity} × ${title}` : title);
 
 export function outcomeOf(purchase) {
-  const { state, number, reason, side, tries, why, ms } = purchase;
+  const { state, number, reason, side, tries, why, blocked, ms } = purchase;
   if (state === "order") return `Order ${number}${ms > 0 ? `, after ${duration(ms)}` : ""}`;
   if (state === "refused") return `Not ${PAST[side]}: ${reason}`;
-  if (!repeats(purchase)) return `Still open: ${why || "checking"}. Retry or forget it under Mine.`;
+  if (!repeats(purchase)) {
+    return `Not confirmed: ${blocked || why || "checking"}. Retry or forget it under Mine.`;
+  }
   if (!tries) return side === "sell" ? "Selling …" : "Buying …";
   return `Still open after ${plural(tries, "try", "tries")}: ${why}. Retrying …`;
 }

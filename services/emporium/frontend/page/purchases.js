@@ -5,7 +5,7 @@
 // `state` is `open`, `order` or `refused`. One entry of the browser's storage for each, so that two
 // tabs don't overwrite each other's. docs/API.md says which answers close a key.
 // `resumed` marks a purchase that outlived the page that started it, until the visitor acknowledges
-// its outcome.
+// its outcome. `blocked` is the reason why the store will not accept the request as it is.
 
 import { call, rejectsKey, request, storageName } from "./api.js";
 import { pause } from "./dom.js";
@@ -14,6 +14,7 @@ import { emit } from "./model.js";
 const PREFIX = storageName("purchase.");
 const REPEATED_MS = 10 * 60 * 1000; // after that only the visitor's click buys
 const ORPHANED_MS = 15000; // no news of another tab's purchase for so long: it may be closed
+const PERMANENT = [400, 401, 403, 405, 413, 415, 431]; // the same request would fail again
 const KEPT = 50;
 
 const known = new Map(); // by key; also what the browser refuses to store
@@ -38,7 +39,7 @@ export const purchases = () =>
 export const needsAttention = ({ state, resumed }) => state === "open" || Boolean(resumed);
 
 /** Whether the page repeats it by itself; else it only asks what became of it. */
-export const repeats = (purchase) => !purchase.foreign && Date.now() - purchase.at < REPEATED_MS;
+export const repeats = ({ foreign, blocked, at }) => !foreign && !blocked && Date.now() - at < REPEATED_MS;
 
 function keep(purchase) {
   known.set(purchase.key, purchase);
@@ -78,7 +79,7 @@ export function acknowledge(key) {
 
 /** The visitor wants an old purchase done now, under its key. */
 export function repeat(key) {
-  keep({ ...known.get(key), at: Date.now(), foreign: false });
+  keep({ ...known.get(key), at: Date.now(), foreign: false, blocked: null, tries: 0 });
   pursue(key);
   emit("placed");
 }
@@ -105,6 +106,8 @@ async function send({ key, item, quantity, side, at }) {
     return { state: "order", number: data.number, price: data.price, ms: Date.now() - at };
   } catch (error) {
     if (rejectsKey(error, key, item)) return { state: "refused", reason: plain(error.message) };
+    // The key stays open, because an earlier attempt may have bought.
+    if (PERMANENT.includes(error.problem?.status)) return { blocked: error.message };
     throw error;
   }
 }
