@@ -48,7 +48,7 @@ def is_local(url: str) -> bool:
 def request_options(*, direct: bool, has_token: bool = False) -> dict[str, Any]:
     """Keyword arguments for `requests`. A direct request ignores proxy variables and .netrc, and a
     request with a token ignores .netrc. Unlike `trust_env = False`, this keeps the CA bundle
-    variables. The store never redirects, so redirects are not followed."""
+    variables. Redirects are left to the caller: requests would read .netrc again for them."""
     options: dict[str, Any] = {"allow_redirects": False}
     if direct:
         options["proxies"] = {"http": "", "https": "", "all": ""}

@@ -5,6 +5,7 @@ from __future__ import annotations
 from urllib.parse import urlsplit
 
 import requests
+from urllib3.exceptions import ConnectTimeoutError, NewConnectionError
 
 TIME_OUT, BROKEN = "time-out", "broken connection"
 
@@ -14,6 +15,12 @@ def describe(error: requests.RequestException) -> str:
     kind = TIME_OUT if isinstance(error, requests.Timeout) else BROKEN
     place = urlsplit(str(error.request.url)).netloc if error.request is not None else ""
     return ": ".join(filter(None, (kind, place, _reason(error))))
+
+
+def never_sent(error: requests.RequestException) -> bool:
+    """Whether no connection was made, so that nobody has seen the request."""
+    cause = getattr(error.args[0], "reason", None) if error.args else None
+    return error.response is None and isinstance(cause, ConnectTimeoutError | NewConnectionError)
 
 
 def _reason(error: BaseException) -> str:

@@ -7,9 +7,12 @@ import math
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, wait
+from http import HTTPStatus
 from typing import Any, Self, TypeVar
+from urllib.parse import urljoin
 
 import requests
+from requests.sessions import SessionRedirectMixin
 
 from emporium.client import addresses, connection_errors, responses
 from emporium.client.http_session import AbortableSession
@@ -25,6 +28,8 @@ DEADLINE_S = 30.0
 PAUSE_S = 0.02
 """Between two rounds over all frontends, to spare a store that is down."""
 MAX_RETRY_AFTER_S = 1.0
+MAX_REDIRECTS = 5
+KEEP_METHOD = (HTTPStatus.TEMPORARY_REDIRECT, HTTPStatus.PERMANENT_REDIRECT)
 
 Taken = TypeVar("Taken")
 
@@ -55,7 +60,9 @@ class FrontendPool:
             raise ValueError("frontends: at least one is needed")
         self._frontends = [addresses.base_url(frontend) for frontend in given]
         self._current = first % len(self._frontends)
-        self._token, self._direct = token, direct
+        self._authorization = f"Bearer {token}" if token else ""
+        self._direct = direct
+        self._had_no_effect = False  # whether that is certain of the latest attempt
         self._deadline_s, self._retry_s = deadline_s, retry_s
         self._answer_timeout_s = answer_timeout_s
         self._extra_s = 0.0  # how much longer than usual the store may take
@@ -139,7 +146,9 @@ class FrontendPool:
         try:
             answer = self._call(method, self._frontends[self._current] + path, headers, body)
         except requests.RequestException as error:
+            self._had_no_effect = connection_errors.never_sent(error)
             return None, connection_errors.describe(error)
+        self._had_no_effect = responses.did_nothing(answer)
         return answer, responses.describe(answer)
 
     def _call(
@@ -149,23 +158,46 @@ class FrontendPool:
         headers: Mapping[str, str] | None = None,
         body: Mapping[str, Any] | None = None,
     ) -> HttpAnswer:
-        """Raises RequestException."""
-        pending = self._session.start(method, url, json=body, **self._options(url, headers))
-        try:
-            if not self._await(pending):
-                raise requests.Timeout(request=requests.Request(method, url))
-        finally:
-            if not pending.done():
-                self._session.close()
-        response = pending.result()
+        """Follows the redirects that keep the method. Raises RequestException."""
+        authorization, redirect = self._authorization, None
+        for _ in range(1 + MAX_REDIRECTS):
+            try:
+                response = self._send(method, url, body, self._options(url, authorization, headers))
+                if not response.is_redirect or (
+                    method != "GET" and response.status_code not in KEEP_METHOD
+                ):
+                    break
+                url = urljoin(response.url, response.headers["Location"])
+                elsewhere = SessionRedirectMixin().should_strip_auth(response.url, url)  # type: ignore[no-untyped-call]
+            except requests.RequestException as error:
+                error.response = redirect  # whoever redirected has seen the request
+                raise
+            except ValueError as error:  # a malformed Location
+                raise requests.exceptions.InvalidURL(error) from error
+            sent = str(response.request.headers.get("Authorization", ""))
+            authorization, redirect = "" if elsewhere else sent, response
         try:
             content = response.json()
         except (ValueError, RecursionError):
             content = {}
         return HttpAnswer(response.status_code, content, response.headers)
 
-    def _options(self, url: str, headers: Mapping[str, str] | None = None) -> dict[str, Any]:
-        token = {"Authorization": f"Bearer {self._token}"} if self._token else {}
+    def _send(
+        self, method: str, url: str, body: object, options: Mapping[str, Any]
+    ) -> requests.Response:
+        pending = self._session.start(method, url, json=body, **options)
+        try:
+            if not self._await(pending):
+                raise requests.Timeout(request=requests.Request(method, url))
+        finally:
+            if not pending.done():
+                self._session.close()
+        return pending.result()
+
+    def _options(
+        self, url: str, authorization: str, headers: Mapping[str, str] | None = None
+    ) -> dict[str, Any]:
+        token = {"Authorization": authorization} if authorization else {}
         direct = self._direct or addresses.is_local(url)
         return addresses.request_options(direct=direct, has_token=bool(token)) | {
             "headers": {**(headers or {}), **token},
@@ -197,7 +229,7 @@ class FrontendPool:
             contextlib.closing(AbortableSession()) as session,
             contextlib.suppress(OSError, ValueError, LookupError, TypeError),
         ):
-            query = session.start("GET", url, **self._options(url))
+            query = session.start("GET", url, **self._options(url, self._authorization))
             wait([query, pending], seconds, FIRST_COMPLETED)
             limit_s = query.result(0).json()["request_timeout_ms"] / 1000 + MARGIN_S
             self._extra_s = max(0.0, min(limit_s, MAX_ANSWER_TIMEOUT_S) - ANSWER_TIMEOUT_S)

@@ -147,11 +147,14 @@ class Client(FrontendPool):
 
         def settle(answer: HttpAnswer | None) -> PurchaseOutcome | None:
             nonlocal is_open
-            outcome = None if answer is None else judge(answer, request_id.strip())
-            if is_open and isinstance(outcome, Refused) and outcome.reason == MALFORMED:
-                outcome = None
-            is_open = is_open or not responses.did_nothing(answer)
-            return outcome
+            is_open = is_open or not self._had_no_effect
+            if answer is None:
+                return None
+            if not responses.is_invalid(answer):
+                return judge(answer, request_id.strip())
+            if is_open:
+                return Unknown(request_id, responses.describe(answer))
+            return Refused(request_id, MALFORMED)
 
         outcome: PurchaseOutcome | None
         with self._within(deadline_s):
@@ -162,7 +165,8 @@ class Client(FrontendPool):
         """What the store knows of a request id. `Unknown`: no decision is known yet, and a purchase
         under way may still happen. Raises StoreError."""
         with self._within(deadline_s):
-            found = self._answer_to(f"/v1/purchases/{quote(request_id)}").body
+            unroutable = "/" in request_id or not request_id
+            found = self._answer_to(f"/v1/purchases/{quote(request_id)}", any_route=unroutable).body
             if found.get("state") == "refused":
                 return Refused(request_id, str(found.get("reason")))
             if found.get("state") != "recorded":
@@ -198,10 +202,14 @@ class Client(FrontendPool):
                     raise StoreError("/v1/items: received the same page twice")
                 query["after"] = page["next"]
 
-    def order(self, number: int, deadline_s: float | None = None) -> Order | None:
-        """The order of that number; None when the store says there is none. Raises StoreError."""
+    def order(
+        self, number: int, deadline_s: float | None = None, request_id: str = ""
+    ) -> Order | None:
+        """The order of that number; None when the store says there is none. A private order needs
+        its `request_id` or the operator token. Raises StoreError."""
+        query = f"?request_id={quote(request_id)}" if request_id else ""
         with self._within(deadline_s):
-            answer = self._answer_to(f"/v1/orders/{number}")
+            answer = self._answer_to(f"/v1/orders/{number}{query}")
         if answer.status == HTTPStatus.OK:
             return _order(answer.body)
         if responses.problem_of(answer) == "not-found" or answer.body.get("field") == "number":
@@ -225,7 +233,7 @@ class Client(FrontendPool):
         """The JSON object at a route, or the store's 4xx error document about it, with retries
         after 5xx. Raises StoreError for any other response."""
         with self._within(deadline_s):
-            return self._answer_to(path).body
+            return self._answer_to(path, any_route=True).body
 
     def _read(self, path: str) -> tuple[dict[str, Any], bool]:
         """The object at a path, and whether it came from a copy. Raises StoreError."""
@@ -234,7 +242,7 @@ class Client(FrontendPool):
             raise StoreError(f"{path}: {responses.describe(answer)}")
         return answer.body, answer.cached
 
-    def _answer_to(self, path: str) -> HttpAnswer:
+    def _answer_to(self, path: str, *, any_route: bool = False) -> HttpAnswer:
         """The store's own response. Raises NoAnswerError, and StoreError as soon as every frontend
         has sent something else that is not a transient failure."""
         unexpected: set[int] = set()
@@ -242,7 +250,7 @@ class Client(FrontendPool):
         def take(answer: HttpAnswer | None) -> HttpAnswer | None:
             if answer is None or _is_transient(answer):
                 return None
-            if responses.is_about(answer, path):
+            if responses.is_about(answer, path, any_route=any_route):
                 return answer
             unexpected.add(self._current)
             if len(unexpected) == len(self._frontends):
@@ -274,9 +282,11 @@ class Client(FrontendPool):
 
         def take(answer: HttpAnswer | None) -> HttpAnswer | None:
             nonlocal is_open
-            is_open = is_open or not responses.did_nothing(answer)
+            is_open = is_open or not self._had_no_effect
             if answer is None or _is_transient(answer):
                 return None
+            if responses.is_invalid(answer):
+                return answer
             named = answer.headers.get(KEY_HEADER, answer.body.get("request_id"))
             if answer.status == HTTPStatus.OK:  # a GET has the same body, but not the key
                 return answer if named == key and responses.is_about(answer, path) else None
@@ -285,7 +295,9 @@ class Client(FrontendPool):
 
         with self._within(deadline_s):
             answer, reason = self._repeat(take, "PATCH", path, key, body)
-        if answer is None:
+        if answer is None and not is_open:
+            raise NoAnswerError(f"item {item} was not changed: {reason}")
+        if answer is None or (is_open and responses.is_invalid(answer)):
             raise NoAnswerError(
                 f"item {item} may or may not have been changed (request id {key}): {reason}"
             )
@@ -349,7 +361,4 @@ def _judge_order(
         return _recorded(answer.body, repeated=answer.status == HTTPStatus.OK)
     if responses.is_rejection(answer, request_id, purchase["item"]):
         return Refused(request_id, REASONS[answer.status])
-    # Every frontend rejects these alike, so a proxy's hidden retry cannot have bought either.
-    if responses.problem_of(answer) in {"bad-request", "too-large"}:
-        return Refused(request_id, MALFORMED)
     return None

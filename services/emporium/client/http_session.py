@@ -1,18 +1,21 @@
 """HTTP requests that the caller can abandon at any moment.
 
 The timeouts of `requests` apply to each socket operation, so they bound neither a DNS lookup nor a
-response that arrives byte by byte. Here a request runs in a thread, and the caller waits for its
-future. Closing the session shuts its sockets down, which ends that thread.
+response that arrives byte by byte. Here a request runs in a worker thread, and the caller waits for
+its future. Closing the session shuts its sockets down, which ends that thread.
 """
 
 from __future__ import annotations
 
 import contextlib
 import contextvars
+import queue
 import socket
 import threading
 import weakref
+from collections.abc import Callable
 from concurrent.futures import Future
+from functools import partial
 from typing import Any
 
 import requests
@@ -70,19 +73,41 @@ class _AbortableAdapter(HTTPAdapter):
         super().close()
 
 
+_Jobs = queue.SimpleQueue[Callable[[], None] | None]
+
+
+def _work(jobs: _Jobs) -> None:
+    while job := jobs.get():
+        job()
+        del job  # its traceback may refer to the session's owner, which must stay collectable
+
+
+class _SessionWorker:
+    """A session and its thread, which ends on `stop` or when this object is collected."""
+
+    def __init__(self) -> None:
+        self.session = requests.Session()
+        for scheme in ("http://", "https://"):
+            self.session.mount(scheme, _AbortableAdapter())
+        self.jobs = _Jobs()
+        self.stop = weakref.finalize(self, self.jobs.put, None)
+        self.stop.atexit = False  # an exit handler may still send requests
+        # A daemon, unlike an executor's thread: a hanging DNS lookup must not delay the exit.
+        self.thread = threading.Thread(target=_work, args=(self.jobs,), name="http", daemon=True)
+        self.thread.start()
+
+
 class AbortableSession:
     """Keeps connections between requests. It can be used again after `close`."""
 
     def __init__(self) -> None:
-        self._session: requests.Session | None = None
+        self._worker: _SessionWorker | None = None
 
     def start(self, method: str, url: str, **options: Any) -> Future[requests.Response]:
         """Begin `requests.request`. The future is done when the whole body has arrived."""
-        if self._session is None:
-            self._session = requests.Session()
-            for scheme in ("http://", "https://"):
-                self._session.mount(scheme, _AbortableAdapter())
-        session, future = self._session, Future[requests.Response]()
+        if self._worker is None or not self._worker.thread.is_alive():  # a fork copies no thread
+            self._worker = _SessionWorker()
+        session, future = self._worker.session, Future[requests.Response]()
 
         def run() -> None:
             try:
@@ -90,13 +115,12 @@ class AbortableSession:
             except Exception as error:  # noqa: BLE001 (the future raises it in the caller)
                 future.set_exception(error)
 
-        # A daemon, unlike an executor's thread: a hanging DNS lookup must not delay the exit.
-        context = contextvars.copy_context()
-        threading.Thread(target=context.run, args=(run,), name="http", daemon=True).start()
+        self._worker.jobs.put(partial(contextvars.copy_context().run, run))
         return future
 
     def close(self) -> None:
         """Abandon the request in flight, if any, and close all connections."""
-        session, self._session = self._session, None
-        if session is not None:
-            session.close()
+        worker, self._worker = self._worker, None
+        if worker is not None and worker.thread.is_alive():  # after a fork, the parent's sockets
+            worker.session.close()
+            worker.stop()

@@ -28,6 +28,7 @@ ORDER: Final[Shape] = {
     "side": str,
     "price": int,
 }
+EDITION_ERROR: Final[Shape] = {"code": int, "message": str}
 DOCUMENTS: Final[Mapping[str, Shape]] = {
     "/v1/audit": {"items": list, "replicas": list},
     "/v1/cluster": {"edition": str},
@@ -77,7 +78,7 @@ def detail_of(answer: HttpAnswer) -> str:
     if problem_of(answer):
         return str(answer.body.get("detail", ""))
     error = answer.body.get("error")
-    return str(error.get("message", "")) if isinstance(error, dict) else ""
+    return str(answer.body["error"]["message"]) if _has_shape(error, EDITION_ERROR) else ""
 
 
 def describe(answer: HttpAnswer) -> str:
@@ -111,9 +112,14 @@ def is_rejection(answer: HttpAnswer, request_id: str, item: str) -> bool:
     return answer.body["request_id"] == request_id if "request_id" in answer.body else matches
 
 
-def did_nothing(answer: HttpAnswer | None) -> bool:
+def did_nothing(answer: HttpAnswer) -> bool:
     """Whether the store says that this one attempt had no effect."""
-    return answer is not None and bool(problem_of(answer)) and answer.body.get("definite") is True
+    return bool(problem_of(answer)) and answer.body.get("definite") is True
+
+
+def is_invalid(answer: HttpAnswer) -> bool:
+    """Whether the store rejects the request's form or credentials, so that a retry is useless."""
+    return did_nothing(answer) and answer.status in (400, 401, 403, 413, 415)
 
 
 def settles(answer: HttpAnswer, path: str, request_id: str, purchase: Mapping[str, Any]) -> bool:
@@ -122,18 +128,21 @@ def settles(answer: HttpAnswer, path: str, request_id: str, purchase: Mapping[st
         item = purchase["item"]
         return is_order(answer, request_id, purchase) or is_rejection(answer, request_id, item)
     decided = answer.status in (HTTPStatus.OK, HTTPStatus.NOT_FOUND)
-    return decided and bool(answer.content) and answer.headers.get(KEY_HEADER) == request_id
+    readable = detail_of(answer) if "error" in answer.body else answer.content
+    return decided and bool(readable) and answer.headers.get(KEY_HEADER) == request_id
 
 
-def is_about(answer: HttpAnswer, path: str) -> bool:
-    """Whether the response is the store's document at this path, or its 4xx error about it."""
-    if answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR or detail_of(answer).startswith(NO_ROUTE):
+def is_about(answer: HttpAnswer, path: str, *, any_route: bool = False) -> bool:
+    """Whether the response is the store's document at this path, or its 4xx error about it.
+    With `any_route`, the store's error that it has no such route counts, too."""
+    no_route = not any_route and detail_of(answer).startswith(NO_ROUTE)
+    if answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR or no_route:
         return False
     if problem_of(answer):
         return True
     # An edition defines its own documents, so only the store's headers identify them.
     marked = "X-Request-Id" in answer.headers or "Cache-Status" in answer.headers
-    if answer.status != HTTPStatus.OK:
+    if answer.status != HTTPStatus.OK or "error" in answer.body:
         return marked and bool(detail_of(answer)) and not path.startswith("/v1/")
     fits = _fits_route(answer.body, path.partition("?")[0])
     return marked and bool(answer.content) if fits is None else fits

@@ -17,6 +17,7 @@ import requests
 from emporium.client import connection_errors, history, responses
 from emporium.client.history import BUY, OK, READ, REFUSED, UNKNOWN, Operation, Recorder
 from emporium.client.http_client import (
+    DEADLINE_S,
     Client,
     HttpAnswer,
     PurchaseOutcome,
@@ -62,9 +63,10 @@ class Store(Client):
         recorder: Recorder | None = None,
         log: ClientLog | None = None,
         token: str = "",
+        retry_s: float = DEADLINE_S,
     ) -> None:
         """`name` is the client's in the history and the log; the rest is as for `Client`."""
-        super().__init__(frontends, first=first, token=token, direct=True)
+        super().__init__(frontends, first=first, token=token, retry_s=retry_s, direct=True)
         self.name = name
         self._recorder = recorder
         self._log = log

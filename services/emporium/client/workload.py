@@ -126,7 +126,12 @@ class Load:
     def _client(self, name: str, index: int, act: object) -> None:
         chance = random.Random(f"{self.settings.seed}-{name}")
         store = Store(
-            self._frontends, name=name, first=index, recorder=self._recorder, log=self._log
+            self._frontends,
+            name=name,
+            first=index,
+            recorder=self._recorder,
+            log=self._log,
+            retry_s=self.settings.deadline_s,
         )
         try:
             while not self._stop.is_set():
@@ -144,8 +149,7 @@ class Load:
     def _buy(self, store: Store, chance: random.Random) -> float:
         item, quantity = self._choose(chance), chance.randint(*self.settings.quantities)
         side = SELL if chance.random() < self._sell_share else BUY
-        deadline_s = self.settings.deadline_s
-        result = store.buy(item, quantity=quantity, side=side, deadline_s=deadline_s)
+        result = store.buy(item, quantity=quantity, side=side)
         if isinstance(result, Recorded):
             self._mark_gap()
             sold_back = "sold_back" if side == SELL else ""
@@ -156,7 +160,7 @@ class Load:
 
     def _read(self, store: Store, chance: random.Random) -> float:
         try:
-            read = store.lookup(self._choose(chance), deadline_s=self.settings.deadline_s)
+            read = store.lookup(self._choose(chance))
         except StoreError:
             self._count("failed_reads")
         else:

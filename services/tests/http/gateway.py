@@ -33,7 +33,7 @@ def respond(status: int, content: Any = None, after: Step | None = None) -> Step
         if after:
             after(request)
         text = "<h1>Gateway</h1>" if content is None else json.dumps(content)
-        return Response(text, status, {"Location": "/login"})
+        return Response(text, status, {"Location": "/login"} if status == 302 else {})
 
     return step
 

@@ -13,7 +13,7 @@ from emporium import Client, Recorded
 from emporium.client import arguments, smoke
 from emporium.client.addresses import direct_request, is_local
 from tests.http.conftest import OPERATOR, TOKEN, Frontend
-from tests.http.gateway import forward, gateway
+from tests.http.gateway import Step, forward, gateway
 from tests.repository import package_modules
 
 
@@ -52,6 +52,20 @@ def test_a_remote_store_is_reached_through_the_proxy(proxied: list[str]) -> None
         with Client("http://shop.invalid", token=token) as client:
             client.lookup("1")
     assert proxied == [f"Bearer {TOKEN}", "Basic YTpi"]
+
+
+def test_redirects_keep_the_token_on_the_same_host(shop: Frontend, proxied: list[str]) -> None:
+    """Neither .netrc nor the proxy comes back in, and another host does not get the token."""
+
+    def moved(status: int, base: str = "") -> Step:
+        return lambda request: Response("", status, {"Location": base + request.full_path})
+
+    steps = (moved(308), forward(shop), moved(301), forward(shop), moved(302, "http://a.invalid"))
+    with gateway(*steps) as address, Client(address, token=TOKEN, deadline_s=0) as client:
+        assert isinstance(client.buy("1"), Recorded)
+        assert client.get("/v1/orders")["watermark"] == 1
+        assert client.get("/v1/orders")["status"] == 401
+    assert proxied == ["Basic YTpi"]
 
 
 def test_local_addresses(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -10,9 +10,10 @@ import pytest
 from werkzeug import Request, Response
 
 from emporium import Client, NoAnswerError, Recorded, Refused, StoreError, Unknown
+from emporium.client import customers
 from emporium.client.store import Store
 from emporium.http.documents import problem_document
-from tests.http.conftest import TOKEN, Frontend
+from tests.http.conftest import TOKEN, Frontend, make_frontend
 from tests.http.gateway import forward, gateway, respond
 
 KEY = "the-key-of-a-purchase"
@@ -25,6 +26,7 @@ def problem(status: int, slug: str, detail: str = "", **more: str) -> tuple[int,
     return status, problem_document(status, slug, "", detail, definite=True) | more
 
 
+NO_ROUTE = problem(404, "not-found", "no such path; there are: /v1")
 FOREIGN = [
     *((status, None) for status in (200, 302, 307, 400, 403, 404, 409, 422)),
     (200, {"state": "refused", "result": "Failed", "items": [], "orders": []}),
@@ -33,13 +35,13 @@ FOREIGN = [
     (200, ORDER | {"item": "2"}),
     (200, ORDER | {"number": None}),
     (404, {"type": "about:blank", "status": 404, "definite": True}),
-    problem(404, "not-found", "no such path; there are: /v1"),
+    (200, {"error": {"code": "NotFound"}}),
+    NO_ROUTE,
 ]
 UNRELATED = [
     problem(404, "not-found", "there is no item 2"),
     problem(409, "out-of-stock", "item 1: out of stock", **OTHER),
     problem(409, "fault-refused"),
-    problem(403, "forbidden"),
 ]
 
 
@@ -63,12 +65,12 @@ def test_no_call_takes_a_foreign_response_for_a_result(response: tuple[int, Any]
             lambda: client.purchase(KEY),
             lambda: client.lookup("1"),
             lambda: client.lookup_book("1"),
-            lambda: client.get("/v1/cluster"),
-            lambda: client.get("/search/travel"),
             lambda: client.change("1", price=1, deadline_s=0),
             client.items,
             client.orders,
         ]
+        if response is not NO_ROUTE:  # `get` returns the store's own errors
+            calls += [lambda: client.get("/v1/cluster"), lambda: client.get("/search/travel")]
         for call in calls:
             with pytest.raises(StoreError):
                 call()
@@ -107,8 +109,8 @@ def test_a_read_fails_over_from_a_gateway_without_a_route(shop: Frontend) -> Non
     ):
         assert client.order(1) is None
         assert client.get("/v1/items/99")["status"] == 404
-        with pytest.raises(StoreError):
-            client.get("/v1/nothing")
+        assert client.get("/v1/nothing")["status"] == 404
+        assert isinstance(client.purchase("a/b"), Unknown)
 
 
 def test_a_change_is_retried_under_one_key(shop: Frontend) -> None:
@@ -120,6 +122,40 @@ def test_a_change_is_retried_under_one_key(shop: Frontend) -> None:
     assert first == second
     with gateway(*steps) as address, Client(address) as client:
         with pytest.raises(NoAnswerError):
-            client.change("1", price=5, deadline_s=0.2)
+            client.change("1", price=5, deadline_s=3600)
         with pytest.raises(StoreError, match="token"):
             client.change("1", price=5)
+
+
+def test_a_refused_connection_leaves_no_doubt(shop: Frontend) -> None:
+    """An invalid request ends the call at once, and is unknown only if its key is open."""
+    with gateway(forward(shop)) as good:
+        with gateway(respond(502)) as down:
+            pass
+        with Client([down, good], deadline_s=3600) as client:
+            assert isinstance(client.buy("a b"), Refused)
+            assert isinstance(client.buy("a b", request_id=KEY), Unknown)
+        with Client([down, good], token=TOKEN) as client, pytest.raises(StoreError) as raised:
+            client.change("a b", restock=1)
+        assert raised.type is StoreError
+
+
+def test_a_private_order_is_read_with_its_key() -> None:
+    """Without the key, the store denies that it exists."""
+    with gateway(forward(make_frontend(private=True))) as address, Client(address) as client:
+        key = client.buy("1").request_id
+        assert client.order(1) is None
+        assert client.order(1, request_id=key)
+
+
+@pytest.mark.parametrize("edition", ["bookstore", "toys"])
+def test_customers_retry_after_a_gateways_404(edition: str) -> None:
+    """`emporium client` counts it as a failed attempt, not as a missing item or order."""
+    shop = make_frontend(edition=edition)
+    del shop.store.items["7"]  # sold out
+    store = forward(shop)
+    steps = [respond(404, after=store), store] * 3  # lookup, purchase, check
+    settings = customers.CustomerSettings(edition, p=1.0, iterations=1)
+    with gateway(store, *steps) as address:
+        report = customers.run([address], settings)
+    assert (report.orders, report.verified, report.noticed) == (1, 1, {"404": 3})

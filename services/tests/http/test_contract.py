@@ -118,7 +118,7 @@ def everything_that_the_app_promises(edition: str) -> None:
     limited = make_frontend(edition=edition, purchases=1)
     for name in {"placeOrder", "buy", "buyPath", *TRADES} & {*names}:
         ask(limited.client, name, operator=False)
-        ask(limited.client, name, operator=False)
+        ask(limited.client, name, operator=False, headers=OTHER_KEY)
     OF_ONE_EDITION.get(edition, of_a_market)(plain)
     for name in ("showPage", "showPageFile"):
         ask(plain.client, name, headers={"If-None-Match": "*"})

@@ -29,3 +29,9 @@ def test_a_frontend_sells_nothing_after_it_acknowledges_its_own_pause() -> None:
         assert response.get_json()["done"] is False
         assert buy(shop, "a") == 503
     assert buy(shop, "a") == 201
+
+
+def test_retries_do_not_use_up_the_purchase_rate() -> None:
+    """They are served above the rate, too; a rejected key earns no free retry."""
+    shop = make_frontend(purchases=2)
+    assert [buy(shop, key) for key in "aaabcca"] == [201, 200, 200, 201, 429, 429, 200]
