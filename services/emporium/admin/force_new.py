@@ -30,6 +30,7 @@ from emporium.client.report import plural
 from emporium.contracts.ledger import keys_of_rows
 from emporium.local.errors import LocalError
 from emporium.local.folder import NOT_PULLED, StoreFolder
+from emporium.local.lost_data import record_formed
 from emporium.ops.errors import FatalError
 from emporium.replication.voters import majority
 from emporium.storage.backup import backup_lines
@@ -223,6 +224,7 @@ def _consequence(plan: ForceNewPlan) -> str:
 def force_new(plan: ForceNewPlan) -> list[str]:
     """Place the new group's starting state in the folder of every replica. Returns a sentence for
     each. Raises LocalError."""
+    record_formed(plan.folder)
     backup = plan.state.backup(plan.role, plan.chosen.report.group, len(plan.logs))
     names = [log.name for log in plan.logs if log is not plan.chosen] + [plan.chosen.name]
     try:

@@ -2,7 +2,7 @@
 
     {"format": "emporium-store-backup", "version": 3, "edition": …, "made": …,
      "replicas": {"catalog": 3, "order": 3}, "modes": {"catalog": …, "order": …},
-     "like": …, "dialect": …}
+     "like": …, "dialect": …, "settings": {…}}
     the lines of the order group's backup
     the lines of the catalog's
 
@@ -37,6 +37,7 @@ from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_json, read_store, write_json
 from emporium.local.launcher import Launcher
 from emporium.local.layout import GROUP_SIZES
+from emporium.local.lost_data import record_formed
 from emporium.ops.errors import FatalError, JournalError
 from emporium.ops.files import JOURNAL, replace_lines, sync_folder
 from emporium.replication.policies import policy_of
@@ -73,6 +74,7 @@ class StoreBackup:
     modes: dict[str, str]  # of each group; `restore` may choose others
     row_texts: RowTexts
     preset: dict[str, str] = field(default_factory=dict)  # see PRESET
+    settings: dict[str, str] = field(default_factory=dict)  # that `up` remembers
 
     def part(self, role: str) -> Backup:
         """The backup of one group."""
@@ -140,7 +142,13 @@ def _take_backup(folder: StoreFolder, store: dict[str, Any], damaged: set[str]) 
         modes=modes.recorded(store),
         row_texts=lambda role: states[role].row_texts(),
         preset={name: str(store.get(name, "")) for name in PRESET},
+        settings=_settings(folder),
     )
+
+
+def _settings(folder: StoreFolder) -> dict[str, str]:
+    recorded = read_json(folder.settings_file) or {}
+    return {name: value for name, value in recorded.items() if name != "format"}
 
 
 def _apart(order: Backup, catalog: Backup) -> LocalError:
@@ -194,6 +202,7 @@ def _file_lines(backup: StoreBackup, progress: Progress) -> Iterator[str]:
         "replicas": backup.replicas,
         "modes": backup.modes,
         **backup.preset,
+        "settings": backup.settings,
     }
     yield json.dumps(head) + "\n"
     for role in ROLES:
@@ -222,6 +231,7 @@ def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
             _modes(dict(head.get("modes", {}))),
             texts,
             preset,
+            dict(head.get("settings", {})),
         )
         if any(type(count) is not int or count not in GROUP_SIZES for count in replicas.values()):
             raise LocalError(f"{path}: the backup is damaged: replicas {backup.replicas}")
@@ -374,9 +384,13 @@ def restore(
     folder.make()
     store = {"edition": backup.edition, **backup.replicas, **_preset(folder, backup)}
     store |= modes.as_record(backup.modes | chosen)
+    settings = backup.settings | _settings(folder)
     try:
         done = _replace_groups(folder, backup, progress)
         write_json(folder.store_file, {**store, "made": f"the backup of {backup.made}"})
+        if settings:
+            write_json(folder.settings_file, settings)
+        record_formed(folder)
         folder.restoring_file.unlink()
         sync_folder(folder.root)
     except (FatalError, OSError, LocalError) as error:

@@ -14,7 +14,6 @@ from emporium.local.folder import StoreFolder, read_json, write_json
 from emporium.ops.setting_kinds import PREFIX
 from emporium.ops.settings import SETTINGS
 
-_FILE: Final = "settings.json"
 _OPTIONS: Final = {
     "orders_private": (
         "",
@@ -52,7 +51,7 @@ def chosen_settings(
 ) -> dict[str, str]:
     """The values by short name: from the option, its variable or the last run. Raises
     LocalError."""
-    chosen, recorded = {}, read_json(folder.root / _FILE) or {}
+    chosen, recorded = {}, read_json(folder.settings_file) or {}
     for field in _OPTIONS:
         setting = SETTINGS[field]
         source, text = _option(field), getattr(arguments, field)
@@ -60,7 +59,7 @@ def chosen_settings(
             source, text = setting.variable, environ.get(setting.variable) or None
         if text is None:
             source, text = (
-                f"{setting.name} in {folder.root / _FILE}",
+                f"{setting.name} in {folder.settings_file}",
                 recorded.get(setting.name, ""),
             )
         if text := str(text).lower() if isinstance(text, bool) else str(text).strip():
@@ -79,9 +78,9 @@ def record_settings(folder: StoreFolder, settings: Mapping[str, str]) -> list[st
     names = [SETTINGS[field].name for field in _OPTIONS]
     kept = {name: settings[name] for name in names if name in settings}
     if not kept:
-        (folder.root / _FILE).unlink(missing_ok=True)
+        folder.settings_file.unlink(missing_ok=True)
         return []
-    write_json(folder.root / _FILE, kept)
+    write_json(folder.settings_file, kept)
     return ["Settings: " + " ".join(f"{PREFIX}{name}={text}" for name, text in kept.items())]
 
 

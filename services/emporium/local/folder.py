@@ -101,6 +101,11 @@ class StoreFolder:
         return self.root / "store.json"
 
     @property
+    def settings_file(self) -> Path:
+        """The options that `up` remembers."""
+        return self.root / "settings.json"
+
+    @property
     def formed_file(self) -> Path:
         """Exists once the catalog has served."""
         return self.root / "formed"
@@ -295,6 +300,8 @@ class StoreFolder:
         path = self.root / "run.lock"
         try:
             lock = path.open("a", encoding="utf-8")
+        except FileNotFoundError:
+            raise LocalError(f"the data directory {self.root} was moved or deleted") from None
         except OSError as error:
             raise LocalError(f"{path} can't be opened: {error.strerror}") from None
         with lock:

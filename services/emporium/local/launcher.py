@@ -92,7 +92,7 @@ class Launcher:
                     f"a store runs in {self.folder.root} already ({', '.join(running)})",
                     f"{self.folder.command('down')} stops it",
                 )
-            lost_data.check_catalog(self.folder)
+            lost_data.check_catalog(self.folder, stopped=True)
             if not self.folder.store_file.exists():
                 self.folder.formed_file.unlink(missing_ok=True)
             self.check_ports(self.plan.endpoints)
@@ -234,6 +234,8 @@ class Launcher:
     def _start(self, endpoint: Endpoint) -> ProcessKey:
         if not self._prepared and read_run_file(self.folder.run_file) is None:
             raise _no_store(self.folder)
+        if self._prepared and not self.folder.secret_file.exists():
+            raise LocalError(f"{self.folder.secret_file} was moved or deleted")
         self.reap()
         key = self.keys().get(endpoint.name)
         if key is not None and processes.alive(key):

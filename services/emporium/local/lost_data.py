@@ -14,14 +14,16 @@ from emporium.ops.files import JOURNAL, REJOIN, RESTORE
 
 
 def record_formed(folder: StoreFolder) -> None:
-    """Record that the catalog has served. Raises LocalError."""
-    if folder.store_file.exists() and not _formed(folder) and _catalog_has_data(folder):
+    """Record that the catalog has served, or was restored. Raises LocalError."""
+    if folder.store_file.exists() and not _formed(folder) and _group_has_data(folder, "catalog"):
         write_private(folder.formed_file, "")
 
 
-def check_catalog(folder: StoreFolder) -> None:
-    """Raise LocalError if the catalog has served and none of its journals is left."""
-    if _formed(folder) and not _catalog_has_data(folder):
+def check_catalog(folder: StoreFolder, *, stopped: bool = False) -> None:
+    """Raise LocalError if the catalog has served and none of its journals is left. Earlier releases
+    wrote no marker, so in a `stopped` store the order group's data counts as evidence too."""
+    has_orders = stopped and folder.store_file.exists() and _group_has_data(folder, "order")
+    if (_formed(folder) or has_orders) and not _group_has_data(folder, "catalog"):
         raise LocalError(
             f"every catalog journal in {folder.root / 'replicas'} is missing",
             f"with the store stopped, put the journals back or run {folder.command('restore FILE')}"
@@ -39,8 +41,8 @@ def _formed(folder: StoreFolder) -> bool:
     return folder.formed_file.exists() and folder.store_file.exists()
 
 
-def _catalog_has_data(folder: StoreFolder) -> bool:
-    return any(map(_has_data, (folder.root / "replicas").glob("catalog-?")))
+def _group_has_data(folder: StoreFolder, role: str) -> bool:
+    return any(map(_has_data, (folder.root / "replicas").glob(f"{role}-?")))
 
 
 def _has_data(replica: Path) -> bool:

@@ -452,7 +452,9 @@ def _data_folder(settings: ReplicaSettings, copy: Callable[[Path], bool]) -> Dat
     place, fails_at = Path(settings.data_dir), settings.fails_at_order
     journal = failing_journal(fails_at) if fails_at else Journal
     wait_ms, sole_voter = settings.lock_wait_ms, len(settings.public(settings.role)) == 1
-    return DataFolder(place, wait_ms, journal=journal, copy_rows=copy, sole_voter=sole_voter)
+    return DataFolder(
+        place, wait_ms, journal=journal, copy_rows=copy, sole_voter=sole_voter, role=settings.role
+    )
 
 
 def _core_settings(

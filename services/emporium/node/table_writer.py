@@ -126,7 +126,7 @@ class TableWriter:
         self._replica = replica
         directory = folder if direct else output_directory(folder, f"{role}-{number}")
         self._path = directory / self._table.file
-        self._make_parents = not direct  # a deleted data directory must stay deleted
+        self._data_directory = folder.parent  # once deleted, it must stay deleted
         self._kind: Callable[[Path, Table], TableFile]
         self._kind = ItemsFile if role == "catalog" else OrdersFile
         self._file: TableFile = self._kind(self._path, self._table)
@@ -148,7 +148,7 @@ class TableWriter:
         started = SYSTEM.processor_ms()
         try:
             if not self._path.exists():
-                self._path.parent.mkdir(parents=self._make_parents, exist_ok=True)
+                self._path.parent.mkdir(parents=self._data_directory.is_dir(), exist_ok=True)
                 _write(self._path, self._table.header)
             self._file.update(lambda payload: self._replica.ask(payload, ASK_MS)[0])
             self._troubled = False

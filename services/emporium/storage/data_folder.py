@@ -41,6 +41,7 @@ from emporium.ops.errors import Corrupt, DataFolderInUse, DiskFull, FatalError, 
 from emporium.ops.files import JOURNAL, REJOIN, sync_folder
 from emporium.replication.effects import Durable, Persist
 from emporium.replication.rows import RowTable
+from emporium.storage.failing_journal import SIMULATED
 from emporium.storage.journal import HIGH_WATER_MARK, RESTORED_ROWS, Journal, Storage
 from emporium.storage.journal_failures import POISONED, is_full
 
@@ -195,10 +196,13 @@ class DataFolder:
         journal: Callable[[Path], Storage] = Journal,
         copy_rows: Callable[[Path], bool] = lambda _: False,
         sole_voter: bool = False,
+        role: str = "catalog",
     ) -> None:
         """No file is touched before `open`. `journal` makes the storage; tests give one whose disk
         fails. `copy_rows` copies the rows of another replica into a new file, for a new journal;
-        whether it has. `sole_voter`: the group has no other replica."""
+        whether it has. `sole_voter`: the group has no other replica. `role` selects the
+        advice in errors."""
+        self._role = role
         self._sole_voter = sole_voter
         self.folder = folder
         self._lock_wait_ms = lock_wait_ms
@@ -244,6 +248,13 @@ class DataFolder:
 
     def _needs_operator(self, reason: str) -> JournalError:
         retry = ""
+        remedy = (
+            "To rebuild the orders from the catalog, move that directory away (on Kubernetes,"
+            " delete the pod and its volume claim)."
+            if self._role == "order"
+            else "To go back to a backup, run `emporium restore FILE` (on Kubernetes, followed by"
+            " `emporium pods place`)."
+        )
         if (self.folder / POISONED).exists():
             retry = (
                 " To check and reuse this journal, repair the disk, reboot to clear the page"
@@ -251,13 +262,14 @@ class DataFolder:
             )
         return JournalError(
             f"{reason}. This replica is the only voter of its group and cannot recover from a peer;"
-            f" its files stay in {self.folder}.{retry} To go back to a backup, run `emporium"
-            " restore FILE`. An order replica is rebuilt from the catalog if you move its"
-            " directory away."
+            f" its files stay in {self.folder}.{retry} {remedy}"
         )
 
     def _open(self) -> Opened:
         reason = self._poisoned()
+        if self._sole_voter and SIMULATED in reason:  # the transaction was only rolled back
+            (self.folder / POISONED).unlink()
+            reason = ""
         if not reason:
             fresh = not (self.folder / JOURNAL).exists()
             if fresh and self._sole_voter and self.had_journal:
@@ -304,6 +316,7 @@ class DataFolder:
         self._journal = journal
         if durable.bootstrap is not None:
             use_up(self.folder)  # killed when the group had just formed
+            (self.folder / REJOIN).unlink(missing_ok=True)
         elif (self.folder / RESTORE).exists():
             journal = _Beginning(journal, self.folder)
         return Opened(journal, durable, outcome, _describe(outcome, durable))

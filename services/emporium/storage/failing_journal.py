@@ -16,6 +16,7 @@ from typing import Any, Final, cast
 
 from emporium.storage.journal import Journal, connect
 
+SIMULATED: Final = "simulated by EMPORIUM_FAIL_STORE"
 FAILED_ONCE: Final = "failed-once"
 """Made in the data folder when the simulated failure happens; delete it to have another."""
 
@@ -37,7 +38,7 @@ class _FailingConnection(sqlite3.Connection):
         """Run one statement, or fail as SQLite does after a failed fsync."""
         if self._due and sql == "COMMIT" and not self.mark.exists():
             self.mark.touch()
-            error = sqlite3.OperationalError("disk I/O error, simulated by EMPORIUM_FAIL_STORE")
+            error = sqlite3.OperationalError(f"disk I/O error, {SIMULATED}")
             error.sqlite_errorcode = sqlite3.SQLITE_IOERR_FSYNC
             error.sqlite_errorname = "SQLITE_IOERR_FSYNC"
             raise error

@@ -140,6 +140,8 @@ class Journal:
             raise JournalError(f"the journal can't be opened: {problem}")
         try:
             self._make_missing()
+            if not self.path.stat().st_size:  # SQLite would delete its write-ahead log
+                raise Corrupt("the journal is broken: the file is empty")
             slots = read_slots(self._high_water_path)
             self._sync()
             self._connection = self._connect(self.path)
@@ -150,13 +152,13 @@ class Journal:
             self._files = JournalFiles(self.path)
             self._high_water.start(contents.state)
         except (sqlite3.Error, OSError) as error:
-            self.close()
+            self._close_unchanged()
             raise opening_failed(error, self.path) from error
         except (ValueError, OverflowError) as error:  # text or numbers that no valid row has
-            self.close()
+            self._close_unchanged()
             raise Corrupt(f"the journal is broken: {error}") from error
         except JournalError:
-            self.close()
+            self._close_unchanged()
             raise
         self._state = contents.state
         return contents.durable()
@@ -189,7 +191,7 @@ class Journal:
         """Sync the pages that a killed process has left in the page cache. The checkpoint below
         syncs them too, but not all of them while another process reads the file."""
         for end in ("", "-wal"):
-            path = self.path.with_name(self.path.name + end)
+            path = Path(f"{self.path.resolve()}{end}")
             try:
                 sync_file(path)
             except FileNotFoundError:
@@ -227,6 +229,16 @@ class Journal:
                 connection.close()
         with contextlib.suppress(OSError):
             self._high_water.close()
+
+    def _close_unchanged(self) -> None:
+        """Close a rejected journal. The last connection to close checkpoints and deletes the
+        write-ahead log, with every frame after a corrupt one, unless it is read-only."""
+        with contextlib.ExitStack() as stack:
+            if self._connection is not None:
+                with contextlib.suppress(sqlite3.Error, OSError, ValueError):
+                    reader = stack.enter_context(contextlib.closing(connect_read_only(self.path)))
+                    reader.execute("PRAGMA schema_version").fetchall()
+            self.close()
 
     def check_files(self) -> None:
         """Raise JournalError if the journal was deleted, replaced or overwritten."""

@@ -21,7 +21,7 @@ class JournalFiles:
     def __init__(self, path: Path) -> None:
         """Record the files that SQLite has open. Raises OSError."""
         self._path = path
-        self._opened = {each: each.stat() for each in (path, Path(f"{path}-wal"))}
+        self._opened = {each: each.stat() for each in (path, Path(f"{path.resolve()}-wal"))}
 
     def modified(self) -> bool:
         """Whether the database file was written in place since the last call. Raises JournalLost

@@ -66,6 +66,7 @@ def connect_read_only(path: Path) -> sqlite3.Connection:
     A reader normally creates the `-wal` and `-shm` files, which fails in a read-only directory. If
     either is missing, no process has the database open, so it is read without locks there.
     """
+    path = path.resolve()  # SQLite keeps both files beside the target of a link
     options, private_index = "mode=ro", False
     if not os.access(path.parent, os.W_OK):
         if not Path(f"{path}-wal").exists():

@@ -20,8 +20,10 @@ from emporium.admin.pods import unpack
 from emporium.admin.store_backup import write_store_backup
 from emporium.cli import main as cli
 from emporium.client.store import Store
+from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_store, write_json
 from emporium.local.launcher import Launcher
+from emporium.local.layout import Plan
 from emporium.ops.errors import JournalError
 from emporium.ops.files import JOURNAL
 from emporium.storage import restore
@@ -41,6 +43,7 @@ NOBODY = 65534
 @pytest.fixture
 def run(capsys):
     """Run a command on a store, check its exit code, and return its output."""
+
     def command(folder, *words, code=0):
         found = cli.main([*map(str, words), "--data", str(folder.root)])
         output = "".join(capsys.readouterr())
@@ -249,6 +252,8 @@ def test_commands_on_a_copy_leave_the_original_alone(tmp_path, run):
         run(StoreFolder(tmp_path / "link"), "status")
         moved = StoreFolder(original.root.rename(tmp_path / "moved"))
         assert Launcher.running(moved).supervisor().pid == up.process.pid
+        up.prints("was moved or deleted")
+    assert not original.root.exists()
 
 
 @pytest.mark.slow
@@ -279,8 +284,8 @@ def test_status_shows_a_ledger_mismatch(tmp_path, run, capsys):
     folder = StoreFolder(tmp_path / "data")
 
     def shown():
-        cli.main(["status", "--data", str(folder.root)])
-        return "ledger mismatch" in capsys.readouterr().out
+        code = cli.main(["status", "--data", str(folder.root)])
+        return "ledger mismatch" in capsys.readouterr().out and code == 1
 
     with running(folder) as up:
         up.ready()
@@ -291,3 +296,27 @@ def test_status_shows_a_ledger_mismatch(tmp_path, run, capsys):
         folder.formed_file.unlink()
         run_apart("start", "catalog-0", "--data", str(folder.root))
         eventually(shown, "the mismatch")
+
+
+@pytest.mark.parametrize("restored", [False, True])
+def test_loss_is_noticed_before_the_first_up(folder, run, tmp_path, restored):
+    """The data comes from a backup, or from a release that wrote no marker."""
+    if restored:
+        run(folder, "backup", tmp_path / "backup")
+        run(folder, "restore", tmp_path / "backup")
+    for path in folder.root.glob("replicas/*" if restored else "replicas/catalog-*"):
+        shutil.rmtree(path)
+    with pytest.raises(LocalError, match="missing"):
+        Launcher(folder, Plan("bookstore", "off", ())).prepare()
+
+
+def test_restore_keeps_orders_private(folder, run, tmp_path):
+    """The backup supplies the settings that the target does not have."""
+    other = StoreFolder(tmp_path / "other")
+    other.make()
+    write_json(folder.root / "settings.json", {"ORDERS_PRIVATE": "true", "CURRENCY": "$"})
+    write_json(other.root / "settings.json", {"CURRENCY": "€"})
+    run(folder, "backup", tmp_path / "backup")
+    run(other, "restore", tmp_path / "backup")
+    found = json.loads((other.root / "settings.json").read_text())
+    assert (found["ORDERS_PRIVATE"], found["CURRENCY"]) == ("true", "€")

@@ -47,6 +47,17 @@ def test_the_write_of_that_order_fails_and_poisons_the_journal(tmp_path: Path) -
     opened.journal.close()
 
 
+def test_a_sole_voter_continues_with_its_journal(tmp_path):
+    """It has no peer to recover from, and the simulated failure has damaged nothing."""
+    folder, opened, log = open_folder(tmp_path)
+    with pytest.raises(JournalError):
+        opened.journal.write(Persist(entries=[order(log, FAILS_AT)]))
+    folder.close()
+    folder = DataFolder(tmp_path, sole_voter=True)
+    assert folder.open().outcome == INTACT
+    folder.close()
+
+
 def test_it_fails_once(tmp_path: Path) -> None:
     """A replica that comes back catches up with the same order."""
     folder, opened, log = open_folder(tmp_path)

@@ -97,6 +97,7 @@ def test_open_failure_of_the_environment_keeps_the_journal(journal, monkeypatch,
 
 def test_fsync_that_fails_for_lack_of_space_poisons(journal, monkeypatch):
     """Unlike a failed write, it may leave pages in the cache only."""
+
     def fail(_path):
         raise OSError(errno.ENOSPC, "No space left on device")
 
@@ -188,3 +189,37 @@ def test_no_group_forms_with_a_replica_that_lost_its_journal(join_only):
                 peer = replicas[receiver][0]
                 peer.on_offer(peer.replica.peers[sender], offer)
     assert formed != join_only
+
+
+@pytest.mark.parametrize("emptied", [False, True])
+def test_rejected_journal_keeps_its_bytes(journal, history, tmp_path, emptied):
+    """The frames after a corrupt one in the write-ahead log may be the only copy of some sales."""
+    for _ in range(9):
+        journal.write(history.append())
+    copy = shutil.copytree(journal.path.parent, tmp_path / "copy")
+    files = [copy / JOURNAL, copy / f"{JOURNAL}-wal"]
+    damaged = bytearray(files[1].read_bytes())
+    damaged[len(damaged) // 2] ^= 0xFF
+    files[1].write_bytes(damaged)
+    if emptied:
+        files[0].write_bytes(b"")
+    before = [each.read_bytes() for each in files]
+    with pytest.raises(JournalError):
+        DataFolder(copy, sole_voter=True).open()
+    assert [each.read_bytes() for each in files] == before
+
+
+def test_journal_may_be_a_symbolic_link(journal, history, tmp_path):
+    """SQLite keeps the write-ahead log beside the target."""
+    journal.close()
+    journal.path.symlink_to(journal.path.rename(tmp_path / "elsewhere"))
+    journal.open()
+    journal.write(history.append())
+
+
+def test_rejoin_marker_is_removed_once_the_replica_has_a_group(journal):
+    """The journal itself shows from then on that the group has formed."""
+    journal.close()
+    journal.path.with_name("rejoin").touch()
+    open_folder(journal.path.parent)
+    assert not journal.path.with_name("rejoin").exists()
