@@ -3553,6 +3553,8 @@ metadata:
     app.kubernetes.io/managed-by: "Helm"
     helm.sh/chart: "emporium-0.1.0"
     app.kubernetes.io/component: "frontend"
+  annotations:
+    "nginx.ingress.kubernetes.io/proxy-next-upstream": "off"
 spec:
   ingressClassName: "nginx"
   tls:
