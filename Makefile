@@ -119,7 +119,7 @@ format: $(READY) ## Format the code, and fix what can be fixed safely
 	@$(BIN)/ruff check --fix --exit-zero --quiet .
 
 .PHONY: test
-test: $(READY) ## Run the tests, in less than ten minutes (TESTS=services/tests/unit WORKERS=2)
+test: $(READY) ## Run the tests (TESTS=services/tests/unit WORKERS=2)
 	@$(RUN) -m pytest -n $(WORKERS) --dist loadgroup -m "not long" $(TESTS) $(ARGS)
 
 .PHONY: test-long

@@ -65,7 +65,7 @@ def test_an_interpreter_without_utf_8_prints_the_help(
     """The encoding comes from the environment of a process of its own."""
     inherited = {k: v for k, v in os.environ.items() if not k.startswith(("PYTHON", "LC_"))}
     done = subprocess.run(
-        [sys.executable, "-m", "emporium", "up", "--help"],
+        [sys.executable, "-m", "emporium", "client", "--help"],
         cwd=tmp_path,
         env=inherited | environment,
         capture_output=True,
@@ -73,7 +73,7 @@ def test_an_interpreter_without_utf_8_prints_the_help(
         timeout=60,
     )
     assert (done.returncode, done.stderr) == (0, b"")
-    assert b"`init,...` lines or a CSV" in b" ".join(done.stdout.split())
+    assert b"HOST:PORT,..." in b" ".join(done.stdout.split())
 
 
 INTERRUPTED = """

@@ -27,7 +27,7 @@ FAULTS: dict[str, tuple[Callable[..., None], str, str, str]] = {
         *("purchases.js", "if (!outcome.state) await pause(wait);", "forget(key);"),
     ),
     "what a dead frontend said stays as it was": (
-        test_states.test_a_dead_frontend_is_told_within_two_seconds,
+        test_states.test_a_dead_frontend_is_reported,
         *("strip.js", 'const lost = state === "lost";', "const lost = false;"),
     ),
     "news take the focus away": (
