@@ -27,7 +27,7 @@ from emporium.editions.files import (
     parse_items,
     read_config,
 )
-from emporium.local import modes, ports
+from emporium.local import lost_data, modes, ports
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import StoreFolder, read_store, write_json, write_private
 from emporium.local.layout import (
@@ -271,7 +271,7 @@ def record_store(folder: StoreFolder, requested: RequestedStore) -> list[str]:
     if dialect := dict(requested.plan.settings).get("DIALECT"):
         more["dialect"] = dialect
     more |= _like(requested.design)
-    write_json(folder.store_file, describe(requested.plan) | more)
+    write_json(folder.store_file, describe(requested.plan) | more | {lost_data.TRACKED: True})
     folder.items_file.unlink(missing_ok=True)
     if requested.items:
         write_private(folder.items_file, requested.items)

@@ -9,8 +9,11 @@ from __future__ import annotations
 from pathlib import Path
 
 from emporium.local.errors import LocalError
-from emporium.local.folder import StoreFolder, write_private
+from emporium.local.folder import StoreFolder, read_json, write_private
 from emporium.ops.files import JOURNAL, REJOIN, RESTORE
+
+TRACKED = "tracks_formed"
+"""In the store.json of a store whose missing marker means that its first start never finished."""
 
 
 def record_formed(folder: StoreFolder) -> None:
@@ -22,7 +25,8 @@ def record_formed(folder: StoreFolder) -> None:
 def check_catalog(folder: StoreFolder, *, stopped: bool = False) -> None:
     """Raise LocalError if the catalog has served and none of its journals is left. Earlier releases
     wrote no marker, so in a `stopped` store the order group's data counts as evidence too."""
-    has_orders = stopped and folder.store_file.exists() and _group_has_data(folder, "order")
+    store = read_json(folder.store_file) if stopped else None
+    has_orders = store is not None and TRACKED not in store and _group_has_data(folder, "order")
     if (_formed(folder) or has_orders) and not _group_has_data(folder, "catalog"):
         raise LocalError(
             f"every catalog journal in {folder.root / 'replicas'} is missing",

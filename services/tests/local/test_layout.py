@@ -15,6 +15,7 @@ from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, write_json
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint, Plan
+from emporium.local.lost_data import check_catalog
 from emporium.ops import settings
 
 
@@ -309,3 +310,16 @@ def test_a_number_of_the_command_line_has_plain_digits(text: str) -> None:
     with pytest.raises(argparse.ArgumentTypeError, match="is no whole number"):
         whole_number(1, 100)(text)
     assert whole_number(-5, 5)("-3") == -3
+
+
+def test_a_first_start_that_was_killed_can_be_repeated(tmp_path):
+    """An order replica can create its journal before any catalog replica does."""
+    folder = StoreFolder(tmp_path)
+    folder.make()
+    up_arguments.record_store(folder, requested(tmp_path))
+    folder.replica("order-0").mkdir()
+    (folder.replica("order-0") / "journal.sqlite").touch()
+    check_catalog(folder, stopped=True)
+    folder.formed_file.touch()
+    with pytest.raises(LocalError):
+        check_catalog(folder, stopped=True)
