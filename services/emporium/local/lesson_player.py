@@ -197,11 +197,13 @@ class LessonPlayer:
     def _verdict(self, began_ms: float) -> tuple[str, bool]:
         """Stop the load, let the replicas come to rest, and read the verdict."""
         self._load.run(0)
-        wait_until(
-            lambda: self._get("/v1/audit").get("replicas_equal"),
-            DEADLINE_S,
-            "all replicas are equal",
-        )
+        audit: dict[str, Any] = {}
+
+        def conclusive() -> bool:
+            audit.update(self._get("/v1/audit"))
+            return audit["good"] is not None  # None while a replica restarts or hands over
+
+        wait_until(conclusive, DEADLINE_S, "an audit of all replicas")
         stopped_ms = time.time() * 1000
         wait_until(
             lambda: (self._cluster()["checks"]["at"] or 0) > stopped_ms, DEADLINE_S, "a new check"
@@ -213,7 +215,7 @@ class LessonPlayer:
             if each["from"] > began_ms
         ]
         faults = {name: checks[name] for name in ("lost", "double", "oversold")}
-        good = not any(faults.values()) and bool(self._get("/v1/audit")["good"])
+        good = not any(faults.values()) and audit["good"]
         counts = ", ".join(f"{count} {name}" for name, count in faults.items())
         longest = f"nobody could buy for {max(gaps)} ms" if gaps else "somebody could always buy"
         return f"{counts}; at the longest {longest}" if gaps else f"{counts}; {longest}", good

@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import itertools
+import math
+from itertools import cycle
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -40,3 +43,13 @@ def test_a_lesson_that_fails_leaves_no_cut(monkeypatch: pytest.MonkeyPatch) -> N
     eventually(lambda: ended[-1:] == [0], "the end of the load")
     assert player.steps[-1]["state"] == FAILED
     assert faults == ["cut", "heal"]
+
+
+@pytest.mark.parametrize("good", [True, False])
+def test_an_inconclusive_audit_does_not_decide_the_verdict(monkeypatch, good):
+    """A replica that restarts or hands over leadership can miss an audit."""
+    audits = cycle([{"good": each, "replicas_equal": each} for each in (None, good)])
+    others = {"checks": {"at": math.inf, "lost": 0, "double": 0, "oversold": 0}, "gaps": []}
+    player = LessonPlayer(Mock(), Mock(), Mock())
+    monkeypatch.setattr(player, "_get", lambda path: next(audits) if "audit" in path else others)
+    assert player._verdict(0)[1] is good
