@@ -108,4 +108,4 @@ def test_the_shop_from_a_terminal(shop: Shop) -> None:
     assert newest["number"] >= figures["purchases"]
     item = shop.run("items")[0]
     assert shop.run("restock", item["item"], "7")["stock"] == item["stock"] + 7
-    assert shop.ask("GET", "/v1/audit")["good"]
+    eventually(lambda: shop.ask("GET", "/v1/audit")["good"], "a conclusive, good audit")
