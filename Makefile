@@ -79,7 +79,7 @@ build/rivals/installed: requirements/rivals.txt $(READY)
 
 .PHONY: profile
 profile: $(READY) build/profile/installed ## Flame graphs of order, catalog and frontend (ARGS="--clients 9")
-	@PATH="$(CURDIR)/build/profile/bin:$$PATH" $(RUN) -m emporium.bench.flame_graphs $(ARGS)
+	@PATH="$(CURDIR)/build/profile/bin:$$PATH" $(RUN) -m emporium.lab.bench.flame_graphs $(ARGS)
 
 build/profile/installed: requirements/profile.txt $(READY)
 	@rm -rf build/profile
@@ -126,7 +126,7 @@ test: $(READY) ## Run the tests (TESTS=services/tests/unit WORKERS=2)
 test-long: $(READY) ## Run the tests that `make test` leaves out: large stores, more bugs and modes
 	@$(RUN) -m pytest -n $(WORKERS) --dist loadgroup -m long $(TESTS) $(ARGS)
 
-LOWEST_TESTS := http local/test_traces.py local/test_serve.py $(foreach name,frames wire metrics \
+LOWEST_TESTS := http integration/test_traces.py integration/test_serve.py $(foreach name,frames wire metrics \
   request_buffer connections client_store parameter_sweep,unit/test_$(name).py)
 
 # Old releases use deprecated names of their own dependencies, so those warnings are no errors here.
@@ -163,11 +163,11 @@ mutants: $(READY) ## Plant small faults in a room, see if a test notices (ROOM=c
 test-page: $(READY) build/page/installed ## Try the page in Chromium; pictures in output/page
 	@command -v chromium >/dev/null || command -v chromium-browser >/dev/null || { \
 	  echo "make test-page: needs chromium (Debian: apt-get install chromium)" >&2; exit 1; }
-	@PYTHONPATH=build/page $(RUN) -m pytest -q --timeout 120 services/tests/page $(ARGS)
+	@PYTHONPATH=build/page $(RUN) -m pytest -q --timeout 120 services/tests/browser $(ARGS)
 
 .PHONY: page-pictures
 page-pictures: $(READY) build/page/installed ## Make the page's pictures in README and docs again
-	@cd services && PYTHONPATH=.:../build/page ../$(RUN) -m tests.page.pictures
+	@cd services && PYTHONPATH=.:../build/page ../$(RUN) -m tests.browser.pictures
 
 .PHONY: page-packages
 page-packages: ## Install Debian's Chromium and nginx if they are missing; needs root

@@ -46,7 +46,9 @@ COPY --from=packages /opt/emporium/packages /opt/emporium/packages
 FROM ${BUILD_IMAGE} AS rooms
 COPY services/emporium/__init__.py /opt/emporium/services/emporium/
 COPY services/emporium/replication/ /opt/emporium/services/emporium/replication/
+COPY services/emporium/compat/ /opt/emporium/services/emporium/compat/
 COPY services/emporium/contracts/ /opt/emporium/services/emporium/contracts/
+COPY services/emporium/ledger/ /opt/emporium/services/emporium/ledger/
 COPY services/emporium/ops/ /opt/emporium/services/emporium/ops/
 
 FROM rooms AS service-rooms
@@ -123,6 +125,7 @@ RUN ${PIP} install ${PIP_ARGS} --disable-pip-version-check --root-user-action=ig
 
 FROM rooms AS client-rooms
 COPY services/emporium/client/ /opt/emporium/services/emporium/client/
+COPY services/emporium/lab/ /opt/emporium/services/emporium/lab/
 # What a backup reads journals with.
 COPY services/emporium/storage/ /opt/emporium/services/emporium/storage/
 COPY services/emporium/catalog/ /opt/emporium/services/emporium/catalog/
@@ -138,4 +141,4 @@ COPY --from=client-packages /opt/emporium/packages /opt/emporium/packages
 COPY --from=client-rooms /opt/emporium/services /opt/emporium/services
 LABEL org.opencontainers.image.title="emporium-client" \
       org.opencontainers.image.description="Makes load, breaks the store, checks it and reports"
-ENTRYPOINT ["python3", "-m", "emporium.client.job"]
+ENTRYPOINT ["python3", "-m", "emporium.lab.scenarios.job"]

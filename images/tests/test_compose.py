@@ -24,7 +24,7 @@ from emporium.client.addresses import direct_request
 from emporium_images import docker
 from emporium_images.source import ROOT, read_source
 from emporium_tools.programs import end_group, run, started
-from tests.waiting import eventually
+from tests.support.waiting import eventually
 
 FILE = ROOT / "images" / "compose.yaml"
 ARCHIVE = ROOT / "output" / "images" / "emporium.tar"

@@ -15,9 +15,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
-from emporium.client import report as job_report
-from emporium.client.scenarios import cluster_scenarios, pod_deletion_scenarios, timed_faults
-from emporium.client.scenarios.context import Options
+from emporium.lab.report import results as job_report
+from emporium.lab.scenarios import cluster_scenarios, pod_deletion_scenarios, timed_faults
+from emporium.lab.scenarios.context import Options
 from emporium_tools.errors import ToolError
 
 PASSED, FAILED, NOT_RUN = "passed", "failed", "not run"

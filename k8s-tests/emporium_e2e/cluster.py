@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from emporium.client import fault_injection
+from emporium.lab.cluster import fault_injection
 from emporium_e2e.client import Kubectl, wait_until
 from emporium_e2e.settings import Settings
 from emporium_e2e.steps import Steps

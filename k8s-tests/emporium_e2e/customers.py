@@ -1,4 +1,4 @@
-"""Customers who buy in a store while the tests change it (`emporium.client.customer_job`).
+"""Customers who buy in a store while the tests change it (`emporium.lab.workload.customer_job`).
 
 They are in a Job of their own: an upgrade that changes the number of replicas replaces the chart's
 job, whose pod has the addresses of all replicas.

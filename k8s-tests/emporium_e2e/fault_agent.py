@@ -1,8 +1,8 @@
 """The fault agent of the scenario job: it injects faults from outside, and ends them all.
 
-`execute` does one verb of `emporium.client.fault_injection` and returns the answer's fields. The
-recovery of a fault is recorded before it begins, so that `recover` finds it even when the injection
-failed half-way. Leaving the `with` block ends all faults in reverse order.
+`execute` does one verb of `emporium.lab.cluster.fault_injection` and returns the answer's fields.
+The recovery of a fault is recorded before it begins, so that `recover` finds it even when the
+injection failed half-way. Leaving the `with` block ends all faults in reverse order.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from time import monotonic, sleep
 from types import TracebackType
 from typing import Any, Final, Self
 
-from emporium.client import fault_injection
+from emporium.lab.cluster import fault_injection
 from emporium_e2e.client import ASK_S, Helm, Kubectl, wait_until
 from emporium_e2e.cluster import CONTEXT, Cluster
 from emporium_e2e.steps import report

@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Final
 
-from emporium.client import job as job_program
-from emporium.client.scenarios import runner
+from emporium.lab.scenarios import job as job_program
+from emporium.lab.scenarios import runner
 from emporium_e2e import checker, cluster
 from emporium_e2e.checker import NotRun, ThresholdRow, Verdict
 from emporium_e2e.cluster import OUTPUT, ROOT, Cluster

@@ -22,11 +22,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, NamedTuple, Self
 
-from emporium.client import fault_injection
-from emporium.client import report as job_report
-from emporium.client.history import Order
-from emporium.client.items import scenario_items
-from emporium.client.store import Store
+from emporium.client.orders import Order
+from emporium.lab.cluster import fault_injection
+from emporium.lab.report import results as job_report
+from emporium.lab.scenarios.items import scenario_items
+from emporium.lab.workload.store import Store
 from emporium_e2e.client import Helm, Kubectl, wait_until
 from emporium_e2e.cluster import OUTPUT, ROOT, Cluster
 from emporium_e2e.fault_agent import FaultAgent
@@ -47,7 +47,7 @@ HOSTNAME: Final = "kubernetes.io/hostname"
 LEADING: Final = ("catalog-0", "order-0")
 PODS: Final = {"frontend": 2, "cache": 1, "catalog": 3, "order": 3}
 """The number of pods of each role, by the chart's defaults."""
-QUEUE: Final = ("python3", "-m", "emporium.client.fault_injection")
+QUEUE: Final = ("python3", "-m", "emporium.lab.cluster.fault_injection")
 FRONTEND_PORT: Final = 8000
 
 INSTALL_S, SMOKE_S, START_S, GONE_S = 300.0, 240.0, 180.0, 300.0

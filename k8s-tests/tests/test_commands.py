@@ -21,8 +21,8 @@ from emporium_e2e.settings import Settings
 from emporium_e2e.steps import Steps
 from emporium_e2e.workload import INSTALL_S, Shop
 from emporium_tools.programs import end_group, started
-from tests.local.terminal import Terminal, blocks, skip_without_namespaces
-from tests.waiting import eventually
+from tests.support.terminal import Terminal, blocks, skip_without_namespaces
+from tests.support.waiting import eventually
 
 NAMESPACE: Final = "shop"
 SERVER: Final = "--output=jsonpath={.clusters[0].cluster.server}"

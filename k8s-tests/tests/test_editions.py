@@ -12,9 +12,9 @@ from datetime import UTC, datetime
 import pytest
 import yaml  # type: ignore[import-untyped]
 
-from emporium.client.items import load_items
 from emporium.editions import find_edition
 from emporium.editions.files import parse_items
+from emporium.lab.scenarios.items import load_items
 from emporium_e2e import checker
 from emporium_e2e.client import wait_until
 from emporium_e2e.cluster import Cluster

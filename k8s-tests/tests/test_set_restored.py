@@ -13,7 +13,7 @@ import pytest
 
 from emporium.cli import main as cli
 from emporium.client.http_client import Recorded
-from emporium.client.items import LOAD_ITEMS
+from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium_e2e.fault_agent import ROLL_S
 from emporium_e2e.rights import MATRIX, rights_of
 from emporium_e2e.session import RunResult

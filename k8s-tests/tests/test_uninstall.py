@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from emporium.client.history import Order
+from emporium.client.orders import Order
 from emporium_e2e.client import wait_until
 from emporium_e2e.session import RunResult
 from emporium_e2e.workload import GONE_S, STORE, Shop

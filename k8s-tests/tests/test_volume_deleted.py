@@ -12,11 +12,11 @@ from pathlib import Path
 import pytest
 
 from emporium.admin import pods
-from emporium.admin.sold_store import write_sold_store
-from emporium.client import fault_injection
 from emporium.client.http_client import Recorded
-from emporium.client.items import LOAD_ITEMS, scenario_items
 from emporium.editions.files import parse_items
+from emporium.lab.bench.sold_store import write_sold_store
+from emporium.lab.cluster import fault_injection
+from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium.local.folder import StoreFolder
 from emporium_e2e.customers import buying
 from emporium_e2e.fault_agent import FaultAgent

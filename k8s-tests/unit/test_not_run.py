@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from emporium.client import fault_injection
-from emporium.client.kubernetes_cluster import KubernetesCluster
-from emporium.client.scenarios.context import NotPossibleError
+from emporium.lab.cluster import fault_injection
+from emporium.lab.cluster.kubernetes import KubernetesCluster
+from emporium.lab.scenarios.context import NotPossibleError
 from emporium_e2e import cluster, session
 from emporium_e2e.cluster import CONTEXT
 

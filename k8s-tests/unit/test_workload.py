@@ -12,9 +12,9 @@ from typing import Any
 
 import pytest
 
-from emporium.client import fault_injection
-from emporium.client import job as job_program
-from emporium.client import report as job_report
+from emporium.lab.cluster import fault_injection
+from emporium.lab.report import results as job_report
+from emporium.lab.scenarios import job as job_program
 from emporium_e2e import workload
 from emporium_e2e.client import Kubectl, wait_until
 from emporium_e2e.fake_cluster import FakeCluster, World
@@ -23,7 +23,7 @@ from emporium_tools.errors import ToolError
 
 JOB = JobSettings(("search", "node-cut"), 3, 2, 100, 10.0, 60.0, "next")
 POD = "shop-emporium-client-1"
-MAIL = f"kubectl exec {POD} -- python3 -m emporium.client.fault_injection"
+MAIL = f"kubectl exec {POD} -- python3 -m emporium.lab.cluster.fault_injection"
 RUNS = {"status": {"phase": "Running"}}
 ENDED = {
     "status": {

@@ -8,6 +8,8 @@ from __future__ import annotations
 import importlib
 from typing import TYPE_CHECKING, Any
 
+from emporium.compat import importer
+
 if TYPE_CHECKING:
     from emporium.client.http_client import (
         Client,
@@ -28,6 +30,8 @@ __all__ = [
     "StoreError",
     "Unknown",
 ]
+
+importer.install()
 
 
 if not TYPE_CHECKING:  # which knows the names above, and would take any other one

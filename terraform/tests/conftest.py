@@ -29,7 +29,7 @@ ROOT = Path(__file__).resolve().parents[2]
 START_S = 60
 RUN_S = 600
 COPIED = (
-    *("terraform", "charts/emporium", "services/emporium/client/items.py"),
+    *("terraform", "charts/emporium", "services/emporium/lab/scenarios/items.py"),
     "k8s-tests/emporium_tools",
 )
 

@@ -36,7 +36,6 @@ READY = (
 )
 pytestmark = [
     pytest.mark.skipif(not READY, reason="needs root and a built cluster (make cluster-build)"),
-    pytest.mark.serial,
     pytest.mark.slow,
 ]
 PODS = "/api/v1/namespaces/kube-system/pods"

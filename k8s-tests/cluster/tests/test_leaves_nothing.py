@@ -29,7 +29,6 @@ READY = (
 )
 pytestmark = [
     pytest.mark.skipif(not READY, reason="needs root and a built cluster (make cluster-build)"),
-    pytest.mark.serial,
     pytest.mark.slow,
 ]
 

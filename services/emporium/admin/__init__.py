@@ -1,1 +1,1 @@
-"""An operator's work on the data of a store: backup, restore, verify, a new group by force."""
+"""Operator tools: backup, restore, verification, membership changes and Helm hooks."""

@@ -25,13 +25,13 @@ from emporium.admin.replay import (
     voters_at_end,
 )
 from emporium.admin.store_backup import check_stopped
-from emporium.client.cluster import GROUPS
-from emporium.client.report import plural
-from emporium.contracts.ledger import keys_of_rows
+from emporium.contracts.roles import GROUPS
+from emporium.ledger.sales import keys_of_rows
 from emporium.local.errors import LocalError
 from emporium.local.folder import NOT_PULLED, StoreFolder
 from emporium.local.lost_data import record_formed
 from emporium.ops.errors import FatalError
+from emporium.ops.terminal import plural
 from emporium.replication.voters import majority
 from emporium.storage.backup import backup_lines
 from emporium.storage.data_folder import RESTORE

@@ -10,7 +10,7 @@ from __future__ import annotations
 import signal
 from collections.abc import Callable
 
-from emporium.client.voters import Group, VoterChangeError
+from emporium.admin.voters import Group, VoterChangeError
 from emporium.local import processes
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_store, write_json

@@ -21,7 +21,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import BinaryIO
 
-from emporium.contracts.ledger import keys_of_rows
+# Released paths only: the pod may run an older image than the command that sends this program.
+from emporium.contracts.ledger import keys_of_rows  # type: ignore[import-not-found]
 from emporium.ops.errors import DataFolderInUse, JournalError
 from emporium.ops.files import JOURNAL
 from emporium.storage.journal import HIGH_WATER_MARK

@@ -23,8 +23,8 @@ from pathlib import Path
 from typing import IO, Any, Final, Protocol
 
 from emporium.admin import in_pod
-from emporium.client.cluster import GROUPS
 from emporium.contracts.edition import COURSE
+from emporium.contracts.roles import GROUPS
 from emporium.local.errors import LocalError
 from emporium.local.folder import NOT_PULLED, StoreFolder, read_store, write_json
 from emporium.local.layout import GROUP_SIZES

@@ -20,8 +20,8 @@ from functools import cached_property
 from pathlib import Path
 
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.json_text import BadState
-from emporium.contracts.ledger import Ledger, keys_of_rows, row_for_new_group
+from emporium.ledger.json_text import BadState
+from emporium.ledger.sales import Ledger, keys_of_rows, row_for_new_group
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.ops.errors import JournalError

@@ -19,13 +19,13 @@ from typing import Final
 import msgspec
 
 from emporium.admin.replay import read_log, voters_at_end
-from emporium.client.cluster import GROUPS
+from emporium.contracts.roles import GROUPS
 from emporium.editions import DEFAULT
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
-from emporium.ops.csv_directory import csv_directory, output_directory
+from emporium.ops.config.csv_directory import csv_directory, output_directory
+from emporium.ops.config.settings import ReplicaSettings
 from emporium.ops.files import JOURNAL, replace_file
-from emporium.ops.settings import ReplicaSettings
 
 DEFAULT_ROOT: Final = Path("data")
 SERVICE_FILE: Final = "service.json"

@@ -28,10 +28,10 @@ from typing import Any
 
 from emporium.admin import old_backup
 from emporium.admin.replay import DamagedState, ReplayedState, choose_log, read_log, replay
-from emporium.client.cluster import GROUPS
 from emporium.contracts.edition import COURSE
-from emporium.contracts.ledger import keys_of_rows
+from emporium.contracts.roles import GROUPS
 from emporium.editions import EditionError, find_edition
+from emporium.ledger.sales import keys_of_rows
 from emporium.local import modes
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_json, read_store, write_json

@@ -7,15 +7,16 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
+from emporium.admin.orders_files import sha256_of
 from emporium.admin.replay import PAGE_ROWS_OF_FILE, DamagedState, ReplayedState, read_log, replay
 from emporium.catalog.inventory import view_of
 from emporium.catalog.state_machine import CatalogState
+from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import Edition
-from emporium.contracts.json_text import BadState
-from emporium.contracts.tables import Table, item_lines, order_lines
+from emporium.ledger.json_text import BadState
+from emporium.ledger.tables import item_lines, order_lines
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
-from emporium.local.orders_files import sha256_of
 from emporium.ops.errors import JournalError
 from emporium.ops.files import sync_file
 

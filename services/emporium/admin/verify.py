@@ -12,17 +12,17 @@ from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from emporium.admin.digests import Digest, DigestUnavailable, fetch_digest
+from emporium.admin.findings import Finding
 from emporium.admin.replay import ReplicaLog, choose_log, read_log, replay
-from emporium.client.cluster import GROUPS, FaultInjectionError
-from emporium.client.conservation import Digest, Finding
-from emporium.client.report import plural
-from emporium.contracts.compared_states import ComparedStates, Counts, item_errors
-from emporium.local.cluster import LocalCluster
+from emporium.contracts.roles import GROUPS
+from emporium.ledger.compared_states import ComparedStates, Counts, item_errors
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.readiness import fetches, status_of
+from emporium.ops.terminal import plural
 from emporium.storage.row_table import Progress
 
 EQUAL_S = 10.0
@@ -101,12 +101,12 @@ def check_journals(logs: list[ReplicaLog]) -> list[Finding]:
 def compare_running(launcher: Launcher, without: Container[str] = ()) -> list[Finding]:
     """Compare the states that all replicas report, `without` these, until each could be compared or
     `EQUAL_S` has passed."""
-    cluster, states = LocalCluster(launcher), RunningStates()
+    states = RunningStates()
     deadline = time.monotonic() + EQUAL_S
     while True:
         try:
-            states.add(_digests(cluster, without))
-        except FaultInjectionError as error:
+            states.add(_digests(launcher, without))
+        except DigestUnavailable as error:
             return [Finding(EQUAL, passed=False, detail=str(error))]
         findings = states.findings()
         if all(found.passed for found in findings) or time.monotonic() > deadline:
@@ -114,10 +114,14 @@ def compare_running(launcher: Launcher, without: Container[str] = ()) -> list[Fi
         time.sleep(POLL_S)
 
 
-def _digests(cluster: LocalCluster, without: Container[str]) -> list[Digest]:
-    members = [(role, each.name) for role in GROUPS for each in cluster.launcher.plan.of(role)]
-    names = [(role, name) for role, name in members if name not in without]
-    return [Digest.of(name, role, cluster.digest(name)) for role, name in names]
+def _digests(launcher: Launcher, without: Container[str]) -> list[Digest]:
+    token = launcher.folder.token()
+    return [
+        Digest.of(each.name, role, fetch_digest(each.name, each.address, token))
+        for role in GROUPS
+        for each in launcher.plan.of(role)
+        if each.name not in without
+    ]
 
 
 class RunningStates:

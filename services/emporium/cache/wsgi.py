@@ -15,17 +15,17 @@ from emporium.leases.client import CacheClient
 from emporium.leases.holder import LeaseHolder
 from emporium.net import outgoing
 from emporium.net.connection_manager import build_connections, credentials_from
+from emporium.net.faults import FaultTable
 from emporium.net.frames import Answered, Ask, Peer
 from emporium.net.internal_server import InternalServer
 from emporium.net.streams import Stream
-from emporium.ops import tracing
-from emporium.ops.activity_log import open_log
 from emporium.ops.clock import SYSTEM
-from emporium.ops.faults import FaultTable
+from emporium.ops.config.settings import CacheSettings
 from emporium.ops.lifecycle import PROCESS
-from emporium.ops.metrics import Metrics
 from emporium.ops.random_ids import new_suffix
-from emporium.ops.settings import CacheSettings
+from emporium.ops.telemetry import tracing
+from emporium.ops.telemetry.activity_log import open_log
+from emporium.ops.telemetry.metrics import Metrics
 from emporium.replication.messages import Invalidate
 
 

@@ -14,7 +14,7 @@ from itertools import islice
 from typing import Any
 
 from emporium.contracts.catalog_requests import ItemView
-from emporium.contracts.json_text import dump
+from emporium.ledger.json_text import dump
 
 LIST_BYTES = 64 * 1024
 """Of one page of a list. Anybody can ask for many, and each keeps the driver busy."""

@@ -10,8 +10,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from emporium.contracts.catalog_requests import FollowLedger, LedgerPart
-from emporium.contracts.ledger import Ledger
 from emporium.contracts.limits import FOLLOWED_MS, FOLLOWED_SALES
+from emporium.ledger.sales import Ledger
 from emporium.node.node import Context
 
 PART_SALES = 256

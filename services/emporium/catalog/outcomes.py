@@ -15,7 +15,7 @@ from typing import Any
 from emporium.catalog.inventory import add_hash, text_hash
 from emporium.catalog.pages import pages
 from emporium.catalog.refusals import KEEP_MS, MOST_AGED
-from emporium.contracts.json_text import dump
+from emporium.ledger.json_text import dump
 from emporium.replication import wire
 from emporium.replication.state_machine import Section
 

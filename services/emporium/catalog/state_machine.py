@@ -51,15 +51,15 @@ from emporium.contracts.catalog_requests import (
     TakeStock,
 )
 from emporium.contracts.failures import Malformed, Overloaded
-from emporium.contracts.json_text import BadState, dump, load_object
-from emporium.contracts.ledger import (
+from emporium.contracts.limits import DEADLINE, EPOCH, GROUP
+from emporium.ledger.json_text import BadState, dump, load_object
+from emporium.ledger.sales import (
     Ledger,
     fingerprint,
     first_chain,
     keys_of_rows,
     next_chain,
 )
-from emporium.contracts.limits import DEADLINE, EPOCH, GROUP
 from emporium.replication import wire
 from emporium.replication.rows import NoTable, Rows, RowTable
 from emporium.replication.state_machine import Outcome, Section

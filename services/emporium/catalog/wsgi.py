@@ -15,7 +15,7 @@ from emporium.contracts.catalog_requests import AskDigest
 from emporium.contracts.edition import Edition
 from emporium.node.app import create_app, dependencies_of
 from emporium.node.replica import build_replica
-from emporium.ops.settings import AS_THE_EDITION, CatalogSettings
+from emporium.ops.config.settings import AS_THE_EDITION, CatalogSettings
 
 
 def build(

@@ -14,8 +14,10 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from emporium.admin.sold_store import write_sold_store
-from emporium.bench import (
+from emporium.cli.console import Console
+from emporium.cli.options import Commands
+from emporium.contracts.roles import GROUPS
+from emporium.lab.bench import (
     failover,
     one_request,
     overload,
@@ -26,18 +28,16 @@ from emporium.bench import (
     throughput,
     viewers,
 )
-from emporium.bench.failover import FailoverResult
-from emporium.bench.measuring import Spread
-from emporium.bench.overload import LoadPoint
-from emporium.bench.process_costs import ProcessCost
-from emporium.bench.scale import ScaleFigure
-from emporium.bench.throughput import Figure
-from emporium.cli.console import Console
-from emporium.cli.options import Commands
-from emporium.client.arguments import whole_number, whole_numbers
-from emporium.client.cluster import GROUPS
+from emporium.lab.bench.failover import FailoverResult
+from emporium.lab.bench.measuring import Spread
+from emporium.lab.bench.overload import LoadPoint
+from emporium.lab.bench.process_costs import ProcessCost
+from emporium.lab.bench.scale import ScaleFigure
+from emporium.lab.bench.sold_store import write_sold_store
+from emporium.lab.bench.throughput import Figure
 from emporium.local.errors import CommandLineError
 from emporium.local.interrupts import stop_signals_interrupt
+from emporium.ops.config.arguments import whole_number, whole_numbers
 
 RATES = dict(zip(("cached", "uncached", "buy"), throughput.COMPARISONS, strict=True))
 PARTS = ("failover", *RATES, "request", "cost", "overload", "viewers", "scale")

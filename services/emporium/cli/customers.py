@@ -13,20 +13,21 @@ from pathlib import Path
 
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, folder_of
-from emporium.client import customers
-from emporium.client.arguments import frontends, share
-from emporium.client.customer_arguments import add_customers, customers_of
-from emporium.client.customer_report import (
+from emporium.client.addresses import frontends
+from emporium.client.http_client import StoreError
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.report.customers import (
     LATENCY_HEAD,
     REQUEST_HEAD,
     latency_rows,
     request_row,
 )
-from emporium.client.customers import CustomerSettings
-from emporium.client.http_client import StoreError
-from emporium.local.cluster import LocalCluster
+from emporium.lab.workload import customers
+from emporium.lab.workload.customer_arguments import add_customers, customers_of
+from emporium.lab.workload.customers import CustomerSettings
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.interrupts import stop_signals_interrupt
+from emporium.ops.config.arguments import share
 
 
 def register(commands: Commands) -> None:

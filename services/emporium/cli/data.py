@@ -7,6 +7,8 @@ import sys
 from pathlib import Path
 
 from emporium.admin import store_backup
+from emporium.admin.findings import Finding
+from emporium.admin.orders_files import compare_files, compare_orders_files
 from emporium.admin.standalone import (
     DEFAULT_ROOT,
     StandaloneFolder,
@@ -25,16 +27,15 @@ from emporium.admin.verify import (
 )
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, folder_of, store_in
-from emporium.client import html_report
-from emporium.client.cluster import GROUPS
-from emporium.client.conservation import Finding
-from emporium.client.report import Report, ScenarioResult, plural
 from emporium.contracts.edition import Edition
+from emporium.contracts.roles import GROUPS
 from emporium.editions import EditionError, find_edition
+from emporium.lab.report import html_report
+from emporium.lab.report.results import Report, ScenarioResult
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.modes import add_mode
-from emporium.local.orders_files import compare_files, compare_orders_files
+from emporium.ops.terminal import plural
 
 
 def register(commands: Commands) -> None:

@@ -13,13 +13,14 @@ from pathlib import Path
 
 from emporium.cli import status
 from emporium.cli.console import Console
-from emporium.client.cluster import GROUPS, DeadlinePassedError, FaultInjectionError, MemberStatus
 from emporium.client.http_client import StoreError
-from emporium.client.items import scenario_items
-from emporium.client.report import PASSED, Report, ScenarioResult
-from emporium.client.scenarios.context import NotPossibleError, Options, ScenarioContext
-from emporium.client.scenarios.post_run_checks import StoreAudit, check_store, stock_before
-from emporium.local.cluster import LocalCluster
+from emporium.contracts.roles import GROUPS
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError, MemberStatus
+from emporium.lab.report.results import PASSED, Report, ScenarioResult
+from emporium.lab.scenarios.context import NotPossibleError, Options, ScenarioContext
+from emporium.lab.scenarios.items import scenario_items
+from emporium.lab.scenarios.post_run_checks import StoreAudit, check_store, stock_before
 from emporium.local.errors import LocalError
 from emporium.local.layout import DEFAULT_COUNTS
 

@@ -13,13 +13,15 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-from emporium.bench import cost_by_tier, evaluation_plots, evaluation_report, systems_under_test
-from emporium.bench.cost_by_tier import LOOK_UP, MODES, OPERATIONS, Evaluation
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
-from emporium.client.arguments import whole_number, whole_numbers
+from emporium.lab.bench import cost_by_tier, systems_under_test
+from emporium.lab.bench.cost_by_tier import LOOK_UP, MODES, OPERATIONS, Evaluation
+from emporium.lab.report import evaluation as evaluation_report
+from emporium.lab.report import evaluation_plots
 from emporium.local.errors import LocalError
 from emporium.local.interrupts import stop_signals_interrupt
+from emporium.ops.config.arguments import whole_number, whole_numbers
 
 MOST_CLIENTS = 64
 DOCUMENT = "output/evaluation.md"

@@ -8,9 +8,9 @@ import json
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, add_json, chosen_names, folder_of
 from emporium.cli.shop import operate
-from emporium.client.arguments import whole_number
 from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
+from emporium.ops.config.arguments import whole_number
 
 LONGEST_MS = 60_000
 

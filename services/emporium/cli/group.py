@@ -9,10 +9,10 @@ from emporium.admin import force_new, group_size
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, add_json, folder_of, store_in
 from emporium.cli.shop import operate
-from emporium.client.arguments import whole_number
-from emporium.client.cluster import GROUPS
-from emporium.client.report import plural
+from emporium.contracts.roles import GROUPS
 from emporium.local.layout import GROUP_SIZES
+from emporium.ops.config.arguments import whole_number
+from emporium.ops.terminal import plural
 
 ACCEPT = "--i-accept-losing-acknowledged-purchases"
 NOT_CONFIRMED = 2

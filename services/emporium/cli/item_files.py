@@ -8,7 +8,6 @@ from pathlib import Path
 
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
-from emporium.client.arguments import whole_number
 from emporium.contracts.catalog_requests import MOST_STOCK
 from emporium.editions import DEFAULT
 from emporium.editions.files import FileError, items_as_lines
@@ -16,6 +15,7 @@ from emporium.editions.item_files import reader
 from emporium.editions.item_files.columns import FIELDS, checked_choices
 from emporium.editions.item_files.drafts import ItemFile, ReadOptions
 from emporium.local.errors import CommandLineError, LocalError
+from emporium.ops.config.arguments import whole_number
 
 
 def register(commands: Commands) -> None:

@@ -10,12 +10,12 @@ import time
 from emporium.cli.console import Console
 from emporium.cli.customers import add_shop, edition_of
 from emporium.cli.options import Commands, add_data, add_json, folder_of
-from emporium.client.arguments import share, whole_number
 from emporium.client.http_client import StoreError
-from emporium.client.steady_load import PaceSettings, SteadyLoad
-from emporium.local.cluster import LocalCluster
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.workload.steady_load import PaceSettings, SteadyLoad
 from emporium.local.errors import LocalError
 from emporium.local.interrupts import stop_signals_interrupt
+from emporium.ops.config.arguments import share, whole_number
 
 MOST_CLIENTS = 64
 MOST_RATE = 100_000

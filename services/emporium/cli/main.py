@@ -33,7 +33,7 @@ from emporium.cli import (
 from emporium.cli.console import Console
 from emporium.cli.parser import CommandParser
 from emporium.local.errors import LocalError
-from emporium.ops.meanings import VERSION
+from emporium.ops.telemetry.meanings import VERSION
 from emporium.ops.terminal import show_everything
 
 DESCRIPTION = """\

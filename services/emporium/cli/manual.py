@@ -7,7 +7,7 @@ import re
 
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
-from emporium.ops.meanings import VERSION
+from emporium.ops.telemetry.meanings import VERSION
 
 _HEAD = f"""\
 .TH EMPORIUM 1 "" "Emporium {VERSION}" "User commands"

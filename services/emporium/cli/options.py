@@ -8,14 +8,14 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from emporium.cli.parser import did_you_mean
-from emporium.client.cluster import GROUPS
+from emporium.contracts.roles import GROUPS
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import StoreFolder, default_root, read_store
 from emporium.local.launcher import Launcher
 from emporium.local.readiness import status_of
-from emporium.ops import settings
+from emporium.ops.config import settings
+from emporium.ops.config.setting_kinds import PREFIX
 from emporium.ops.errors import SettingsError
-from emporium.ops.setting_kinds import PREFIX
 
 Commands = Any
 """What `ArgumentParser.add_subparsers` returns; its class has no public name."""

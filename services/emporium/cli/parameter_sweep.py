@@ -11,27 +11,28 @@ import json
 from dataclasses import replace
 from pathlib import Path
 
-from emporium.bench import parameter_sweep, parameter_sweep_report
-from emporium.bench.parameter_sweep import KILLS, NONE, RANDOM, ParameterSweep
 from emporium.cli.console import Console
 from emporium.cli.customers import add_shop, edition_of
 from emporium.cli.options import Commands
-from emporium.client.arguments import whole_number
-from emporium.client.cluster import DeadlinePassedError, FaultInjectionError
-from emporium.client.customer_arguments import (
+from emporium.client.http_client import StoreError
+from emporium.editions import DEFAULT, EditionError, find_edition
+from emporium.editions.files import items_as_lines
+from emporium.lab.bench import parameter_sweep
+from emporium.lab.bench.parameter_sweep import KILLS, NONE, RANDOM, ParameterSweep
+from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError
+from emporium.lab.report import parameter_sweep as parameter_sweep_report
+from emporium.lab.workload.customer_arguments import (
     LARGEST_SEED,
     MOST_CLIENTS,
     MOST_ITERATIONS,
     probabilities,
 )
-from emporium.client.customers import CustomerSettings
-from emporium.client.http_client import StoreError
-from emporium.editions import DEFAULT, EditionError, find_edition
-from emporium.editions.files import items_as_lines
+from emporium.lab.workload.customers import CustomerSettings
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.layout import CACHE_MODES
 from emporium.local.modes import add_mode, settings_of
+from emporium.ops.config.arguments import whole_number
 
 STOCK = 9_000_000
 """Pieces of each item, so that none runs out."""

@@ -12,23 +12,23 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager
 from pathlib import Path
 
-from emporium.admin.sold_store import write_sold_store
 from emporium.cli import demo
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
-from emporium.client import kill_loop
-from emporium.client.arguments import whole_number
-from emporium.client.items import scenario_items
-from emporium.client.report import PASSED, Report, plural
-from emporium.client.scenarios import runner
 from emporium.editions import DEFAULT, OURS, find_edition
 from emporium.editions.files import items_as_lines, parse_items
-from emporium.local.cluster import LocalCluster
+from emporium.lab.bench.sold_store import write_sold_store
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.report.results import PASSED, Report
+from emporium.lab.scenarios import kill_loop, runner
+from emporium.lab.scenarios.items import scenario_items
 from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.layout import CACHE_MODES, DEFAULT_COUNTS
 from emporium.local.modes import add_mode, settings_of
+from emporium.ops.config.arguments import whole_number
+from emporium.ops.terminal import plural
 
 LARGEST_SEED = 2**31 - 1
 Prepare = Callable[[StoreFolder], None]

@@ -9,11 +9,11 @@ from pathlib import Path
 
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, add_names, chosen_names, folder_of
-from emporium.client.arguments import whole_number
 from emporium.contracts.text import in_a_line
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.launcher import Launcher, last_lines
 from emporium.local.readiness import wait_until_serves
+from emporium.ops.config.arguments import whole_number
 
 SERVES_S = 60.0
 FOLLOW_S = 0.2

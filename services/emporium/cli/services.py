@@ -16,12 +16,12 @@ from typing import Any, Final
 from emporium.admin.standalone import DEFAULT_ROOT, prepare_directory
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, check_settings
-from emporium.client.cluster import GROUPS, ROLES
+from emporium.contracts.roles import GROUPS, ROLES
 from emporium.editions import designs, find_edition
 from emporium.local.launcher import SERVE
 from emporium.local.layout import config_endpoints, with_third_voters
-from emporium.ops.setting_kinds import FLAG, PREFIX, Kind, Setting
-from emporium.ops.settings import RECORDS, SETTINGS, ReplicaSettings, settings_of
+from emporium.ops.config.setting_kinds import FLAG, PREFIX, Kind, Setting
+from emporium.ops.config.settings import RECORDS, SETTINGS, ReplicaSettings, settings_of
 
 ID: Final[Setting[Any]] = SETTINGS["replica"]
 DATA_DIR: Final[Setting[Any]] = SETTINGS["data_dir"]

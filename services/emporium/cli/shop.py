@@ -11,11 +11,11 @@ from typing import Any
 
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, add_json, folder_of
-from emporium.client.arguments import whole_number
 from emporium.client.http_client import Client, StoreError
 from emporium.editions.money import LARGEST_CENTS, text_as_cents
-from emporium.local.cluster import LocalCluster
+from emporium.lab.cluster.local import LocalCluster
 from emporium.local.errors import LocalError
+from emporium.ops.config.arguments import whole_number
 
 MOST_PIECES = 1_000_000
 MOST_SHOWN = 100_000

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from emporium.cli.console import Console
-from emporium.client.cluster import GROUPS
+from emporium.contracts.roles import GROUPS
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.modes import DEFAULT_MODE

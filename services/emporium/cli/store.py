@@ -21,17 +21,17 @@ from emporium.cli.up_arguments import (
     requested_store,
 )
 from emporium.cli.up_settings import add_setting_options, record_settings
-from emporium.client.arguments import whole_number
-from emporium.client.report import plural
 from emporium.editions import designs
+from emporium.lab.control import Control, ControlServer
 from emporium.local import processes
-from emporium.local.control import Control, ControlServer
 from emporium.local.errors import LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.launcher import GRACE_S, KILL_WAIT_S, Launcher
 from emporium.local.layout import CACHE_MODES
 from emporium.local.modes import add_mode
 from emporium.local.readiness import wait_until_answers
+from emporium.ops.config.arguments import whole_number
+from emporium.ops.terminal import plural
 
 READY_S = 60.0
 REFRESH_S = 1.0

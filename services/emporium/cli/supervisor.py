@@ -14,7 +14,7 @@ from collections.abc import Callable
 
 from emporium.cli.console import Console
 from emporium.cli.restarts import Restarts
-from emporium.client.cluster import GROUPS
+from emporium.contracts.roles import GROUPS
 from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
 from emporium.local.modes import DEFAULT_MODE

@@ -16,9 +16,9 @@ from typing import Any
 from emporium.cli.item_files import read_item_file, write_new
 from emporium.cli.options import check_settings
 from emporium.cli.up_settings import chosen_settings, ignored_settings
-from emporium.client.cluster import GROUPS
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.edition import COURSE, ConfiguredProcess, Edition, StoreDefaults
+from emporium.contracts.roles import GROUPS
 from emporium.editions import DEFAULT, designs, find_edition
 from emporium.editions.files import (
     FileError,
@@ -41,7 +41,7 @@ from emporium.local.layout import (
     with_cache,
     with_third_voters,
 )
-from emporium.ops.setting_kinds import PREFIX
+from emporium.ops.config.setting_kinds import PREFIX
 
 
 @dataclass(frozen=True, slots=True)

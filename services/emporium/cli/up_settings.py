@@ -11,8 +11,8 @@ from typing import Final
 
 from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder, read_json, write_json
-from emporium.ops.setting_kinds import PREFIX
-from emporium.ops.settings import SETTINGS
+from emporium.ops.config.setting_kinds import PREFIX
+from emporium.ops.config.settings import SETTINGS
 
 _OPTIONS: Final = {
     "orders_private": (

@@ -1,1 +1,1 @@
-"""The client side: a client of the store, the load, the checkers and the scenarios."""
+"""The Python SDK: `emporium.Client`."""

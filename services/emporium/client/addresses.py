@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import ipaddress
 import os
 import socket
@@ -66,3 +67,12 @@ def _without_netrc(request: requests.PreparedRequest) -> requests.PreparedReques
 def direct_request(method: str, url: str, *, timeout: float, **more: Any) -> requests.Response:
     """`requests.request` for an address of the store itself or of its Kubernetes cluster."""
     return requests.request(method, url, timeout=timeout, **request_options(direct=True), **more)
+
+
+def frontends(text: str) -> list[str]:
+    """A type for argparse: addresses of frontends, `HOST:PORT` or URLs, with commas between
+    them."""
+    try:
+        return [base_url(each) for each in text.split(",")]
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(str(error)) from None

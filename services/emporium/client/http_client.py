@@ -26,7 +26,7 @@ from emporium.client.frontends import (
     PAUSE_S,
     FrontendPool,
 )
-from emporium.client.history import BUY, Order
+from emporium.client.orders import BUY, Order
 from emporium.client.responses import KEY_HEADER, HttpAnswer
 from emporium.ops.random_ids import new_request_id
 

@@ -12,7 +12,7 @@ from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import unquote
 
-from emporium.client.history import BUY
+from emporium.client.orders import BUY
 
 KEY_HEADER: Final = "Idempotency-Key"
 PROBLEM_TYPE: Final = "urn:emporium:problem:"

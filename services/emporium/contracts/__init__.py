@@ -1,1 +1,1 @@
-"""What the roles say to each other: requests, answers, the ledger, limits, what counts as text."""
+"""The messages and interfaces between roles."""

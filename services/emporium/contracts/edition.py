@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.catalog_requests import BUY
-from emporium.contracts.tables import Table
+from emporium.contracts.csv_table import Table
 
 if TYPE_CHECKING:
     from flask import Blueprint

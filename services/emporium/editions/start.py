@@ -17,9 +17,9 @@ from emporium.editions import EditionError, find_edition
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.columns import checked_choices
 from emporium.editions.item_files.drafts import ReadOptions
-from emporium.ops import logs
+from emporium.ops.config.settings import CatalogSettings, Settings
 from emporium.ops.errors import SettingsError
-from emporium.ops.settings import CatalogSettings, Settings
+from emporium.ops.telemetry import logs
 
 _log = logs.logger("items")
 

@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from flask import Flask, Response, request
 
-from emporium.frontend import (
+from emporium.frontend.api import (
     openapi,
     routes_books,
     routes_cluster,
     routes_controls,
     routes_items,
     routes_orders,
-    routes_page,
 )
-from emporium.frontend.answer_headers import NO_STORE
+from emporium.frontend.api.answer_headers import NO_STORE
+from emporium.frontend.api.plain_purchases import PlainPurchases
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.frontend.plain_purchases import PlainPurchases
+from emporium.frontend.ui import routes_page
 from emporium.http import documents, forwarded_prefix, web
 from emporium.http.application import make_app
 from emporium.http.edition_routes import add_edition

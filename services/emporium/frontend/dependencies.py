@@ -6,14 +6,14 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
 from emporium.contracts.edition import Edition
-from emporium.frontend.checks import Checks
-from emporium.frontend.cluster_client import ClusterClient
-from emporium.frontend.controls import Controls
-from emporium.frontend.fault_watch import FaultWatch
-from emporium.frontend.observer import ClusterObserver
-from emporium.frontend.purchasing import Writer
-from emporium.frontend.reading import Reader
-from emporium.frontend.response_cache import ResponseCache
+from emporium.frontend.api.response_cache import ResponseCache
+from emporium.frontend.monitor.checks import Checks
+from emporium.frontend.monitor.controls import Controls
+from emporium.frontend.monitor.fault_watch import FaultWatch
+from emporium.frontend.monitor.observer import ClusterObserver
+from emporium.frontend.routing.cluster_client import ClusterClient
+from emporium.frontend.routing.purchasing import Writer
+from emporium.frontend.routing.reading import Reader
 from emporium.http import web
 from emporium.http.feeds import Feed
 from emporium.ops.clock import SYSTEM, Clock

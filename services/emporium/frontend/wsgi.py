@@ -7,27 +7,27 @@ from collections.abc import Callable
 from flask import Flask
 
 from emporium.contracts.edition import Edition
+from emporium.frontend.api.live import Live
+from emporium.frontend.api.response_cache import ResponseCache
 from emporium.frontend.app import create_app
-from emporium.frontend.audit import Auditor
-from emporium.frontend.cache_log import LoggingCacheClient
-from emporium.frontend.checks import Checks
-from emporium.frontend.cluster_client import ClusterClient
-from emporium.frontend.controls import Controls
-from emporium.frontend.copies import CacheServer, Copies, NoCopies, OwnCopies
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.frontend.fault_watch import FaultWatch
-from emporium.frontend.live import Live
-from emporium.frontend.observer import ClusterObserver, NoPeers
-from emporium.frontend.peer_link import PeerStreams
-from emporium.frontend.peers import Peers
-from emporium.frontend.picker import Picker
-from emporium.frontend.purchasing import Writer
-from emporium.frontend.reading import Reader
-from emporium.frontend.response_cache import ResponseCache
-from emporium.frontend.sales_meter import SalesMeter
-from emporium.frontend.supervisor import SupervisorClient
-from emporium.frontend.traced_client import TracedClusterClient
-from emporium.frontend.view import ClusterView
+from emporium.frontend.monitor.audit import Auditor
+from emporium.frontend.monitor.checks import Checks
+from emporium.frontend.monitor.controls import Controls
+from emporium.frontend.monitor.fault_watch import FaultWatch
+from emporium.frontend.monitor.observer import ClusterObserver, NoPeers
+from emporium.frontend.monitor.peer_link import PeerStreams
+from emporium.frontend.monitor.peers import Peers
+from emporium.frontend.monitor.sales_meter import SalesMeter
+from emporium.frontend.monitor.supervisor import SupervisorClient
+from emporium.frontend.routing.cache_log import LoggingCacheClient
+from emporium.frontend.routing.cluster_client import ClusterClient
+from emporium.frontend.routing.copies import CacheServer, Copies, NoCopies, OwnCopies
+from emporium.frontend.routing.picker import Picker
+from emporium.frontend.routing.purchasing import Writer
+from emporium.frontend.routing.reading import Reader
+from emporium.frontend.routing.traced_client import TracedClusterClient
+from emporium.frontend.routing.view import ClusterView
 from emporium.http import web
 from emporium.http.feeds import Feed
 from emporium.http.health import Health, HealthServer
@@ -37,13 +37,14 @@ from emporium.leases.holder import LeaseHolder
 from emporium.net import outgoing
 from emporium.net.connection_manager import ConnectionManager, build_connections
 from emporium.net.frames import Peer
-from emporium.ops import descriptors, tracing
-from emporium.ops.activity_log import open_log
+from emporium.ops import descriptors
+from emporium.ops.config.settings import FrontendSettings
 from emporium.ops.errors import SettingsError
 from emporium.ops.lifecycle import PROCESS
-from emporium.ops.metrics import FrontendMetrics
 from emporium.ops.random_ids import new_suffix
-from emporium.ops.settings import FrontendSettings
+from emporium.ops.telemetry import tracing
+from emporium.ops.telemetry.activity_log import open_log
+from emporium.ops.telemetry.metrics import FrontendMetrics
 from emporium.replication.policies import policy_of
 
 GROUPS = ("catalog", "order")

@@ -26,8 +26,9 @@ from werkzeug.wsgi import ClosingIterator
 from emporium.http import cross_site, documents
 from emporium.http.request_spans import ROUTE, TRACEPARENT, RequestSpans
 from emporium.http.web import CHANGES, KEY_HEADER, LONGEST_ID, Counted, Limits, refuse_foreign_pages
-from emporium.ops import errors, logs, tracing
+from emporium.ops import errors
 from emporium.ops.clock import SYSTEM
+from emporium.ops.telemetry import logs, tracing
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import StartResponse, WSGIApplication, WSGIEnvironment

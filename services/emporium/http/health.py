@@ -28,13 +28,14 @@ from typing import Any, Final
 from prometheus_client import CONTENT_TYPE_LATEST
 
 from emporium.http import cross_site, documents
-from emporium.ops import descriptors, logs
+from emporium.ops import descriptors
 from emporium.ops.clock import SYSTEM
+from emporium.ops.config.setting_kinds import Address
 from emporium.ops.errors import FatalError
-from emporium.ops.metrics import Metrics, Status
 from emporium.ops.permits import ConnectionPermits
-from emporium.ops.request_load import REQUEST_LOAD
-from emporium.ops.setting_kinds import Address
+from emporium.ops.telemetry import logs
+from emporium.ops.telemetry.metrics import Metrics, Status
+from emporium.ops.telemetry.request_load import REQUEST_LOAD
 
 REQUEST_TIMEOUT_S: Final = 5.0  # for a whole request and its answer
 LONGEST_DETAIL: Final = 200

@@ -24,7 +24,7 @@ from typing import Final
 
 from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.errors import Overloaded
-from emporium.ops.request_load import REQUEST_LOAD
+from emporium.ops.telemetry.request_load import REQUEST_LOAD
 
 PACE_MS: Final = 700.0
 """A line's pace is that of about the last 700 ms. By a few turns alone, one slow sync would look

@@ -7,7 +7,7 @@ from http import HTTPMethod, HTTPStatus
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote
 
-from emporium.ops.tracing import Tracer, context_of
+from emporium.ops.telemetry.tracing import Tracer, context_of
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import StartResponse, WSGIApplication, WSGIEnvironment

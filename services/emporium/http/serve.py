@@ -27,9 +27,11 @@ from gunicorn.glogging import Logger
 
 from emporium.http import request_buffer
 from emporium.http.worker import EmporiumWorker, FrontendWorker
-from emporium.ops import descriptors, logs, settings, tracing
+from emporium.ops import descriptors
+from emporium.ops.config import settings
 from emporium.ops.errors import EmporiumError, FatalError, SettingsError
 from emporium.ops.lifecycle import leave_at_once
+from emporium.ops.telemetry import logs, tracing
 
 STARTER: Final = "emporium.editions.start"
 """Builds the application. It is above the roles, and they are above this module."""

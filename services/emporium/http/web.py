@@ -30,7 +30,7 @@ from emporium.contracts.text import RULE, is_text
 from emporium.http import cross_site, documents, request_queue
 from emporium.http.rates import PurchaseRate
 from emporium.ops import errors
-from emporium.ops.settings import CommonSettings
+from emporium.ops.config.settings import CommonSettings
 
 LONGEST_QUERY: Final = 3_072
 """Bytes: 200 characters of a topic are up to 2,400, as `%F0%9F%98%80` for each."""

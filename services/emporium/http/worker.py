@@ -37,11 +37,12 @@ from emporium.http.parent_death import die_with_parent
 from emporium.http.request_buffer import BufferState, RequestRefused
 from emporium.http.request_queue import Line, Queued, QueuedRequest, serving
 from emporium.http.request_threads import RequestThreads
-from emporium.ops import descriptors, logs
+from emporium.ops import descriptors
 from emporium.ops.clock import SYSTEM
 from emporium.ops.errors import FatalError
 from emporium.ops.lifecycle import PROCESS, leave_at_once
-from emporium.ops.request_load import REQUEST_LOAD
+from emporium.ops.telemetry import logs
+from emporium.ops.telemetry.request_load import REQUEST_LOAD
 
 ARRIVAL_MS = 10_000.0
 """How long a request may take to arrive, from the connection or its first byte."""

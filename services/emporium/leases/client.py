@@ -11,8 +11,8 @@ from typing import Protocol
 
 from emporium.contracts.leaders import LeaderWatch
 from emporium.leases.holder import LeaseHolder, Outgoing
-from emporium.ops import logs
 from emporium.ops.clock import SYSTEM, Clock
+from emporium.ops.telemetry import logs
 from emporium.ops.ticker import Ticker
 from emporium.replication.messages import Heartbeat, Invalidate
 

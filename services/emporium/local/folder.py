@@ -34,7 +34,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from emporium.client.cluster import GROUPS
+from emporium.contracts.roles import GROUPS
 from emporium.local import processes
 from emporium.local.errors import LocalError
 from emporium.local.layout import GROUP_SIZES

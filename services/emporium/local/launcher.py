@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import IO, Any, cast
 
 import emporium
-from emporium.client.cluster import GROUPS, ROLES
+from emporium.contracts.roles import GROUPS, ROLES
 from emporium.local import lost_data, ports, processes
 from emporium.local.errors import LocalError
 from emporium.local.event_file import add_event
@@ -29,7 +29,8 @@ from emporium.local.folder import StoreFolder, directory_identity, read_run_file
 from emporium.local.interrupts import shielded
 from emporium.local.layout import HEALTH_OFFSET, INTERNAL_OFFSET, Endpoint, Plan
 from emporium.local.processes import ProcessKey
-from emporium.ops import files, logs
+from emporium.ops import files
+from emporium.ops.telemetry import logs
 
 SERVE = (sys.executable, "-m", "emporium.http.serve")
 GRACE_S = 10.0

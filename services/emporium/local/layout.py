@@ -16,9 +16,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from emporium.client.cluster import GROUPS, ROLES
+from emporium.contracts.roles import GROUPS, ROLES
 from emporium.local.errors import CommandLineError, LocalError
-from emporium.ops.setting_kinds import Address
+from emporium.ops.config.setting_kinds import Address
 
 HOST = "127.0.0.1"
 DEFAULT_COUNTS = {"frontend": 2, "catalog": 3, "order": 3}

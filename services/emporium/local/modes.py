@@ -10,8 +10,8 @@ import argparse
 from collections.abc import Mapping
 from typing import Any, Final
 
-from emporium.client.cluster import GROUPS
-from emporium.ops.settings import MODES
+from emporium.contracts.roles import GROUPS
+from emporium.ops.config.settings import MODES
 
 DEFAULT_MODE: Final = MODES[0]
 OTHER_MODE: Final = (

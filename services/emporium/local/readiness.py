@@ -21,11 +21,12 @@ from http import HTTPStatus
 from itertools import chain
 from typing import Any
 
-from emporium.client.cluster import GROUPS, read_status
+from emporium.contracts.roles import GROUPS
 from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.lost_data import record_formed
+from emporium.ops.telemetry.scrape import read_status
 
 POLL_S = 0.1
 READ_TIMEOUT_S = 2.0

@@ -13,7 +13,7 @@ import threading
 from pathlib import Path
 
 from emporium.net.frames import FrameError, Peer
-from emporium.ops import logs
+from emporium.ops.telemetry import logs
 
 SHOWN = 200  # characters of a stranger's names
 

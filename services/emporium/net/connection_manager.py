@@ -18,12 +18,12 @@ import threading
 from collections.abc import Callable, Mapping
 
 from emporium.net.connector import Connector
+from emporium.net.faults import FaultTable
 from emporium.net.frames import Answered, Ask, Peer
 from emporium.net.streams import Credentials, Stream, credentials_of
-from emporium.ops import logs
+from emporium.ops.config.settings import CommonSettings
 from emporium.ops.errors import Abandoned, CallError, Overloaded, TimedOut, Unreachable
-from emporium.ops.faults import FaultTable
-from emporium.ops.settings import CommonSettings
+from emporium.ops.telemetry import logs
 from emporium.replication.messages import Heartbeat
 
 CALLS_IN_FLIGHT = 4_096

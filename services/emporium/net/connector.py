@@ -12,12 +12,12 @@ import socket
 import threading
 from collections.abc import Callable
 
+from emporium.net.faults import FaultTable
 from emporium.net.frames import FrameError, Peer
 from emporium.net.handshake import Handshake
 from emporium.net.streams import Credentials, Stream, tune
-from emporium.ops import logs
 from emporium.ops.clock import SYSTEM
-from emporium.ops.faults import FaultTable
+from emporium.ops.telemetry import logs
 
 FIRST_DELAY_S = 0.01
 HANDSHAKE_TIMES = 4  # as long as a connect may take

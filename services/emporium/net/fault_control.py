@@ -7,9 +7,9 @@ be healed by one.
 from __future__ import annotations
 
 from emporium.contracts.fault_requests import ChangeFaults, FaultsInForce, StreamFault
+from emporium.net.faults import FaultRule, FaultTable
 from emporium.net.frames import Answered, Ask, Peer
 from emporium.net.streams import Stream
-from emporium.ops.faults import FaultRule, FaultTable
 
 FRONTEND = "frontend"
 

@@ -15,11 +15,11 @@ from collections.abc import Generator
 
 from emporium.net import frames
 from emporium.net.certificates import check_certificate
+from emporium.net.faults import FaultTable
 from emporium.net.frames import FrameError, Peer
 from emporium.net.streams import Credentials, FrameSocket, Stream
-from emporium.ops import logs
 from emporium.ops.clock import SYSTEM
-from emporium.ops.faults import FaultTable
+from emporium.ops.telemetry import logs
 
 PREFIX_BYTES = 4
 _log = logs.logger("streams")

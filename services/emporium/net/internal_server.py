@@ -20,15 +20,16 @@ import threading
 from collections import Counter
 from collections.abc import Callable
 
+from emporium.net.faults import FaultTable
 from emporium.net.frames import FrameError, Peer
 from emporium.net.handshake import Handshake
 from emporium.net.streams import Credentials, Stream, StreamChanged, tune
-from emporium.ops import descriptors, logs
+from emporium.ops import descriptors
 from emporium.ops.clock import SYSTEM
+from emporium.ops.config.setting_kinds import Address
 from emporium.ops.errors import FatalError
-from emporium.ops.faults import FaultTable
 from emporium.ops.permits import ConnectionPermits
-from emporium.ops.setting_kinds import Address
+from emporium.ops.telemetry import logs
 
 HANDSHAKE_MS = 2_000.0
 CHECK_S = 0.25  # between two checks for expired handshakes

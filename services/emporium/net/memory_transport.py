@@ -12,10 +12,10 @@ from dataclasses import dataclass
 from typing import cast
 
 from emporium.net.connection_manager import Done
+from emporium.net.faults import FaultTable
 from emporium.net.frames import Peer
 from emporium.net.transport import Deliver, Identity
 from emporium.ops.clock import Clock
-from emporium.ops.faults import FaultTable
 from emporium.replication import wire
 from emporium.replication.effects import (
     FromLeaseHolder,

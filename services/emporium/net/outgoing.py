@@ -15,8 +15,8 @@ from msgspec.structs import replace
 from emporium.contracts.failures import Unavailable
 from emporium.net import frames
 from emporium.net.frames import Answered, FrameError
-from emporium.ops import logs
 from emporium.ops.clock import SYSTEM, Clock
+from emporium.ops.telemetry import logs
 
 SILENCE_MS = 60_000.0
 """Between two lines about messages of one kind: what can't be sent is tried again and again."""

@@ -21,9 +21,9 @@ from typing import Protocol
 
 from emporium.net import frames, outgoing
 from emporium.net.certificates import Certificates
+from emporium.net.faults import FaultTable
 from emporium.net.frames import FrameError, Peer
-from emporium.ops import logs
-from emporium.ops.faults import FaultTable
+from emporium.ops.telemetry import logs
 
 RECEIVE_BYTES = 64 * 1024  # larger ones make the allocator map fresh pages for each call
 QUEUE_FRAMES = 4_096

@@ -30,8 +30,8 @@ from emporium.net.fault_control import FaultControl
 from emporium.net.frames import Answered, Ask, Peer, Push
 from emporium.net.internal_server import InternalServer
 from emporium.net.streams import Stream
-from emporium.ops import logs
 from emporium.ops.clock import Clock
+from emporium.ops.telemetry import logs
 from emporium.replication.effects import (
     Connected,
     FromLeaseHolder,

@@ -12,7 +12,7 @@ from emporium.http.application import make_app
 from emporium.http.edition_routes import add_edition
 from emporium.http.replica_routes import Replica
 from emporium.node.replica import ReplicaHandle
-from emporium.ops.settings import ReplicaSettings
+from emporium.ops.config.settings import ReplicaSettings
 
 
 @dataclass(frozen=True, slots=True)

@@ -37,9 +37,9 @@ from msgspec import structs
 from emporium.net.connection_manager import Done
 from emporium.net.streams import after_records
 from emporium.net.transport import Transport
-from emporium.ops import logs
 from emporium.ops.clock import Clock
 from emporium.ops.errors import FatalError
+from emporium.ops.telemetry import logs
 from emporium.replication.effects import (
     Call,
     CallReply,

@@ -24,6 +24,7 @@ from emporium.http.request_queue import RequestPermits
 from emporium.leases.manager import LeaseManager
 from emporium.net import outgoing
 from emporium.net.connection_manager import build_connections
+from emporium.net.faults import FaultTable
 from emporium.net.frames import Peer
 from emporium.net.transport import Identity, StreamTransport
 from emporium.node.driver import DrivenNode, Driver, DriverSettings
@@ -33,14 +34,14 @@ from emporium.node.store_delay import DelayedService
 from emporium.node.table_writer import start_tables
 from emporium.node.traced_node import TracedNode
 from emporium.node.waiter import Waiter
-from emporium.ops import errors, logs, tracing
-from emporium.ops.activity_log import ActivityLog, open_log
+from emporium.ops import errors
 from emporium.ops.clock import SYSTEM, Clock
-from emporium.ops.faults import FaultTable
+from emporium.ops.config.settings import ReplicaSettings
 from emporium.ops.files import JOURNAL
 from emporium.ops.lifecycle import PROCESS, Lifecycle, leave_at_once
-from emporium.ops.metrics import ReplicaMetrics
-from emporium.ops.settings import ReplicaSettings
+from emporium.ops.telemetry import logs, tracing
+from emporium.ops.telemetry.activity_log import ActivityLog, open_log
+from emporium.ops.telemetry.metrics import ReplicaMetrics
 from emporium.replication.core import Core
 from emporium.replication.effects import Nominated, Request, ShutDown
 from emporium.replication.messages import (

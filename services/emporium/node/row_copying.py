@@ -28,14 +28,14 @@ from emporium.net.connection_manager import (
     credentials_from,
 )
 from emporium.net.connector import HANDSHAKE_TIMES, probe
+from emporium.net.faults import FaultTable
 from emporium.net.frames import Peer
-from emporium.ops import logs
 from emporium.ops.clock import SYSTEM
+from emporium.ops.config.settings import ReplicaSettings
 from emporium.ops.errors import CallError, FatalError, Overloaded
-from emporium.ops.faults import FaultTable
 from emporium.ops.files import sync_file
 from emporium.ops.lifecycle import PROCESS
-from emporium.ops.settings import ReplicaSettings
+from emporium.ops.telemetry import logs
 from emporium.replication.messages import CopiedRows, CopyRows
 from emporium.replication.rows import KeysOf
 from emporium.storage.row_copy import IN_FLIGHT, PART_ROWS, RowCopy

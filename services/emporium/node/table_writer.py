@@ -14,16 +14,17 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from emporium.contracts.catalog_requests import ExportItems, ItemList
+from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import Edition
 from emporium.contracts.limits import LOCAL
 from emporium.contracts.order_requests import OrderPage, OrdersSince
-from emporium.contracts.tables import Table, item_lines, order_lines
-from emporium.ops import logs
+from emporium.ledger.tables import item_lines, order_lines
 from emporium.ops.clock import SYSTEM
-from emporium.ops.csv_directory import csv_directory, output_directory
+from emporium.ops.config.csv_directory import csv_directory, output_directory
+from emporium.ops.config.settings import ReplicaSettings
 from emporium.ops.errors import EmporiumError
 from emporium.ops.lifecycle import Lifecycle
-from emporium.ops.settings import ReplicaSettings
+from emporium.ops.telemetry import logs
 from emporium.ops.ticker import Ticker
 
 INTERVAL_MS = 1_000.0

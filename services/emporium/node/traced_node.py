@@ -22,8 +22,9 @@ from emporium.contracts.carried_trace import CarriedTrace
 from emporium.contracts.catalog_requests import Change, LedgerPart, RequestTake, Take, TakeDecided
 from emporium.contracts.order_requests import RecordSales
 from emporium.node.node import Node
-from emporium.ops import errors, logs
-from emporium.ops.tracing import Tracer, context_of, prefixed, sampled
+from emporium.ops import errors
+from emporium.ops.telemetry import logs
+from emporium.ops.telemetry.tracing import Tracer, context_of, prefixed, sampled
 from emporium.replication import wire
 from emporium.replication.effects import (
     Effects,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 
-from emporium.ops import logs
+from emporium.ops.telemetry import logs
 
 
 class Waiter:

@@ -1,1 +1,1 @@
-"""What every process has: settings, clock, logs, metrics, errors, faults."""
+"""Process basics: clocks, errors, files, shutdown."""

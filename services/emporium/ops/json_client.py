@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from contextlib import closing
 from typing import Any
 
+from emporium.ops.config.setting_kinds import Address
 from emporium.ops.errors import NotServing
-from emporium.ops.setting_kinds import Address
 
 
 def ask_json(

@@ -12,7 +12,7 @@ import threading
 from collections.abc import Callable, Iterable
 from typing import NoReturn
 
-from emporium.ops import logs
+from emporium.ops.telemetry import logs
 
 _log = logs.logger("lifecycle")
 

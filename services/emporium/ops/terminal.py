@@ -38,3 +38,8 @@ def show_everything() -> None:
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors=ERRORS)
+
+
+def plural(count: int, noun: str, nouns: str = "") -> str:
+    """`1 order`, `2 orders`."""
+    return f"{count} {noun}" if count == 1 else f"{count} {nouns or f'{noun}s'}"

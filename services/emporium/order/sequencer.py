@@ -13,7 +13,7 @@ never more than BUFFER_LIMIT.
 from __future__ import annotations
 
 from emporium.contracts.catalog_requests import Sale
-from emporium.contracts.ledger import next_chain
+from emporium.ledger.sales import next_chain
 
 BUFFER_LIMIT = 1_024
 IN_FLIGHT_LIMIT = 256  # sales proposed and not yet recorded

@@ -46,7 +46,6 @@ from emporium.contracts.failures import (
     Overloaded,
     Unavailable,
 )
-from emporium.contracts.ledger import fingerprint
 from emporium.contracts.limits import DEADLINE, GROUP, TAKE_LIFE_MS, purchase_problem
 from emporium.contracts.order_requests import (
     AskOrderDigest,
@@ -59,6 +58,7 @@ from emporium.contracts.order_requests import (
     PurchaseRefused,
     ReadOrder,
 )
+from emporium.ledger.sales import fingerprint
 from emporium.node.node import Context
 from emporium.node.pending_requests import (
     Handler,

@@ -14,9 +14,9 @@ from typing import Any
 
 from emporium.contracts.catalog_requests import BUY, Sale
 from emporium.contracts.failures import Malformed, Unavailable
-from emporium.contracts.json_text import BadState, dump, load_object
-from emporium.contracts.ledger import Ledger, keys_of_rows
 from emporium.contracts.order_requests import RecordSales, SalesRecorded
+from emporium.ledger.json_text import BadState, dump, load_object
+from emporium.ledger.sales import Ledger, keys_of_rows
 from emporium.replication import wire
 from emporium.replication.rows import NoTable, Rows, RowTable
 from emporium.replication.state_machine import Outcome, Section

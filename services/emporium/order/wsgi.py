@@ -10,7 +10,7 @@ from emporium.contracts.edition import Edition
 from emporium.contracts.order_requests import AskOrderDigest
 from emporium.node.app import create_app, dependencies_of
 from emporium.node.replica import build_replica
-from emporium.ops.settings import OrderSettings
+from emporium.ops.config.settings import OrderSettings
 from emporium.order.known_orders import answers_when_sold
 from emporium.order.service import OrderService
 from emporium.order.state_machine import OrderState

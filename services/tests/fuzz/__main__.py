@@ -17,10 +17,10 @@ import sys
 import time
 from pathlib import Path
 
-from emporium.client.cluster import Member
-from emporium.local.cluster import LocalCluster
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.cluster.port import Member
 from tests.fuzz.questions import question
-from tests.repository import ROOT
+from tests.support.repository import ROOT
 
 COUNTS = {"frontend": 1, "catalog": 3, "order": 3}
 CHECKS = "not_a_server_error,content_type_conformance,response_schema_conformance"

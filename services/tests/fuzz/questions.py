@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import random
 
-from tests.unit.framings import framing
+from tests.support.framings import framing
 
 ROUTES = {
     "frontend": (

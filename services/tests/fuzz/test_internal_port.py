@@ -17,7 +17,7 @@ from random import Random
 
 import pytest
 
-from emporium.contracts.json_text import BadState
+from emporium.ledger.json_text import BadState
 from emporium.net import frames
 from emporium.net.frames import FrameError
 from emporium.replication import effects as fx
@@ -26,7 +26,7 @@ from emporium.replication.log import LogBroken
 from emporium.replication.states import InvariantError
 from tests.fuzz.group import Group, Member
 from tests.fuzz.messages import Odd
-from tests.unit.catalog_data import DATA
+from tests.support.catalog_data import DATA
 
 SEED = int(os.environ.get("FUZZ_SEED", "1"))
 MINUTES = float(os.environ.get("FUZZ_MINUTES", "0"))

@@ -15,9 +15,11 @@ from gunicorn.http.wsgi import create
 from emporium.http.malformed import parse_head
 from emporium.http.request_buffer import BufferState, RequestBuffer, RequestRefused
 from tests.fuzz.questions import question
-from tests.http import test_cache, test_catalog, test_order
-from tests.http.conftest import TOKEN, make_frontend
-from tests.unit.framings import CFG, CLIENT
+from tests.support.framings import CFG, CLIENT
+from tests.support.frontend import TOKEN, make_frontend
+from tests.unit.cache import test_cache_routes as test_cache
+from tests.unit.catalog import test_catalog_routes as test_catalog
+from tests.unit.order import test_order_routes as test_order
 
 QUESTIONS = 1_500
 APPS = {

@@ -28,7 +28,7 @@ from tests.mutants.measures import Measure, measured
 from tests.mutants.mutations import Mutant, mutants_of
 from tests.mutants.planting import NotPlantableError, plant
 from tests.mutants.witnesses import ROOMS, Witness, sources, tests, witnesses
-from tests.repository import SERVICES
+from tests.support.repository import SERVICES
 
 ENOUGH_PERCENT = 95.0
 SLOWER, SPARE_S = 4.0, 1.0  # a witness may take so many times its CPU time, and so much more

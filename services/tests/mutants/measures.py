@@ -18,7 +18,7 @@ import coverage
 
 from tests.mutants.mutations import Mutant
 from tests.mutants.witnesses import Witness
-from tests.repository import ROOT, SERVICES
+from tests.support.repository import ROOT, SERVICES
 
 KEPT = ROOT / "output" / "mutants" / "measures.json"
 CODE = SERVICES / "emporium"
@@ -99,7 +99,7 @@ def _name(path: Path) -> str:
 
 def _states(everybody: list[Witness]) -> dict[str, str]:
     """What each witness's measure depends on beside the code, as a hash."""
-    folders = [SERVICES / "tests" / name for name in ("scenarios", "simulation", "unit")]
+    folders = [SERVICES / "tests" / name for name in ("support", "simulation", "unit")]
     paths = [path for folder in folders for path in folder.rglob("*.*")]
     common = _hash(p for p in paths if p.suffix in (".py", ".txt") and p.name[:5] != "test_")
     files = {witness.file for witness in everybody}

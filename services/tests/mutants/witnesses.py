@@ -14,9 +14,9 @@ from pathlib import Path
 import pytest
 from _pytest.runner import runtestprotocol
 
-from tests.repository import SERVICES
 from tests.simulation.plants import PLANTS
 from tests.simulation.run import run_seed
+from tests.support.repository import SERVICES
 
 SEEDS = range(1, 41)
 ROOMS = ("replication", "leases", "catalog", "order", "cache")
@@ -28,7 +28,7 @@ PARTS = (
     " sequencer stamps state_transfer states status store_delay tables tracker transfer"
     " visible_sales voters wire"
 ).split()
-PATTERNS = ("scenarios/test_core_scripts.py", *(f"unit/test_{part}.py" for part in PARTS))
+PATTERNS = tuple(f"unit/*/test_{part}.py" for part in PARTS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +43,8 @@ class Witness:
 def tests() -> list[str]:
     """The files for pytest to collect."""
     folder = SERVICES / "tests"
-    return sorted(str(path) for pattern in PATTERNS for path in folder.glob(pattern))
+    found = (path for pattern in PATTERNS for path in folder.glob(pattern))
+    return sorted(str(path) for path in found if not path.stem.endswith("_routes"))
 
 
 def sources(room: str) -> list[str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from emporium.client.history import BUY, OK, READ, REFUSED, RESTOCK, SELL, UNKNOWN, Operation
+from emporium.client.orders import BUY, READ, RESTOCK, SELL
 from emporium.contracts.catalog_requests import (
     ChangeItem,
     ItemChanged,
@@ -22,6 +22,7 @@ from emporium.contracts.order_requests import (
     PurchaseFound,
     PurchaseRefused,
 )
+from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
 from emporium.ops.errors import EmporiumError
 from tests.simulation.frontend import Frontend
 from tests.simulation.plan import ITEMS

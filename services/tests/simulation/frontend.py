@@ -29,8 +29,8 @@ from emporium.contracts.order_requests import (
     PurchaseRefused,
     ReadOrder,
 )
-from emporium.frontend.tries import MOST_TRIES, Tries
-from emporium.frontend.view import ClusterChange, ObservedLeader
+from emporium.frontend.routing.tries import MOST_TRIES, Tries
+from emporium.frontend.routing.view import ClusterChange, ObservedLeader
 from emporium.ops import errors
 from tests.simulation.holders import Cache, CacheClient, Process
 

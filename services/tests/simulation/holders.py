@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from emporium.contracts.catalog_requests import ItemFound, ItemList
 from emporium.contracts.leaders import NO_REPLICA
-from emporium.frontend.view import ClusterChange, ClusterView
+from emporium.frontend.routing.view import ClusterChange, ClusterView
 from emporium.leases.holder import LeaseHolder
 from emporium.replication import effects as fx
 from emporium.replication import messages as m

@@ -11,7 +11,7 @@ from msgspec import structs
 from emporium.catalog import state_machine
 from emporium.catalog.service import CatalogService
 from emporium.contracts.catalog_requests import TakeRefused
-from emporium.frontend.tries import Tries
+from emporium.frontend.routing.tries import Tries
 from emporium.leases.holder import LeaseHolder
 from emporium.leases.manager import LeaseManager
 from emporium.replication.applier import Applier

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, cast
 
-from emporium.frontend.view import ClusterView
+from emporium.frontend.routing.view import ClusterView
 from emporium.leases.manager import LeaseManager
 from emporium.replication import effects as fx
 from emporium.replication.reads import Reads

@@ -13,7 +13,7 @@ from collections import deque
 from typing import TYPE_CHECKING
 
 from emporium.contracts.leaders import NO_REPLICA
-from emporium.frontend.picker import Picker
+from emporium.frontend.routing.picker import Picker
 from emporium.replication import effects as fx
 from emporium.replication.messages import Nominate
 from emporium.replication.policies import policy_of

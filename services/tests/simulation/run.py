@@ -7,7 +7,7 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from emporium.client.history import Operation
+from emporium.lab.checkers.history import Operation
 from emporium.replication import effects as fx
 from emporium.replication import messages as m
 from emporium.replication.policies import policy_of

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, cast
 
 from emporium.contracts.order_requests import Purchase
-from emporium.frontend.view import ClusterView
+from emporium.frontend.routing.view import ClusterView
 from emporium.replication import effects as fx
 from emporium.replication import messages as m
 from emporium.replication.states import State

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, cast
 
 from emporium.contracts.order_requests import Purchase
-from emporium.frontend.view import ClusterView, ObservedLeader
+from emporium.frontend.routing.view import ClusterView, ObservedLeader
 from emporium.replication import effects as fx
 from emporium.replication import messages as m
 from emporium.replication.states import State

@@ -10,9 +10,9 @@ from collections import Counter
 
 import pytest
 
-from tests.repository import SERVICES
 from tests.simulation.command import ENOUGH_SEEDS, missing, run_many
 from tests.simulation.run import run_seed
+from tests.support.repository import SERVICES
 
 SEEDS = int(os.environ.get("SIMULATION_SEEDS", "500"))
 PRINT_DIGEST = (

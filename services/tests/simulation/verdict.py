@@ -5,10 +5,10 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from emporium.client import conservation, linearizability
-from emporium.client.conservation import Digest
-from emporium.client.history import AutomaticRestock, Order
+from emporium.admin.digests import AutomaticRestock, Digest
+from emporium.client.orders import Order
 from emporium.contracts.order_requests import OrderRecorded, Purchase, PurchaseRefused
+from emporium.lab.checkers import conservation, linearizability
 from emporium.replication.settings import DRIFT
 from tests.simulation.clock import WALL_START_MS
 from tests.simulation.plan import ITEMS

@@ -13,10 +13,10 @@ from flask import Blueprint, Response
 from emporium.contracts.catalog_requests import ItemFound, ItemList
 from emporium.contracts.order_requests import OrderRecorded, PurchaseConflict
 from emporium.editions.bookstore import routes_common as common
-from emporium.frontend import fields
-from emporium.frontend.answer_headers import write_headers
+from emporium.frontend.api import fields
+from emporium.frontend.api.answer_headers import write_headers
+from emporium.frontend.api.routes_answers import read_answer
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.frontend.routes_answers import read_answer
 from emporium.http import documents, web
 from emporium.http.web import KEY_HEADER
 from emporium.ops import errors

@@ -8,11 +8,11 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final, NamedTuple
 
-from emporium.contracts.tables import from_spreadsheet
 from emporium.editions.item_files.amounts import could_be_one_number, readings
 from emporium.editions.item_files.columns import SYNONYMS, Synonyms, key_of, positions
 from emporium.editions.item_files.drafts import CellError, FileCell, ItemFile, ReadOptions
 from emporium.editions.text_files import BLANKS
+from emporium.ledger.tables import from_spreadsheet
 
 SEPARATORS: Final = ",;\t|"
 MAX_CELL_CHARACTERS: Final = 1 << 26  # descriptions embed images, which pass csv's own limit

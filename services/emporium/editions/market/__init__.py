@@ -19,10 +19,10 @@ from typing import Any, Final
 import yaml  # type: ignore[import-untyped]
 
 from emporium.contracts.edition import COURSE, Edition, StoreDefaults
-from emporium.contracts.json_text import dump
 from emporium.editions.activity import line_of
 from emporium.editions.files import read_config, read_items
 from emporium.editions.market.dialects import DIALECTS, Dialect, Reply, refusal
+from emporium.ledger.json_text import dump
 
 ROLES: Final = ("frontend", "catalog", "order")
 SERVER_ERROR: Final = 500

@@ -10,9 +10,9 @@ from emporium.contracts.order_requests import ReadOrder
 from emporium.editions.market import routes_requests as requests
 from emporium.editions.market.dialects import ITEM, Dialect
 from emporium.editions.market.routes_requests import reply
-from emporium.frontend.answer_headers import write_headers
+from emporium.frontend.api.answer_headers import write_headers
+from emporium.frontend.api.routes_answers import read_answer
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.frontend.routes_answers import read_answer
 from emporium.http import documents, request_ids, web
 from emporium.ops import errors
 

@@ -9,8 +9,8 @@ from __future__ import annotations
 from typing import Final
 
 from emporium.contracts.catalog_requests import BUY, SELL
+from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import StoreDefaults
-from emporium.contracts.tables import Table
 from emporium.editions.market import Market
 
 DESIGNS: Final = ("002",)

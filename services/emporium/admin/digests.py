@@ -1,0 +1,78 @@
+"""The state that a running replica reports at `/v1/digest`."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+import requests
+
+from emporium.client.addresses import direct_request
+
+
+@dataclass(frozen=True, slots=True)
+class AutomaticRestock:
+    """What the store does by itself, at times that no history has: an item with fewer than `below`
+    pieces gets as many as `level`."""
+
+    below: int
+    level: int
+
+    def pieces(self, stock: int) -> int:
+        """The pieces that an item with this stock gets; 0 for none."""
+        return self.level - stock if stock < self.below else 0
+
+
+@dataclass(frozen=True, slots=True)
+class Digest:
+    """The state that one replica reports. `inventory` has by item: initial, restocked, sold_back,
+    bought, stock; for the order role only bought and sold_back. Its ledger is its list of
+    orders."""
+
+    name: str
+    role: str
+    applied: int
+    digest: str
+    length: int
+    chain: str
+    inventory: Mapping[str, Mapping[str, int]]
+    restock: AutomaticRestock | None = None  # the automatic one of a catalog replica
+
+    @classmethod
+    def of(cls, name: str, role: str, answer: Mapping[str, Any]) -> Digest:
+        """The digest in an answer of `GET /v1/digest`. Raises KeyError and ValueError."""
+        inventory = answer.get("items") or {}
+        below, level = int(answer.get("restock_below", 0)), int(answer.get("restock_level", 0))
+        return cls(
+            name,
+            role,
+            int(answer["applied"]),
+            str(answer["digest"]),
+            int(answer["length"] if "length" in answer else answer["watermark"]),
+            str(answer["chain"]),
+            inventory if isinstance(inventory, Mapping) else {},
+            AutomaticRestock(below, level) if below else None,
+        )
+
+
+class DigestUnavailable(RuntimeError):
+    """A replica did not report its state."""
+
+
+def fetch_digest(name: str, address: str, token: str) -> dict[str, Any]:
+    """The response of the replica `name` at `address`. Raises DigestUnavailable."""
+    headers = {"Authorization": f"Bearer {token}"} if token else {}
+    try:
+        answer = direct_request("GET", f"http://{address}/v1/digest", headers=headers, timeout=10.0)
+        digest: dict[str, Any] = answer.json()
+    except (requests.RequestException, ValueError) as error:
+        raise DigestUnavailable(f"{name} returned no digest: {error}") from error
+    if answer.status_code != requests.codes.ok or "digest" not in digest:
+        raise DigestUnavailable(
+            f"{name} returned no digest: {answer.status_code} {answer.text[:200]}"
+        )
+    if isinstance(digest.get("items"), str):
+        digest["items"] = json.loads(digest["items"] or "{}")
+    return digest

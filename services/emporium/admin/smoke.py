@@ -1,0 +1,132 @@
+"""`python -m emporium.admin.smoke`: is this store healthy? It only reads.
+
+It waits until each frontend shows a leader in both groups, every replica that it shows is a voter
+and caught up, and an item can be read, by `/v1` and by the edition's own route. A replica whose id
+isn't in the voter set can't be a voter; it has to be caught up. Settings come from the environment.
+Exit code 0: yes; 1: no, with the remaining problems.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import sys
+import time
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Final
+from urllib.parse import quote
+
+from emporium.client.addresses import direct_request
+from emporium.client.shops import shop_of
+from emporium.ops.config import settings
+from emporium.ops.errors import SettingsError
+from emporium.ops.telemetry.scrape import read_status
+
+DEADLINE_S: Final = 120.0
+ANSWER_S: Final = 6.0
+POLL_S: Final = 0.5
+
+Get = Callable[[str], Any]
+"""The JSON at a path of a frontend. Raises OSError or ValueError."""
+IsOutside = Callable[[str, int], bool]
+"""Whether a replica, by role and id, reports that its id isn't in the voter set."""
+
+
+def never_outside(_role: str, _replica: int) -> bool:
+    """False: the voter set has the id of every replica."""
+    return False
+
+
+def find_problems(get: Get, outside: IsOutside = never_outside) -> list[str]:
+    """The reasons why a store isn't healthy; empty when it is."""
+    try:
+        cluster = get("/v1/cluster")
+        problems = problems_in(cluster, outside)
+        items = get("/v1/items")["items"]
+        if not items:
+            return [*problems, "the store has no item"]
+        item = str(items[0]["item"])
+        get(f"/v1/items/{quote(item)}?read=linearizable")
+        path = f"{item_route(cluster.get('edition', ''))}{quote(item)}"
+        if "error" in get(path):  # the toy stores of the course designs put errors into a 200
+            problems.append(f"{path} doesn't show the item")
+    except (OSError, ValueError, KeyError, TypeError) as error:
+        return [f"a frontend gives no valid answer: {error}"]
+    return problems
+
+
+def item_route(edition: str) -> str:
+    """The beginning of the path at which an edition shows an item."""
+    return "/lookup/" if edition == "bookstore" else shop_of(edition).items
+
+
+def problems_in(cluster: Mapping[str, Any], outside: IsOutside = never_outside) -> list[str]:
+    """The reasons that a document of `/v1/cluster` shows."""
+    problems = [
+        f"{role} has no primary" for role, leader in cluster["leaders"].items() if not leader
+    ]
+    for replica in cluster["replicas"]:
+        name = f"{replica['role']}-{replica['id']}"
+        if not replica["healthy"]:
+            problems.append(f"{name} sends no heartbeats")
+        elif replica["role"] in cluster["leaders"]:
+            problems += [
+                f"{name} isn't {state}"
+                for field, state in (("voter", "a voter"), ("caught_up", "caught up"))
+                if not replica.get(field)
+                and not (field == "voter" and outside(replica["role"], replica["id"]))
+            ]
+    return problems
+
+
+def wait_until_healthy(get: Get, seconds: float, outside: IsOutside = never_outside) -> list[str]:
+    """Check until there is no problem or the time is over. Returns the remaining problems."""
+    until = time.monotonic() + seconds
+    while (problems := find_problems(get, outside)) and time.monotonic() < until:
+        time.sleep(POLL_S)
+    return problems
+
+
+def main(arguments: Sequence[str]) -> int:
+    """Check each frontend of the settings."""
+    parser = argparse.ArgumentParser(prog="emporium.admin.smoke", description=__doc__)
+    parser.add_argument("--seconds", type=float, default=DEADLINE_S, help="how long to wait")
+    seconds = parser.parse_args(arguments).seconds
+    try:
+        found = settings.read(os.environ, "client")
+    except SettingsError as error:
+        print(error.detail, file=sys.stderr)
+        return 1
+    until = time.monotonic() + seconds
+    healthy = True
+    for address in found.frontend:
+        left_s = max(0.0, until - time.monotonic())
+        problems = wait_until_healthy(getter(f"http://{address}"), left_s, outside_in(found))
+        print(f"{address}: {'; '.join(problems) or 'the store is healthy'}")
+        healthy = healthy and not problems
+    return 0 if healthy else 1
+
+
+def outside_in(found: settings.CommonSettings) -> IsOutside:
+    """A function that reads the status of a replica at its health port."""
+
+    def outside(role: str, replica: int) -> bool:
+        status = read_status(str(found.health(role)[replica]), ANSWER_S)
+        return bool(status and status.get("outside"))
+
+    return outside
+
+
+def getter(base: str) -> Get:
+    """A function that reads JSON from one frontend, given by its base URL."""
+
+    def get(path: str) -> Any:
+        answer = direct_request("GET", f"{base}{path}", timeout=ANSWER_S)
+        answer.raise_for_status()
+        return answer.json()
+
+    return get
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

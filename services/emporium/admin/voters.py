@@ -1,0 +1,137 @@
+"""Changes the voters of a running group, one at a time (PROTOCOL 1.5).
+
+    python -m emporium.admin.voters order:5:HOST:PORT,HOST:PORT,...
+
+makes the replicas 0 to 4 of a group its voters, and no others; the chart runs it when the number of
+replicas changes. The addresses are those of all replicas that there may be, by id.
+
+The leader is asked for a change, and the same request is repeated until the answer is that the set
+is so. That is safe whatever happens meanwhile: a change that is done isn't done again, and a new
+leader answers as the old one did.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import sys
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import Final
+
+import requests
+
+from emporium.client.addresses import direct_request
+from emporium.contracts.roles import GROUPS
+from emporium.ops.config import settings
+from emporium.ops.errors import SettingsError
+
+PAUSE_S: Final = 0.1
+ANSWER_S: Final = 6.0
+DEADLINE_S: Final = 240.0
+ASK_ANOTHER: Final = (HTTPStatus.MISDIRECTED_REQUEST, HTTPStatus.SERVICE_UNAVAILABLE)
+ASK_AGAIN: Final = (HTTPStatus.ACCEPTED, HTTPStatus.CONFLICT)
+MALFORMED: Final = 2
+
+
+class VoterChangeError(Exception):
+    """The voters can't be changed. The text has the reason."""
+
+
+@dataclass(frozen=True, slots=True)
+class Group:
+    """A running group: the public addresses (host:port) of its replicas, and how to report each new
+    reason to wait."""
+
+    addresses: tuple[str, ...]
+    token: str
+    report: Callable[[str], None] = lambda _: None
+
+    def change(self, replica: int, seconds: float, *, voter: bool) -> list[int]:
+        """Make `replica` a voter, or a learner. Returns the ids of the voters when that is
+        committed. Raises VoterChangeError when it is refused or not done after `seconds`."""
+        deadline, last = time.monotonic() + seconds, ""
+        while True:
+            voters, reason = self._ask(replica, voter=voter)
+            if voters:
+                return voters
+            if time.monotonic() > deadline:
+                raise VoterChangeError(f"not done after {seconds:g} s: {reason}")
+            if reason != last:
+                self.report(reason)
+                last = reason
+            time.sleep(PAUSE_S)
+
+    def _ask(self, replica: int, *, voter: bool) -> tuple[list[int], str]:
+        """Ask one replica after the other until the leader answers. Returns the voters if the set
+        is as it is wanted, else why it isn't yet. Raises VoterChangeError for a refusal."""
+        reason = "no replica answers"
+        for address in self.addresses:
+            try:
+                answer = direct_request(
+                    "PUT" if voter else "DELETE",
+                    f"http://{address}/v1/voters/{replica}",
+                    headers={"Authorization": f"Bearer {self.token}"},
+                    timeout=ANSWER_S,
+                )
+                body = answer.json()
+            except (requests.RequestException, ValueError):
+                continue
+            if answer.status_code == HTTPStatus.OK:
+                return list(body["voters"]), ""
+            reason = str(body.get("detail", f"replica {replica}: the change isn't committed yet"))
+            if answer.status_code in ASK_AGAIN:
+                break
+            if answer.status_code not in ASK_ANOTHER:
+                raise VoterChangeError(reason)
+        return [], reason
+
+    def match(self, count: int, seconds: float) -> list[int]:
+        """Make the replicas below `count` the voters, and no others. Returns their ids. Raises
+        VoterChangeError."""
+        deadline = time.monotonic() + seconds
+        voters: list[int] = []
+        for replica in (*range(count), *reversed(range(count, len(self.addresses)))):
+            left_s = max(0.0, deadline - time.monotonic())
+            voters = self.change(replica, left_s, voter=replica < count)
+        return voters
+
+
+def _wanted(text: str) -> tuple[str, int, tuple[str, ...]]:
+    role, _, rest = text.partition(":")
+    count, _, listed = rest.partition(":")
+    addresses = tuple(filter(None, listed.split(",")))
+    if role not in GROUPS or not count.isdecimal() or not 0 < int(count) <= len(addresses):
+        raise argparse.ArgumentTypeError(
+            f"{text!r} is not ROLE:NUMBER:ADDRESS,... with at least NUMBER addresses"
+        )
+    return role, int(count), addresses
+
+
+def main(arguments: Sequence[str]) -> int:
+    """Match the voters of each group that is named. Exit code 0: done; 1: not, with the reason."""
+    parser = argparse.ArgumentParser(prog="emporium.admin.voters", description=__doc__)
+    parser.add_argument("groups", metavar="ROLE:NUMBER:ADDRESS,...", type=_wanted, nargs="+")
+    parser.add_argument("--seconds", type=float, default=DEADLINE_S, help="how long to wait")
+    options = parser.parse_args(arguments)
+    try:
+        token = settings.read(os.environ, "client").operator_token
+    except SettingsError as error:
+        print(error.detail, file=sys.stderr)
+        return MALFORMED
+    until = time.monotonic() + options.seconds
+    for role, count, addresses in options.groups:
+        try:
+            group = Group(addresses, token, print)
+            voters = group.match(count, until - time.monotonic())
+        except VoterChangeError as error:
+            print(f"{role}: {error}", file=sys.stderr)
+            return 1
+        print(f"{role}: the voters are {', '.join(map(str, voters))}")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,1 @@
+"""Support for programs written against earlier releases."""

@@ -1,0 +1,126 @@
+"""What `/v1/cluster`, its history and its events say, as plain documents. Nothing in them is
+secret."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from datetime import UTC, datetime
+
+from emporium.contracts.frontend_reports import HistoryChange, SalesSecond
+from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.monitor.latencies import percentile
+from emporium.frontend.monitor.peers import FRONTEND
+from emporium.frontend.monitor.sales_record import WINDOW_MS, Gap
+
+Document = dict[str, object]
+
+
+def cluster(dependencies: FrontendDependencies) -> Document:
+    """The document of `/v1/cluster`."""
+    observer, client = dependencies.observer, dependencies.cluster
+    leaders = {
+        role: None if leader is None else {"id": leader.replica, "epoch": leader.epoch}
+        for role, leader in client.leaders().items()
+    }
+    clients = dependencies.controls.clients()
+    now = datetime.fromtimestamp(dependencies.clock.stamp_ms() / 1000, UTC)
+    return {
+        "replicas": [
+            {**row, "faults": dependencies.faults.of(str(row["role"]), int(str(row["id"])))}
+            for row in (*client.rows(), *_caches(dependencies))
+        ],
+        "frontends": _frontends(dependencies),
+        "leaders": leaders,
+        "nominated": client.nominations(),
+        "modes": dict(dependencies.modes),
+        "edition": dependencies.edition.name,
+        "sides": list(dependencies.edition.sides),
+        "currency": dependencies.currency,
+        "request_timeout_ms": dependencies.limits.request_timeout_ms + client.extra_time_ms,
+        "sales": {**observer.sales.figures(), "stopped_since": observer.stopped_since()},
+        "checks": asdict(observer.checks()),
+        "load": None if clients is None else {"clients": clients},
+        "controls": {**dependencies.controls.describe(), "token": not dependencies.limits.faults},
+        "seen_by": dependencies.about(),
+        "at": now.isoformat(timespec="milliseconds").replace("+00:00", "Z"),
+    }
+
+
+def _caches(dependencies: FrontendDependencies) -> list[Document]:
+    """Rows of the caches. They send no heartbeats and count as healthy while there is a stream."""
+    return [
+        {
+            "role": "cache",
+            "id": number,
+            "address": address,
+            "healthy": dependencies.cluster.connected("cache", number),
+            "leading": False,
+            "last_heartbeat_ms": None,
+        }
+        for number, address in enumerate(dependencies.caches)
+    ]
+
+
+def _frontends(dependencies: FrontendDependencies) -> list[Document]:
+    """Rows of those that always run, and of those that an autoscaler has started."""
+    peers = dependencies.observer.peers
+    reports = peers.reports(dependencies.clock.now_ms())
+    viewers = {replica: report.viewers for replica, report in reports.items()}
+    viewers[peers.own] = dependencies.feed.viewers
+    return [
+        {
+            "id": number,
+            "address": address,
+            "healthy": number in viewers,
+            "self": number == peers.own,
+            "viewers": viewers.get(number, 0),
+            "faults": dependencies.faults.of(FRONTEND, number),
+        }
+        for number, address in enumerate(peers.addresses)
+        if number < peers.minimum or number in viewers
+    ]
+
+
+def history(dependencies: FrontendDependencies) -> Document:
+    """The document of `/v1/cluster/history`: the last ten minutes."""
+    observer, now = dependencies.observer, dependencies.clock.stamp_ms()
+    part = observer.part(0)
+    return {
+        "from": max(part.began, now - WINDOW_MS) if part.began else now,
+        "to": now,
+        "changes": [change(each) for each in (*part.known, *part.changes)],
+        "seconds": [second(each) for each in part.seconds],
+        "gaps": [gap(each) for each in observer.gaps()],
+    }
+
+
+def change(each: HistoryChange) -> Document:
+    """One change."""
+    return {
+        "number": each.number,
+        "at": each.at,
+        "what": each.what,
+        "role": each.role,
+        "id": each.replica,
+        "epoch": each.epoch,
+        "detail": each.detail or None,
+    }
+
+
+def second(each: SalesSecond) -> Document:
+    """One second of sales."""
+    latencies = dict(each.latencies)
+    return {
+        "at": each.at,
+        "purchases": each.purchases,
+        "refused": each.refused,
+        "unknown": each.unknown,
+        "reads": each.reads,
+        "p50_ms": percentile(latencies, 0.5),
+        "p99_ms": percentile(latencies, 0.99),
+    }
+
+
+def gap(each: Gap) -> Document:
+    """One time in which nobody could buy."""
+    return {"from": each.start, "to": each.end}

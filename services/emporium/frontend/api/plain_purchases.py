@@ -1,0 +1,54 @@
+"""Answers purchases at `/v1/orders` without Flask, whose request context, routing and answer take
+longer than all else that a frontend does for one.
+
+Only a request without peculiarities is taken. Any other, and one with a mistake, goes to Flask's
+route, which says what is wrong.
+"""
+
+from __future__ import annotations
+
+import io
+from typing import TYPE_CHECKING, Final
+
+from emporium.frontend.api.routes_orders import FIELDS, PLACED, ROUTE, id_of, place, purchase_of
+from emporium.frontend.dependencies import FrontendDependencies
+from emporium.http import cross_site, documents, web
+from emporium.http.application import ReadyAnswer
+from emporium.ops import errors
+
+if TYPE_CHECKING:
+    from _typeshed.wsgi import WSGIEnvironment
+
+_UNUSUAL: Final = ("HTTP_CONTENT_ENCODING", "HTTP_TRANSFER_ENCODING")
+
+
+class PlainPurchases:
+    """A `ReadyAnswers`."""
+
+    def __init__(self, dependencies: FrontendDependencies) -> None:
+        self._dependencies = dependencies
+
+    def __call__(self, environ: WSGIEnvironment) -> ReadyAnswer | None:
+        """Place the order. Raises as the route does."""
+        limits = self._dependencies.limits
+        if (
+            (environ["REQUEST_METHOD"], environ["PATH_INFO"]) != ("POST", ROUTE)
+            or environ.get("QUERY_STRING")
+            or environ.get("CONTENT_TYPE") != web.JSON
+            or any(name in environ for name in _UNUSUAL)
+            or limits.purchases.per_minute
+            or self._dependencies.controls.stopping
+            or cross_site.foreign_page(environ)
+        ):
+            return None
+        body = environ["wsgi.input"]
+        if not isinstance(body, io.BytesIO) or len(body.getbuffer()) > limits.max_body_bytes:
+            return None
+        started, sides = self._dependencies.clock.now_ms(), self._dependencies.edition.sides
+        try:
+            request_id = id_of(environ.get("HTTP_IDEMPOTENCY_KEY"))
+            purchase = purchase_of(request_id, web.json_fields(body.getvalue(), *FIELDS), sides)
+        except errors.BadRequest:
+            return None
+        document, repeated, headers = place(self._dependencies, purchase, started)
+        return ReadyAnswer(ROUTE, documents.encode(document), headers, PLACED[repeated])

@@ -1,0 +1,1 @@
+"""Cluster history, sales statistics, the audit and operator controls."""

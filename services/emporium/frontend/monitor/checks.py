@@ -1,0 +1,157 @@
+"""Checks the store's promises all the time, from outside: by its ledger and its replicas' digests.
+
+*Lost*: purchases that this frontend has acknowledged and that the ledger doesn't have under their
+number; `ClusterObserver.checks` adds up what all frontends have found. *Double*: request ids with
+two orders. *Oversold*: items of which more was sold than there was. All orders are read once, as
+they come; the acknowledged and the newest request ids are kept, up to a bound.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import threading
+from dataclasses import dataclass
+from typing import Final
+
+from emporium.contracts.catalog_requests import Sale
+from emporium.contracts.limits import LAST_NUMBER, LOCAL
+from emporium.frontend.monitor.audit import Auditor
+from emporium.frontend.routing.reading import Reader
+from emporium.ops.clock import SYSTEM, Clock
+from emporium.ops.errors import EmporiumError, NotServing
+from emporium.ops.ticker import Ticker
+
+PERIOD_MS: Final = 1_000.0
+AUDIT_MS: Final = 5_000.0
+AUDIT_SHARE: Final = 50
+"""An audit that takes long is repeated after so many times its duration."""
+MOST_PAGES: Final = 20
+KEPT: Final = 20_000
+LATE_MS: Final = 30_000.0
+"""An acknowledged purchase that has no order after this time is lost."""
+
+
+@dataclass(frozen=True, slots=True)
+class Verdict:
+    """The newest figures; `at`: when they were found, in ms since 1970. All None before that."""
+
+    lost: int | None = None
+    double: int | None = None
+    oversold: int | None = None
+    replicas_equal: bool | None = None
+    at: int | None = None
+
+
+class Checks:
+    """Follows the ledger, in a thread of its own."""
+
+    def __init__(self, reader: Reader, auditor: Auditor, clock: Clock = SYSTEM) -> None:
+        """Begin with the first order."""
+        self.verdict = Verdict()
+        self.ticker = Ticker("checks", self._tick, clock)
+        self.auditor = auditor
+        self._reader, self._clock = reader, clock
+        self._lock = threading.Lock()
+        self._acknowledged: dict[str, tuple[int, float]] = {}  # by request id: number, when
+        self._last: Sale | None = None  # that was read
+        self._newest: dict[int, str] = {}  # request ids of the newest sales by number
+        self._ids: set[str] = set()  # the same ids
+        self._lost: set[str] = set()
+        self._double = 0
+        self._missed_at = math.inf  # since when the last order isn't there
+        self._audited_at, self._audit_ms = -AUDIT_MS, 0.0
+
+    def acknowledged(self, sale: Sale) -> None:
+        """A customer is told of this order: from now on it must be there."""
+        with self._lock:
+            self._acknowledged[sale.request_id] = (sale.number, self._clock.now_ms())
+            while len(self._acknowledged) > KEPT:
+                del self._acknowledged[next(iter(self._acknowledged))]
+
+    def _tick(self) -> float:
+        with contextlib.suppress(EmporiumError):  # no answer now: the old verdict keeps its time
+            self.check()
+        return PERIOD_MS
+
+    def check(self) -> None:
+        """Read the new orders, and audit the replicas when that is due. Raises EmporiumError."""
+        self._follow()
+        self._compare()
+        now = self._clock.now_ms()
+        if now - self._audited_at >= max(AUDIT_MS, AUDIT_SHARE * self._audit_ms):
+            audit = self.auditor.audit()
+            self._audited_at, self._audit_ms = now, self._clock.now_ms() - now
+        else:
+            audit = self.auditor.last
+        self.verdict = Verdict(
+            len(self._lost),
+            self._double,
+            sum(item.oversold for item in audit.items),
+            audit.replicas_equal,
+            self._clock.stamp_ms(),
+        )
+
+    def _follow(self) -> None:
+        """Read the ledger to its end. Raises EmporiumError, also while that takes longer."""
+        for _ in range(MOST_PAGES):
+            last = self._last
+            after = self._first() if last is None else last.number - 1
+            page = self._reader.orders_since(after, LOCAL)
+            if not page.orders:
+                if last is None or not self._is_gone():
+                    return
+                self._begin_again()
+                continue
+            self._missed_at = math.inf
+            if last is not None and page.orders[0].chain != last.chain:
+                self._begin_again()
+                continue
+            new = page.orders if last is None else page.orders[1:]
+            for sale in new:
+                self._take(sale)
+            if not new:
+                return
+        raise NotServing("the ledger is still being read")
+
+    def _is_gone(self) -> bool:
+        """The last order isn't there. A replica that is behind has it again before long; otherwise
+        the ledger has become shorter."""
+        now = self._clock.now_ms()
+        self._missed_at = min(self._missed_at, now)
+        return now - self._missed_at > LATE_MS
+
+    def _first(self) -> int:
+        """The number after which to begin: an old ledger isn't read whole."""
+        return max(0, self._reader.orders_since(LAST_NUMBER, LOCAL).watermark - KEPT)
+
+    def _begin_again(self) -> None:
+        """The ledger isn't the one that was read before: every kept purchase is looked for
+        again."""
+        self._last, self._missed_at = None, math.inf
+        self._newest.clear()
+        self._ids.clear()
+        self._double = 0
+
+    def _take(self, sale: Sale) -> None:
+        if sale.request_id in self._ids:
+            self._double += 1
+        self._last = sale
+        self._newest[sale.number] = sale.request_id
+        self._ids.add(sale.request_id)
+        if len(self._newest) > KEPT:
+            self._ids.discard(self._newest.pop(next(iter(self._newest))))
+
+    def _compare(self) -> None:
+        """Look for each acknowledged purchase under its number. One after the last order is lost if
+        it is late, unless this replica is behind."""
+        last = math.inf if self._missed_at < math.inf else self._last.number if self._last else 0
+        late = self._clock.now_ms() - LATE_MS
+        with self._lock:
+            acknowledged = list(self._acknowledged.items())
+        for request_id, (number, at) in acknowledged:
+            found = self._newest.get(number)
+            if found == request_id:
+                self._lost.discard(request_id)
+            elif found is not None or (number > last and at < late):
+                self._lost.add(request_id)

@@ -1,0 +1,294 @@
+"""What one frontend knows of the store over time: history, sales, and the other frontends.
+
+`tick` puts together what came in since the last one. It is called four times a second, and at once
+after a change of the cluster view.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections import deque
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field, replace
+from typing import Any, Final, Protocol
+
+from emporium.contracts.frontend_reports import (
+    FrontendReport,
+    HistoryChange,
+    HistoryPart,
+    SalesSecond,
+    ShowHistory,
+)
+from emporium.frontend.monitor.checks import Verdict
+from emporium.frontend.monitor.history import History, ObservedChange
+from emporium.frontend.monitor.peers import FRONTEND, Peers, historian
+from emporium.frontend.monitor.sales_meter import SalesMeter
+from emporium.frontend.monitor.sales_record import Gap, SalesRecord
+from emporium.frontend.routing.cluster_client import ClusterClient
+from emporium.ops.clock import SYSTEM, Clock
+from emporium.ops.errors import EmporiumError
+
+HEARING_MS: Final = 1_000.0
+"""After the start, until a frontend may begin a history: others would have reported by then."""
+BEGINNING_MS: Final = 10_000.0
+"""Then a history begins also without leaders, or with silent replicas."""
+FETCH_MS: Final = 300.0
+REPORT_MS: Final = 250.0
+BACKLOG: Final = 256
+BACKLOG_MS: Final = 10_000
+"""How long a frontend that doesn't keep the history remembers what it has observed itself."""
+STOPPED_MS: Final = 450
+"""How long nobody must have been able to buy before the store counts as stopped: the shortest gap,
+and the age that reports of other frontends have."""
+
+
+class PeerLink(Protocol):
+    """The streams to the other frontends."""
+
+    def send(self, replica: int, report: FrontendReport) -> None:
+        """Send a report without waiting."""
+
+    def fetch(self, replica: int, wanted: ShowHistory, timeout_ms: float) -> object:
+        """Return the answer of a frontend. Raises EmporiumError."""
+
+
+class NoPeers:
+    """The link of a frontend that is alone."""
+
+    def send(self, replica: int, report: FrontendReport) -> None:
+        """Send nothing."""
+
+    def fetch(self, replica: int, wanted: ShowHistory, timeout_ms: float) -> object:
+        """Return nothing."""
+
+
+@dataclass(frozen=True, slots=True)
+class News:
+    """What a tick has added."""
+
+    changes: list[HistoryChange] = field(default_factory=list)
+    seconds: list[SalesSecond] = field(default_factory=list)
+    gaps: list[Gap] = field(default_factory=list)
+    steps: list[dict[str, Any]] = field(default_factory=list)
+
+
+class ClusterObserver:
+    """Keeps the history and the sales of the store at one frontend. Safe for several threads, of
+    which one ticks."""
+
+    def __init__(
+        self,
+        cluster: ClusterClient,
+        meter: SalesMeter,
+        peers: Peers,
+        link: PeerLink,
+        verdict: Callable[[], Verdict],
+        clock: Clock = SYSTEM,
+        viewers: Callable[[], int] = lambda: 0,
+        caches: int = 0,
+    ) -> None:
+        """`verdict` returns what this frontend's checks have found, `viewers` how many people watch
+        its events; `caches` is the number of cache processes."""
+        self.cluster, self.meter, self.peers = cluster, meter, peers
+        self.history, self.sales = History(), SalesRecord(lambda: cluster.store_delay_ms)
+        self._link, self._clock, self._viewers, self._caches = link, clock, viewers, caches
+        self._verdict = verdict
+        self._started, self._began = clock.stamp_ms(), clock.now_ms()
+        self._reported_at = -REPORT_MS
+        self._lock = threading.Lock()
+        self._backlog: deque[ObservedChange] = deque(maxlen=BACKLOG)
+        self._seen = 0  # the newest change of the cluster view that was taken
+        self._followed: tuple[int, int] | None = None  # the historian whose history this is
+        self._alive: dict[tuple[str, int], bool] = {}  # frontends and caches
+        self._no_leader_since = 0
+        self._steps: list[dict[str, Any]] = []  # of a scenario, for the next tick
+
+    def observe(self, changes: Iterable[ObservedChange]) -> None:
+        """Add changes from other sources than the cluster view."""
+        with self._lock:
+            self._backlog.extend(changes)
+
+    def show_steps(self, steps: list[dict[str, Any]]) -> None:
+        """Take steps of a scenario that is played, for the viewers."""
+        with self._lock:
+            self._steps += steps
+
+    def tick(self) -> News:
+        """Take everything in that is new."""
+        now, stamp = self._clock.now_ms(), self._clock.stamp_ms()
+        reports = self.peers.reports(now)
+        self.observe(self._view_changes(stamp))
+        self.observe(self._process_changes(reports, stamp))
+        changes = self._keep_history(reports, now, stamp)
+        with self._lock:
+            self.history.expire(stamp)
+            self.sales.add(self.peers.own, self.meter.seconds())
+            for replica, report in reports.items():
+                self.sales.add(replica, report.seconds)
+            seconds, gaps = self.sales.close(stamp)
+            steps, self._steps = self._steps, []
+        if now - self._reported_at >= REPORT_MS:
+            self._reported_at = now
+            self._report()
+        return News(changes, seconds, gaps, steps)
+
+    def stopped_since(self) -> int | None:
+        """Since when nobody can buy, in ms since 1970: customers wait and nothing is decided, or a
+        group has no leader. None while the store sells."""
+        stamp = self._clock.stamp_ms()
+        reports = self.peers.reports(self._clock.now_ms()).values()
+        waits = [self.meter.waiting_since(), *(each.waiting_since for each in reports)]
+        decided = max([self.meter.decided_at, *(each.decided_at for each in reports)])
+        since = max(decided, min(filter(None, waits), default=stamp))
+        if stamp - since <= STOPPED_MS + self.cluster.store_delay_ms:
+            since = stamp  # an ordinary wait
+        since = min(since, self._no_leader_since or since)
+        return since if stamp - since > STOPPED_MS else None
+
+    def checks(self) -> Verdict:
+        """What this frontend's checks have found, with the purchases that others have acknowledged
+        and found lost. It is as old as the oldest check of any frontend."""
+        own, reports = self._verdict(), self.peers.reports(self._clock.now_ms()).values()
+        if own.at is None or own.lost is None:
+            return own
+        lost = own.lost + sum(each.lost for each in reports)
+        return replace(own, lost=lost, at=min([own.at, *(each.checked_at for each in reports)]))
+
+    # --- observing ---
+
+    def _view_changes(self, stamp: int) -> list[ObservedChange]:
+        changes = self.cluster.changes(self._seen)
+        if changes:
+            self._seen = changes[-1].number
+        led = all(self.cluster.leaders().values())
+        self._no_leader_since = 0 if led else self._no_leader_since or stamp
+        return [
+            ObservedChange(stamp, each.what, each.role, each.replica, each.epoch)
+            for each in changes
+        ]
+
+    def _process_changes(
+        self, reports: dict[int, FrontendReport], stamp: int
+    ) -> list[ObservedChange]:
+        """Which frontends and caches have come or gone; heartbeats tell that of the others."""
+        alive = {(FRONTEND, replica): replica in reports for replica in self.peers.others}
+        for replica in range(self._caches):
+            alive["cache", replica] = self.cluster.connected("cache", replica)
+        before, self._alive = self._alive, alive
+        return [
+            ObservedChange(stamp, "healthy" if now else "silent", *who)
+            for who, now in alive.items()
+            if who in before and before[who] != now
+        ]
+
+    # --- the history ---
+
+    def _keep_history(
+        self, reports: dict[int, FrontendReport], now: float, stamp: int
+    ) -> list[HistoryChange]:
+        own = (self._started, self.peers.own)
+        kept_by = historian(own, reports)
+        if kept_by != self.peers.own:
+            with self._lock:
+                while self._backlog and self._backlog[0].at < stamp - BACKLOG_MS:
+                    self._backlog.popleft()
+            return self._follow(reports[kept_by])
+        with self._lock:
+            if not self.history.began:
+                self._begin(now - self._began, stamp)
+                return []
+            backlog = list(self._backlog)
+            self._backlog.clear()
+            if self._followed is not None:  # that frontend is gone, and this one continues
+                self._followed = None
+                backlog = self.history.missing(backlog)
+                self.history.last_number = max(self.history.last_number, self.peers.last_change())
+            return self.history.add(sorted(backlog, key=lambda each: each.at))
+
+    def _begin(self, age_ms: float, stamp: int) -> None:
+        """Begin a history when the store works; what has happened until then is no news."""
+        leaders = self.cluster.leaders()
+        healthy = {role: self.cluster.healthy(role) for role in leaders}
+        whole = all(leaders.values()) and all(
+            len(healthy[role]) == len(self.cluster.addresses(role)) for role in leaders
+        )
+        if age_ms < HEARING_MS or (age_ms < BEGINNING_MS and not whole):
+            return
+        self._backlog.clear()
+        known = [
+            ObservedChange(stamp, "leader", role, leader.replica, leader.epoch)
+            for role, leader in leaders.items()
+            if leader is not None
+        ]
+        alive = dict(self._alive) | {(FRONTEND, self.peers.own): True}
+        for role, there in healthy.items():
+            count = len(self.cluster.addresses(role))
+            alive |= {(role, replica): replica in there for replica in range(count)}
+        known += [
+            ObservedChange(stamp, "healthy" if up else "silent", *who) for who, up in alive.items()
+        ]
+        self.history.begin(stamp, known)
+
+    def _follow(self, report: FrontendReport) -> list[HistoryChange]:
+        """Fetch what the historian has added; from another historian than before, everything."""
+        kept_by = (report.replica, report.started)
+        known = self._followed == kept_by
+        if known and report.last_change <= self.history.last_number:
+            return []
+        after = self.history.last_number if known else 0
+        try:
+            part = self._link.fetch(report.replica, ShowHistory(after), FETCH_MS)
+        except EmporiumError:
+            return []  # the next tick tries again
+        if not isinstance(part, HistoryPart) or not part.began:
+            return []
+        with self._lock:
+            if known:
+                return self.history.follow(part.changes)
+            last = self.history.last_number
+            if not self.history.began:
+                self._backlog.clear()  # the noise of this frontend's own start
+                self.sales.begin(part.seconds)
+            self.history.take_over(part)
+            self._followed = kept_by
+            return list(self.history.after(last))
+
+    def part(self, after: int) -> HistoryPart:
+        """What another frontend gets when it asks for the history."""
+        with self._lock:
+            whole = after == 0
+            return HistoryPart(
+                self.history.began,
+                self.history.known() if whole else (),
+                self.history.after(after),
+                tuple(self.sales.seconds) if whole else (),
+            )
+
+    def gaps(self) -> tuple[Gap, ...]:
+        """The times of the last ten minutes in which nobody could buy."""
+        with self._lock:
+            return tuple(self.sales.gaps)
+
+    def gap_seconds(self) -> dict[str, float]:
+        """For how long nobody has been able to buy by now, and the longest such time of the last
+        ten minutes, by the name of the metric."""
+        now = self._clock.stamp_ms()
+        current = now - (self.stopped_since() or now)
+        longest = max([current, *(gap.end - gap.start for gap in self.gaps())])
+        return {"gap_seconds": current / 1000, "longest_gap_seconds": longest / 1000}
+
+    def _report(self) -> None:
+        verdict = self._verdict()
+        report = FrontendReport(
+            replica=self.peers.own,
+            started=self._started,
+            viewers=self._viewers(),
+            waiting_since=self.meter.waiting_since(),
+            decided_at=self.meter.decided_at,
+            last_change=self.history.last_number,
+            lost=verdict.lost or 0,
+            checked_at=verdict.at or self._started,
+            seconds=self.meter.seconds(),
+        )
+        for replica in self.peers.others:
+            self._link.send(replica, report)

@@ -1,0 +1,62 @@
+"""The streams between the frontends of a store, over their internal ports."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from emporium.contracts.frontend_reports import FrontendReport, HistoryPart, ShowHistory
+from emporium.frontend.monitor.peers import FRONTEND, Peers
+from emporium.net.connection_manager import ConnectionManager
+from emporium.net.frames import Answered, Ask, Peer
+from emporium.net.internal_server import InternalServer
+from emporium.net.streams import Stream
+from emporium.ops.clock import SYSTEM
+
+
+class PeerStreams:
+    """Takes the reports of other frontends in, and sends them this one's. A `PeerLink`."""
+
+    def __init__(
+        self, own: Peer, listen: tuple[str, int], connections: ConnectionManager, peers: Peers
+    ) -> None:
+        """`listen` is the internal address of this frontend."""
+        self.show: Callable[[int], HistoryPart] | None = None  # answers `ShowHistory`
+        self._connections, self._peers = connections, peers
+        self._server = InternalServer(
+            *(own, listen, connections.credentials, connections.faults),
+            *(self._received, self._changed),
+        )
+        connections.on_disconnect(self._lost)
+
+    def start(self) -> None:
+        """Listen. Raises FatalError when the port can't be opened."""
+        self._server.start()
+
+    def close(self) -> None:
+        """Close the port."""
+        self._server.close()
+
+    def send(self, replica: int, report: FrontendReport) -> None:
+        """Send a report, if there is a stream."""
+        self._connections.send(FRONTEND, replica, report)
+
+    def fetch(self, replica: int, wanted: ShowHistory, timeout_ms: float) -> object:
+        """Return the answer of a frontend. Raises CallError, Overloaded."""
+        return self._connections.call(FRONTEND, replica, wanted, timeout_ms).wait(timeout_ms)[0]
+
+    def _received(self, stream: Stream, record: object) -> None:
+        match record:
+            case FrontendReport() if stream.peer == Peer(FRONTEND, record.replica):
+                self._peers.receive(record, SYSTEM.now_ms())
+            case Ask(payload=ShowHistory(after=after)) if self.show is not None:
+                stream.send(Answered(record.id, self.show(after), (), 0.0))
+
+    def _changed(self, stream: Stream, *, up: bool) -> None:
+        if up:
+            self._connections.reconnect_now(stream.peer.role, stream.peer.replica)
+        else:
+            self._lost(stream.peer.role, stream.peer.replica)
+
+    def _lost(self, role: str, replica: int) -> None:
+        if role == FRONTEND:
+            self._peers.disconnected(replica)

@@ -1,0 +1,175 @@
+"""Measures the purchases and reads of one frontend, second by second.
+
+A purchase is *decided* when the customer learns that it was recorded or refused. To find the times
+in which nobody could buy, the frontends exchange moments of decisions. Those that follow closely
+are left out, but never the last one before a pause nor the first one after it. So the pauses that
+all frontends together had are exact.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from typing import Final
+
+from emporium.contracts.frontend_reports import SalesSecond
+from emporium.frontend.monitor.latencies import bucket_of
+from emporium.ops.clock import SYSTEM, Clock
+from emporium.ops.errors import ServiceError
+from emporium.ops.telemetry.metrics import FAILED, RECORDED, REFUSED, REPEATED, UNKNOWN
+
+SECOND_MS: Final = 1_000
+KEPT_SECONDS: Final = 5
+"""Finished seconds that each report repeats."""
+DENSE_MS: Final = 50
+"""Decisions closer than this to the last kept one are left out ..."""
+PAUSE_MS: Final = 100
+"""... unless a pause as long as this follows or precedes them."""
+
+FAILED_MS: Final = 10_000
+"""So long after a purchase has failed nobody is taken to want one, unless somebody tries again."""
+
+
+@dataclass(slots=True)
+class _Second:
+    purchases: int = 0
+    refused: int = 0
+    unknown: int = 0
+    reads: int = 0
+    latencies: Counter[int] = field(default_factory=Counter)
+    decided: list[tuple[int, int]] = field(default_factory=list)
+
+    def report(self, at: int) -> SalesSecond:
+        return SalesSecond(
+            *(at, self.purchases, self.refused, self.unknown, self.reads),
+            tuple(sorted(self.latencies.items())),
+            tuple(self.decided),
+        )
+
+
+class PurchaseTimer:
+    """One purchase under way. `refused`, the reason, and `repeated` are set by its decision."""
+
+    __slots__ = ("refused", "repeated", "started")
+
+    def __init__(self, started: int) -> None:
+        """It began at `started`, ms since 1970."""
+        self.started = started
+        self.refused = ""
+        self.repeated = False  # the order existed before, and was counted then
+
+
+class SalesMeter:
+    """Counts for one frontend. Safe for several threads."""
+
+    def __init__(
+        self, clock: Clock = SYSTEM, count: Callable[[str, str, float], object] = lambda *_: None
+    ) -> None:
+        """Nothing has been sold. `count` gets the outcome of each purchase, its reason, and its
+        time in seconds (`ops.metrics`)."""
+        self._clock, self._count = clock, count
+        self._lock = threading.Lock()
+        self._seconds: dict[int, _Second] = {}
+        self._under_way: set[PurchaseTimer] = set()
+        self._failed_since = 0  # start of the oldest purchase that failed since the last decision
+        self._failed_at = 0
+        self._left_out: tuple[int, int] | None = None  # the last decision, where it isn't kept
+        self._kept_at = 0
+        self.decided_at = 0
+
+    @contextmanager
+    def purchase(self) -> Iterator[PurchaseTimer]:
+        """Time one purchase. After a ServiceError the customer doesn't know its outcome; any other
+        exception says nothing about the store."""
+        timer, began = PurchaseTimer(self._clock.stamp_ms()), self._clock.now_ms()
+        with self._lock:
+            self._forget_failures()
+            self._under_way.add(timer)
+        try:
+            yield timer
+        except BaseException as error:
+            with self._lock:
+                self._under_way.discard(timer)
+                if isinstance(error, ServiceError):
+                    self._failed_since = min(self._failed_since or timer.started, timer.started)
+                    self._failed_at = self._clock.stamp_ms()
+                    self._second(self._failed_at).unknown += 1
+            if isinstance(error, ServiceError):
+                took_s = (self._clock.now_ms() - began) / 1000
+                self._count(FAILED if error.definite else UNKNOWN, error.slug, took_s)
+            raise
+        took_ms = self._clock.now_ms() - began
+        outcome = REFUSED if timer.refused else REPEATED if timer.repeated else RECORDED
+        self._count(outcome, timer.refused, took_ms / 1000)
+        with self._lock:
+            self._decide(timer, took_ms)
+
+    def read(self) -> None:
+        """Count a read."""
+        with self._lock:
+            self._second(self._clock.stamp_ms()).reads += 1
+
+    def _decide(self, timer: PurchaseTimer, took_ms: float) -> None:
+        now, waiting = self._clock.stamp_ms(), self._waiting_since()
+        self._under_way.discard(timer)
+        second = self._second(now)
+        second.refused += bool(timer.refused)
+        second.purchases += not (timer.refused or timer.repeated)
+        second.latencies[bucket_of(took_ms)] += 1
+        self._mark(now, waiting, second)
+        self.decided_at, self._failed_since = now, 0
+
+    def _mark(self, now: int, waiting: int, second: _Second) -> None:
+        """Keep the moment of a decision, unless others are close."""
+        self._keep_last(now)
+        if now - self.decided_at >= PAUSE_MS or now - self._kept_at >= DENSE_MS:
+            second.decided.append((now, waiting))
+            self._kept_at, self._left_out = now, None
+        else:
+            self._left_out = (now, waiting)
+
+    def _keep_last(self, now: int) -> None:
+        """Keep the last decision after all, when a pause has followed it."""
+        last = self._left_out
+        if last is not None and now - last[0] >= PAUSE_MS:
+            self._second(last[0]).decided.append(last)
+            self._left_out = None
+
+    def _second(self, now: int) -> _Second:
+        at = now - now % SECOND_MS
+        if at not in self._seconds:
+            self._seconds[at] = _Second()
+            for old in sorted(self._seconds)[: -KEPT_SECONDS - 1]:
+                del self._seconds[old]
+        return self._seconds[at]
+
+    def _forget_failures(self) -> None:
+        """Nobody has tried again for a while: the store may be well."""
+        if not self._under_way and self._clock.stamp_ms() - self._failed_at > FAILED_MS:
+            self._failed_since = 0
+
+    def _waiting_since(self) -> int:
+        self._forget_failures()
+        starts = [timer.started for timer in self._under_way]
+        return min([*starts, self._failed_since] if self._failed_since else starts, default=0)
+
+    def waiting_since(self) -> int:
+        """The start of the oldest purchase that waits, or has failed since the last decision and
+        not long ago; 0 without one."""
+        with self._lock:
+            return self._waiting_since()
+
+    def seconds(self) -> tuple[SalesSecond, ...]:
+        """The last finished seconds that had anything to count."""
+        with self._lock:
+            now = self._clock.stamp_ms()
+            self._keep_last(now)
+            first = now - now % SECOND_MS - KEPT_SECONDS * SECOND_MS
+            return tuple(
+                self._seconds[at].report(at)
+                for at in sorted(self._seconds)
+                if first <= at <= now - SECOND_MS
+            )

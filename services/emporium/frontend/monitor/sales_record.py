@@ -1,0 +1,123 @@
+"""The sales of the whole store in the last ten minutes, from the reports of all frontends. Pure.
+
+A second is closed some time after its end, when every frontend has reported it. Then its figures
+stay, and so do the *gaps* that end in it: times in which customers waited and no purchase was
+decided anywhere. Every frontend adds up the same reports, so all show the same.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from typing import Final
+
+from emporium.contracts.frontend_reports import SalesSecond
+from emporium.frontend.monitor.latencies import percentile, total
+from emporium.frontend.monitor.sales_meter import SECOND_MS
+
+WINDOW_MS: Final = 600_000
+CLOSING_MS: Final = 1_500
+"""After the end of a second, until it is closed."""
+SHORTEST_GAP_MS: Final = 200
+SURE_GAP_MS: Final = 1_000
+LATENCIES_IN_GAP: Final = 3
+"""A gap is also longer than so many usual purchases: a slow machine isn't a stopped store.
+A second without a purchase always is one."""
+RATE_SECONDS: Final = 3
+LATENCY_SECONDS: Final = 10
+MOST_GAPS: Final = 256
+
+
+@dataclass(frozen=True, slots=True)
+class Gap:
+    """A time in which nobody could buy, in ms since 1970."""
+
+    start: int
+    end: int
+
+
+class SalesRecord:
+    """Adds up the seconds of all frontends. Its callers hold a lock."""
+
+    def __init__(self, store_delay_ms: Callable[[], int] = lambda: 0) -> None:
+        """`store_delay_ms` returns the simulated delay of every purchase, which is not a gap."""
+        self._store_delay_ms = store_delay_ms
+        self.seconds: deque[SalesSecond] = deque(maxlen=WINDOW_MS // SECOND_MS)
+        self.gaps: deque[Gap] = deque(maxlen=MOST_GAPS)
+        self._open: dict[int, dict[int, SalesSecond]] = {}
+        self._decided_at = 0
+
+    def begin(self, seconds: Iterable[SalesSecond]) -> None:
+        """Take over the seconds that another frontend has closed, in place of the own ones."""
+        self.seconds.clear()
+        self.gaps.clear()
+        self._decided_at = 0
+        for second in seconds:
+            self._close(second)
+
+    def add(self, frontend: int, seconds: Iterable[SalesSecond]) -> None:
+        """Take a frontend's seconds in. Those that are closed don't change any more."""
+        closed = self.seconds[-1].at if self.seconds else 0
+        for second in seconds:
+            if second.at > closed:
+                self._open.setdefault(second.at, {})[frontend] = second
+
+    def close(self, now: int) -> tuple[list[SalesSecond], list[Gap]]:
+        """Close the seconds that are old enough. Returns them, and the gaps that end in them."""
+        last = (now - CLOSING_MS) // SECOND_MS * SECOND_MS - SECOND_MS
+        first = self.seconds[-1].at + SECOND_MS if self.seconds else last
+        first = max(first, last - WINDOW_MS)
+        closed, gaps = [], list[Gap]()
+        for at in range(first, last + 1, SECOND_MS):
+            closed.append(_sum(at, list(self._open.get(at, {}).values())))
+            gaps += self._close(closed[-1])
+        self._open = {at: each for at, each in self._open.items() if at > last}
+        while self.gaps and self.gaps[0].end < now - WINDOW_MS:
+            self.gaps.popleft()
+        return closed, gaps
+
+    def _close(self, second: SalesSecond) -> list[Gap]:
+        found = []
+        usual = self._latency(0.5) or 0.0
+        shortest = min(max(SHORTEST_GAP_MS, LATENCIES_IN_GAP * usual), SURE_GAP_MS)
+        shortest += self._store_delay_ms()
+        for decided, waiting in second.decided:
+            start = max(self._decided_at, waiting)
+            if self._decided_at and decided - start >= shortest:
+                found.append(Gap(start, decided))
+            self._decided_at = max(self._decided_at, decided)
+        self.gaps.extend(found)
+        self.seconds.append(second)
+        return found
+
+    def _latency(self, share: float) -> float | None:
+        newest = list(self.seconds)[-LATENCY_SECONDS:]
+        return percentile(total([second.latencies for second in newest]), share)
+
+    def figures(self) -> dict[str, float | None]:
+        """Purchases and reads a second, and latencies in ms, of the newest closed seconds."""
+        rates = list(self.seconds)[-RATE_SECONDS:]
+        return {
+            "purchases_per_second": _mean([second.purchases for second in rates]),
+            "reads_per_second": _mean([second.reads for second in rates]),
+            "p50_ms": self._latency(0.5),
+            "p99_ms": self._latency(0.99),
+        }
+
+
+def _mean(counts: list[int]) -> float:
+    return round(sum(counts) / len(counts), 1) if counts else 0.0
+
+
+def _sum(at: int, parts: list[SalesSecond]) -> SalesSecond:
+    """One second of all frontends together."""
+    return SalesSecond(
+        at,
+        sum(part.purchases for part in parts),
+        sum(part.refused for part in parts),
+        sum(part.unknown for part in parts),
+        sum(part.reads for part in parts),
+        tuple(sorted(total([part.latencies for part in parts]).items())),
+        tuple(sorted(moment for part in parts for moment in part.decided)),
+    )

@@ -1,0 +1,87 @@
+"""The control route of `emporium up`, as a frontend uses it.
+
+A thread waits for changes of the supervisor's state: which processes are dead or paused, who did
+that when, and how much load there is. Without a supervisor nothing runs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from emporium.frontend.monitor.fault_watch import FaultWatch
+from emporium.frontend.monitor.history import ObservedChange
+from emporium.ops.config.setting_kinds import Address
+from emporium.ops.errors import FaultRefused, NotServing
+from emporium.ops.json_client import ask_json
+from emporium.ops.ticker import Ticker
+
+OK, ACCEPTED = 200, 202
+WAIT_S: Final = 12.0
+"""The supervisor answers after ten seconds at the latest."""
+ACT_S: Final = 10.0
+AGAIN_MS: Final = 1_000.0
+
+
+class SupervisorClient:
+    """Asks the supervisor, and keeps its last state."""
+
+    def __init__(
+        self,
+        address: Address,
+        token: str,
+        faults: FaultWatch,
+        observe: Callable[[list[ObservedChange]], None],
+        on_steps: Callable[[list[dict[str, Any]]], None] = lambda _: None,
+    ) -> None:
+        """`token` is the operator's. `observe` gets what people do to processes, `on_steps` the
+        steps of a scenario that is played."""
+        self.clients = 0  # of the load
+        self.ticker = Ticker("supervisor", self._look)
+        self._address, self._token = address, token
+        self._faults, self._observe = faults, observe
+        self._on_steps, self._last_step = on_steps, 0
+        self._number = 0
+        self._last_event = -1  # before the first state: older events are no news
+
+    @property
+    def connected(self) -> bool:
+        """Whether the supervisor has answered."""
+        return self._last_event >= 0
+
+    def act(self, path: str, wanted: Mapping[str, object]) -> None:
+        """Have something done. Raises FaultRefused with the supervisor's reason, NotServing."""
+        status, answer = ask_json(self._address, "POST", path, self._token, ACT_S, wanted)
+        if status != ACCEPTED:
+            raise FaultRefused(str(answer.get("reason", "the supervisor refuses")))
+
+    def _look(self) -> float:
+        try:
+            path = f"/state?after={self._number}"
+            status, state = ask_json(self._address, "GET", path, self._token, WAIT_S)
+            if status == OK:
+                self._take(state)
+                return 0.0
+        except (NotServing, KeyError, TypeError, ValueError):
+            pass  # `up` was killed: the store runs on without it
+        return AGAIN_MS
+
+    def _take(self, state: dict[str, Any]) -> None:
+        self._number = int(state["number"])
+        self.clients = int(state["load"]["clients"])
+        self._faults.processes(state["processes"])
+        steps = [each for each in state["steps"] if each["number"] > self._last_step]
+        if steps:
+            self._last_step = steps[-1]["number"]
+            if self.connected:  # older ones are no news to a frontend that starts
+                self._on_steps(steps)
+        events = state["events"]
+        if self._last_event >= 0:
+            new = [each for each in events if each["number"] > self._last_event]
+            self._observe([_change(each) for each in new])
+        self._last_event = max([0, *(each["number"] for each in events)])
+
+
+def _change(event: dict[str, Any]) -> ObservedChange:
+    role, _, replica = str(event["name"]).rpartition("-")
+    return ObservedChange(int(event["at"]), str(event["what"]), role, int(replica))

@@ -1,0 +1,1 @@
+"""Routes reads and writes to caches and replicas, with retries."""

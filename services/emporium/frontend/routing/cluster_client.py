@@ -1,0 +1,272 @@
+"""The calls of a frontend to the replicas, and its cluster view, for many threads.
+
+A call is abandoned as soon as the view shows that its answer won't come: the replica has fallen
+silent or, for a purchase, another replica leads (PROTOCOL 3.5). A stopped process keeps its
+connections, and would otherwise hold threads of every frontend until their deadlines.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Protocol
+
+from emporium.frontend.routing.picker import Picker
+from emporium.frontend.routing.view import ClusterChange, ClusterView, ObservedLeader
+from emporium.ops import errors
+from emporium.ops.clock import SYSTEM, Clock
+from emporium.ops.telemetry import logs
+from emporium.ops.ticker import Ticker
+from emporium.replication.messages import Heartbeat
+
+DELAYED_ATTEMPTS = 3
+"""A request may pay the simulated delay again after a failover and after the failback."""
+LOOK_MS = 50.0
+"""Between two looks for silent replicas."""
+_log = logs.logger("cluster")
+
+
+class PendingCall(Protocol):
+    """A call in flight."""
+
+    def wait(self, timeout_ms: float) -> tuple[object, dict[str, float]]:
+        """Return the answer. Raises CallError, Overloaded."""
+
+    def abandon(self) -> None:
+        """Make `wait` raise Abandoned."""
+
+
+class Caller(Protocol):
+    """What the client needs of the connection manager."""
+
+    def call(self, role: str, replica: int, payload: object, timeout_ms: float) -> PendingCall:
+        """Call a replica."""
+
+    def connected(self, role: str, replica: int) -> bool:
+        """Whether there is a stream."""
+
+    def send(self, role: str, replica: int, message: object) -> bool:
+        """Send a message to a replica; whether there is a stream to it."""
+
+    def on_heartbeat(self, callback: Callable[[Heartbeat], None]) -> None:
+        """Pass every heartbeat to `callback`."""
+
+    def on_disconnect(self, callback: Callable[[str, int], None]) -> None:
+        """Report the replica to which a stream has ended."""
+
+
+@dataclass(frozen=True, slots=True)
+class _InFlightCall:
+    """A call in flight. `leader` is None for a call that a newer leader doesn't end."""
+
+    role: str
+    replica: int
+    leader: ObservedLeader | None
+
+
+class ClusterClient:
+    """Calls replicas, and keeps the cluster view up to date. Safe for all threads."""
+
+    def __init__(
+        self,
+        view: ClusterView,
+        caller: Caller,
+        clock: Clock = SYSTEM,
+        picker: Picker | None = None,
+    ) -> None:
+        """`picker` nominates the leaders of groups in mode `leader`."""
+        self._view = view
+        self._picker = picker
+        self._caller = caller
+        self._clock = clock
+        self._changed = threading.Condition()
+        self._in_flight: dict[PendingCall, _InFlightCall] = {}
+        self._closed = False
+        self.ticker = Ticker("cluster-view", self._tick, clock)
+        caller.on_heartbeat(self._observe)
+        caller.on_disconnect(self._disconnected)
+
+    def start(self) -> None:
+        """Begin to look for silent replicas."""
+        self.ticker.start()
+
+    def close(self) -> None:
+        """Stop, and wake the threads that wait for a change."""
+        self._closed = True
+        self.ticker.stop()
+        with self._changed:
+            self._changed.notify_all()
+
+    def now_ms(self) -> float:
+        """Return the time, on the clock of all deadlines here."""
+        return self._clock.now_ms()
+
+    @property
+    def store_delay_ms(self) -> int:
+        """How much longer one attempt may take because replicas simulate slow storage."""
+        return self._view.store_delay_ms
+
+    @property
+    def extra_time_ms(self) -> int:
+        """How much longer a request may take for that reason, over all its attempts."""
+        return DELAYED_ATTEMPTS * self._view.store_delay_ms
+
+    # --- calls ---
+
+    def call(
+        self,
+        role: str,
+        replica: int,
+        payload: object,
+        deadline: float,
+        *,
+        within_leadership: bool = False,
+    ) -> tuple[object, dict[str, float]]:
+        """Return the answer of one replica, and the ms that it and each tier behind it took.
+
+        Raises CallError (Abandoned when the view shows that no answer comes), Overloaded, and the
+        error that an answer of `contracts.failures` stands for."""
+        timeout_ms = deadline - self._clock.now_ms()
+        if timeout_ms <= 0:
+            raise errors.Unreachable("no time was left to ask", sent=False)
+        within_leadership = within_leadership or role in self._view.leader_only
+        leader = self._view.leader(role) if within_leadership else None
+        pending = self._caller.call(role, replica, payload, timeout_ms)
+        self._in_flight[pending] = _InFlightCall(role, replica, leader)
+        try:
+            if self._replaced(role, leader):
+                pending.abandon()  # the leader changed before this call was registered
+            payload, timings = pending.wait(timeout_ms)
+        finally:
+            self._in_flight.pop(pending, None)
+        failure = errors.of_failure(payload)
+        if failure is not None:
+            raise failure
+        return payload, timings
+
+    def connected(self, role: str, replica: int) -> bool:
+        """Whether there is a stream to the replica."""
+        return self._caller.connected(role, replica)
+
+    # --- the view ---
+
+    def choose(self, role: str, *, without: frozenset[int] = frozenset()) -> int:
+        """See `ClusterView.choose`."""
+        with self._changed:
+            return self._view.choose(role, without=without)
+
+    def serving(self, role: str) -> tuple[int, ...]:
+        """See `ClusterView.serving`."""
+        return self._view.serving(role)
+
+    def healthy(self, role: str) -> tuple[int, ...]:
+        """See `ClusterView.healthy`."""
+        with self._changed:
+            return self._view.healthy(role)
+
+    def addresses(self, role: str) -> tuple[str, ...]:
+        """The public addresses of the role's replicas, by id."""
+        return self._view.addresses[role]
+
+    def leader(self, role: str) -> ObservedLeader | None:
+        """See `ClusterView.leader`."""
+        return self._view.leader(role)
+
+    def wait_for_change(self, after: int, timeout_ms: float) -> int:
+        """Wait for a change with a number above `after`. Return the newest change's number."""
+        with self._changed:
+            self._changed.wait_for(
+                lambda: self._view.last_change > after or self._closed,
+                max(0.0, timeout_ms) / 1000,
+            )
+            return self._view.last_change
+
+    @property
+    def closed(self) -> bool:
+        """Whether the process is ending."""
+        return self._closed
+
+    @property
+    def last_change(self) -> int:
+        """The number of the newest change."""
+        return self._view.last_change
+
+    def changes(self, after: int) -> list[ClusterChange]:
+        """See `ClusterView.changes`."""
+        with self._changed:
+            return self._view.changes(after)
+
+    def rows(self) -> list[dict[str, object]]:
+        """See `ClusterView.rows`."""
+        with self._changed:
+            return self._view.rows(self._clock.now_ms())
+
+    def leaders(self) -> dict[str, ObservedLeader | None]:
+        """See `ClusterView.leaders`."""
+        with self._changed:
+            return self._view.leaders()
+
+    def nominations(self) -> dict[str, int]:
+        """Which replica this frontend nominates, by role."""
+        with self._changed:
+            return self._view.nominations()
+
+    def _replaced(self, role: str, leader: ObservedLeader | None) -> bool:
+        now = self._view.leader(role)
+        return now is not None and leader is not None and now.after(leader)
+
+    # --- heartbeats and time ---
+
+    def _observe(self, heartbeat: Heartbeat) -> None:
+        with self._changed:
+            self._react_to(self._view.observe(heartbeat, self._clock.now_ms()))
+            self._nominate()
+
+    def _disconnected(self, role: str, replica: int) -> None:
+        with self._changed:
+            self._view.disconnected(role, replica)
+            self._nominate()
+
+    def _nominate(self) -> None:
+        """Within the lock: send what is due to every replica of the group."""
+        for role, nomination in () if self._picker is None else self._picker.look(self.now_ms()):
+            for replica in range(len(self._view.addresses[role])):
+                self._caller.send(role, replica, nomination)
+            self._changed.notify_all()
+
+    def _tick(self) -> float:
+        with self._changed:
+            self._react_to(self._view.tick(self._clock.now_ms()))
+            self._nominate()
+        return LOOK_MS
+
+    def _react_to(self, changes: list[ClusterChange]) -> None:
+        """Abandon the calls whose answers won't come, and wake the threads that wait for a change.
+        The caller holds the lock."""
+        if not changes:
+            return
+        for change in changes:
+            if change.replica < 0:
+                _log.info("no leader", extra=logs.fields(of=change.role))
+            else:
+                name = f"{change.role}-{change.replica}"
+                _log.info(change.what, extra=logs.fields(of=name, epoch=change.epoch))
+            for pending in self._without_answer(change):
+                pending.abandon()
+        self._changed.notify_all()
+
+    def _without_answer(self, change: ClusterChange) -> list[PendingCall]:
+        in_flight_calls = list(self._in_flight.items())
+        if change.what == "silent":
+            gone = (change.role, change.replica)
+            return [
+                pending for pending, each in in_flight_calls if (each.role, each.replica) == gone
+            ]
+        if change.what == "leader":
+            return [
+                pending
+                for pending, each in in_flight_calls
+                if each.role == change.role and self._replaced(each.role, each.leader)
+            ]
+        return []

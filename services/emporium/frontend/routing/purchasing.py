@@ -1,0 +1,106 @@
+"""Writes of a frontend: each is done exactly once, however many tries it takes (PROTOCOL 3.5).
+
+A write has a request id. It goes to the leader of its group (`/v1`), or to the replicas in turn
+(the routes of editions, where a backup forwards it once). While the outcome is open - after a lost
+stream, a silent replica, a newer leader, an answer "unknown" - the frontend sends the same request
+under the same id again, until the deadline. Then the client gets OutcomeUnknown with the id if a
+try may have done the write, and else an error that says that nothing happened.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+
+from emporium.contracts.catalog_requests import Sale
+from emporium.contracts.leaders import NO_REPLICA
+from emporium.contracts.order_requests import (
+    OrderRecorded,
+    Purchase,
+    PurchaseConflict,
+    PurchaseRefused,
+)
+from emporium.frontend.monitor.sales_meter import SalesMeter
+from emporium.frontend.routing.cluster_client import ClusterClient
+from emporium.frontend.routing.tries import MOST_TRIES, Tries
+from emporium.ops import errors
+
+PurchaseOutcome = OrderRecorded | PurchaseRefused | PurchaseConflict
+
+
+class Writer:
+    """Does the writes of one frontend. `timeout_ms` is the time of one, over all tries; `gate`
+    bounds how many threads wait at the same time."""
+
+    def __init__(
+        self,
+        cluster: ClusterClient,
+        gate: AbstractContextManager[float],
+        timeout_ms: float,
+        meter: SalesMeter,
+        on_order: Callable[[Sale], object] = lambda _: None,
+    ) -> None:
+        """`on_order` gets each order of which a customer is told."""
+        self._cluster = cluster
+        self._gate = gate
+        self._timeout_ms = timeout_ms
+        self._meter, self._on_order = meter, on_order
+
+    def purchase(
+        self, purchase: Purchase, *, in_turn: bool = False
+    ) -> tuple[PurchaseOutcome, dict[str, float]]:
+        """Return the outcome of a purchase and the ms by tier. Raises OutcomeUnknown, Overloaded,
+        NotServing, BadRequest."""
+        request_id = purchase.request_id
+        with self._meter.purchase() as timer:
+            answer, timings = self.submit("order", purchase, request_id, in_turn=in_turn)
+            if not isinstance(answer, OrderRecorded | PurchaseRefused | PurchaseConflict):
+                raise errors.OutcomeUnknown(request_id, f"order answered {type(answer).__name__}")
+            if isinstance(answer, OrderRecorded):
+                timer.repeated = answer.repeated
+                self._on_order(answer.sale)
+            elif isinstance(answer, PurchaseRefused):
+                timer.refused = answer.reason
+            else:
+                timer.refused = errors.Conflict.slug
+            return answer, timings
+
+    def submit(
+        self, role: str, payload: object, request_id: str, *, in_turn: bool
+    ) -> tuple[object, dict[str, float]]:
+        """Return the group's answer to a write, and the ms by tier. Raises as `purchase`."""
+        with self._gate as waited_ms:
+            left_ms = self._timeout_ms - waited_ms
+            return self._submit(role, payload, request_id, left_ms, in_turn=in_turn)
+
+    def _submit(
+        self,
+        role: str,
+        payload: object,
+        request_id: str,
+        timeout_ms: float,
+        *,
+        in_turn: bool,
+    ) -> tuple[object, dict[str, float]]:
+        cluster = self._cluster
+        tries = Tries(cluster, role, in_turn=in_turn)
+        usual_deadline = cluster.now_ms() + timeout_ms
+        for _ in range(MOST_TRIES):
+            seen, started = cluster.last_change, cluster.now_ms()
+            target = tries.target()
+            deadline = usual_deadline + cluster.extra_time_ms
+            if target != NO_REPLICA:
+                try:
+                    answer, timings = cluster.call(
+                        role, target, payload, deadline, within_leadership=True
+                    )
+                except errors.EmporiumError as error:
+                    tries.failed(target, error)
+                else:
+                    timings[role] = cluster.now_ms() - started
+                    return answer, timings
+            left_ms = deadline - cluster.now_ms()
+            if left_ms <= 0 or cluster.closed:
+                break
+            cluster.wait_for_change(seen, min(tries.pause_ms(), left_ms))
+        raise tries.given_up(request_id)

@@ -1,0 +1,182 @@
+"""Reads of a frontend: from a copy that is as current, else from the serving replicas in turn.
+
+A read skips a replica that can't answer, or doesn't within the failure timeout. When it has tried
+all, it tries them again, until the deadline.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+from dataclasses import dataclass, field
+from functools import partial
+
+from emporium.contracts.cache_requests import LookupCache, SearchCache, item_key, topic_key
+from emporium.contracts.catalog_requests import (
+    ItemFound,
+    ItemList,
+    ItemMissing,
+    QueryItem,
+    QueryTopic,
+)
+from emporium.contracts.leaders import NO_REPLICA
+from emporium.contracts.limits import LINEARIZABLE, LOCAL, PRIMARY
+from emporium.contracts.order_requests import OrderPage, OrdersSince
+from emporium.frontend.routing.cluster_client import ClusterClient
+from emporium.frontend.routing.copies import CachedAnswer, Copies
+from emporium.ops import errors
+
+FIRST_PAUSE_MS, LONGEST_PAUSE_MS = 5.0, 80.0
+MOST_TRIES = 200
+CATALOG = "catalog"
+
+
+@dataclass(slots=True)
+class ReadResult:
+    """The `answer` of the catalog, None without such an item. `hit`: it is from a copy. `key` is
+    that of the copy; empty where no copy will do. `timings` in ms by tier. `again` reads the same
+    once more; None for the later pages of a list."""
+
+    answer: CachedAnswer | None
+    key: str = ""
+    hit: bool = False
+    timings: dict[str, float] = field(default_factory=dict)
+    again: Callable[[], ReadResult] | None = None
+
+
+class Reader:
+    """Does the reads of one frontend."""
+
+    def __init__(
+        self,
+        cluster: ClusterClient,
+        copies: Copies,
+        gate: AbstractContextManager[float],
+        timeout_ms: float,
+        failure_timeout_ms: float,
+    ) -> None:
+        """`timeout_ms` is the time of a read, `failure_timeout_ms` that of one replica. `gate`
+        bounds how many threads wait for replicas at the same time."""
+        self._cluster = cluster
+        self._copies = copies
+        self._gate = gate
+        self._timeout_ms = timeout_ms
+        self._try_ms = failure_timeout_ms
+
+    def item(self, item: str, level: str = LINEARIZABLE) -> ReadResult:
+        """Read one item. Raises NotServing, Overloaded, BadRequest."""
+        key = item_key(item)
+        read = self._read(key, LookupCache(item), QueryItem(item, level), level)
+        read.again = partial(self.item, item, level)
+        return read
+
+    def topic(
+        self,
+        topic: str,
+        level: str = LINEARIZABLE,
+        *,
+        after: str = "",
+        limit: int = 0,
+    ) -> ReadResult:
+        """Read the items of a topic (empty: of all) that follow `after`, at most `limit`. There are
+        copies of first pages of full length alone. Raises as `item`."""
+        key = "" if after or limit else topic_key(topic)
+        query = QueryTopic(topic, level, after, limit)
+        read = self._read(key, SearchCache(topic), query, level)
+        if key:
+            read.again = partial(self.topic, topic, level)
+        return read
+
+    def drop_copies(self, item: str) -> bool:
+        """Drop the copies that this frontend reads first; a later read makes new ones. Returns
+        whether there were any. Raises CallError."""
+        return self._copies.drop(item)
+
+    def _read(
+        self,
+        key: str,
+        question: LookupCache | SearchCache,
+        query: QueryItem | QueryTopic,
+        level: str,
+    ) -> ReadResult:
+        read = ReadResult(None)
+        session = ""
+        if key and level == LINEARIZABLE and self._copies.keeps:
+            read.key = key
+            session = self._from_copy(key, question, read)
+            if read.hit:
+                return read
+        started = self._cluster.now_ms()
+        value = self.ask(CATALOG, query, level)
+        read.timings[CATALOG] = self._cluster.now_ms() - started
+        if isinstance(value, ItemMissing):
+            return read
+        if not isinstance(value, ItemFound | ItemList):
+            raise errors.NotServing(f"the catalog answered {type(value).__name__}")
+        read.answer = CachedAnswer(value)
+        if session:
+            self._copies.fill(key, read.answer, session)
+        return read
+
+    def _from_copy(self, key: str, question: LookupCache | SearchCache, read: ReadResult) -> str:
+        """Put a copy into `read`. Return the session for a fill after a miss."""
+        started = self._cluster.now_ms() if self._copies.tier else 0.0
+        found = self._copies.find(key, question)
+        if self._copies.tier:
+            read.timings[self._copies.tier] = self._cluster.now_ms() - started
+        read.answer, read.hit = found.answer, found.answer is not None
+        return found.session
+
+    def ask(self, role: str, query: object, level: str) -> object:
+        """Return the answer of a replica of the group. Raises NotServing, Overloaded,
+        BadRequest."""
+        with self._gate as waited_ms:
+            return self._ask(role, query, level, self._timeout_ms - waited_ms)
+
+    def orders_since(self, after: int, level: str) -> OrderPage:
+        """Return the orders that follow the number `after`, at most 256. Raises as `ask` does."""
+        page = self.ask("order", OrdersSince(after, level), level)
+        if not isinstance(page, OrderPage):
+            raise errors.NotServing("the order replica gave no answer")
+        return page
+
+    def _ask(self, role: str, query: object, level: str, timeout_ms: float) -> object:
+        usual_deadline = self._cluster.now_ms() + timeout_ms
+        tried: frozenset[int] = frozenset()
+        pause_ms = FIRST_PAUSE_MS
+        reason = "no replica serves"
+        for _ in range(MOST_TRIES):
+            seen = self._cluster.last_change
+            target = self._target(role, level, tried)
+            deadline = usual_deadline + self._cluster.extra_time_ms
+            if target != NO_REPLICA:
+                try_ms = self._try_ms + self._cluster.store_delay_ms
+                until = min(deadline, self._cluster.now_ms() + try_ms)
+                try:
+                    return self._cluster.call(role, target, query, until)[0]
+                except (errors.ServiceError, errors.Misdirected) as error:
+                    reason = error.detail
+                    tried |= {target}
+                if level != PRIMARY and self._target_left(role, tried):
+                    continue
+            left_ms = deadline - self._cluster.now_ms()
+            if left_ms <= 0 or self._cluster.closed:
+                break
+            self._cluster.wait_for_change(seen, min(pause_ms, left_ms))
+            pause_ms = min(2 * pause_ms, LONGEST_PAUSE_MS)
+            tried = frozenset()
+        raise errors.NotServing(f"no {role} replica could answer: {reason}")
+
+    def _target(self, role: str, level: str, tried: frozenset[int]) -> int:
+        if level == PRIMARY:
+            leader = self._cluster.leader(role)
+            return NO_REPLICA if leader is None else leader.replica
+        chosen = self._cluster.choose(role, without=tried)
+        if chosen == NO_REPLICA and level == LOCAL:  # one without a majority will do
+            left = (each for each in self._cluster.healthy(role) if each not in tried)
+            return next(left, NO_REPLICA)
+        return chosen
+
+    def _target_left(self, role: str, tried: frozenset[int]) -> bool:
+        """Whether there is a serving replica that wasn't tried yet."""
+        return any(each not in tried for each in self._cluster.serving(role))

@@ -1,0 +1,35 @@
+"""The cluster client while traces are on."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from emporium.frontend.routing.cluster_client import ClusterClient
+from emporium.ops.telemetry import logs
+from emporium.ops.telemetry.tracing import Tracer, sampled
+
+
+class TracedClusterClient(ClusterClient):
+    """Makes a span for each call of a traced request: one for each try of a purchase."""
+
+    def __init__(self, tracer: Tracer, *parts: Any, **more: Any) -> None:
+        """`parts` and `more`: see `ClusterClient`."""
+        super().__init__(*parts, **more)
+        self._tracer = tracer
+
+    def call(
+        self,
+        role: str,
+        replica: int,
+        payload: object,
+        deadline: float,
+        *,
+        within_leadership: bool = False,
+    ) -> tuple[object, dict[str, float]]:
+        """See `ClusterClient.call`."""
+        context, rest = logs.trace_id(), {"within_leadership": within_leadership}
+        if not sampled(context):
+            return super().call(role, replica, payload, deadline, **rest)
+        name = f"{role}/{type(payload).__name__}"
+        with self._tracer.span(name, "client", context, target=f"{role}-{replica}"):
+            return super().call(role, replica, payload, deadline, **rest)

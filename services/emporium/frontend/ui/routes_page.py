@@ -1,0 +1,57 @@
+"""The page for people at `/`, and its files below `/page/`."""
+
+from __future__ import annotations
+
+import re
+from http import HTTPStatus
+
+from flask import Blueprint, Response, request
+
+from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.monitor.peers import Peers
+from emporium.frontend.ui import page_files
+from emporium.http import web
+from emporium.ops import errors
+
+HOST_NAME = re.compile(r"[A-Za-z0-9.-]{1,253}")
+
+
+def blueprint(dependencies: FrontendDependencies) -> Blueprint:
+    """The routes."""
+    routes = Blueprint("page", __name__)
+    files = page_files.read_files()
+
+    @routes.get("/")
+    def show_page() -> Response:
+        return answer(page_files.FIRST)
+
+    @routes.get("/page/<rest:file>")
+    def show_file(file: str) -> Response:
+        return answer(file)
+
+    def answer(name: str) -> Response:
+        web.parameters()
+        if name not in files:
+            raise errors.NotFound(f"the page has no file {name[:64]!r}")
+        found = files[name]
+        headers = {
+            **page_files.headers(_others(dependencies.observer.peers)),
+            "ETag": f'"{found.tag}"',
+        }
+        if request.if_none_match.contains(found.tag):
+            return Response(b"", HTTPStatus.NOT_MODIFIED, headers)
+        return Response(found.content, HTTPStatus.OK, headers, content_type=found.kind)
+
+    return routes
+
+
+def _others(peers: Peers) -> list[str]:
+    """The origins of the other frontends as this visitor reaches them: by the host name of the
+    request. A policy cannot name an IPv6 address, so for such a host it names only the ports."""
+    host = request.host.partition(":")[0]
+    if host.startswith("["):
+        host = "*"
+    elif not HOST_NAME.fullmatch(host):
+        return []
+    ports = dict.fromkeys(peers.addresses[each].rpartition(":")[2] for each in peers.others)
+    return [f"http://{host}:{port}" for port in ports if port.isdigit()]

@@ -1,0 +1,68 @@
+"""The reference of every ratio: the simplest endpoint that Flask and gunicorn can serve.
+
+`python -m emporium.lab.bench.bare_app` answers with one constant JSON document of a book. It runs
+under gunicorn's own threaded worker, otherwise with the options of every role: one worker, the same
+number of threads and the same keep-alive. Its response time is the cost of Flask and gunicorn on
+this machine.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from typing import Any
+
+import emporium.http.gunicorn_environment  # noqa: F401 (must precede gunicorn)
+
+# isort: split
+from flask import Flask, Response
+from gunicorn.app.base import BaseApplication
+
+from emporium.http import serve
+from emporium.ops.config import settings
+
+BOOK = (
+    b'{"result":{"cost":"10","item_number":"1","stock":3,'
+    b'"title":"How to get a good grade in 677 in 20 minutes a day","type":"distributed systems"}}'
+)
+
+
+def create_app() -> Flask:
+    """An app with one route and a constant answer."""
+    app = Flask(__name__, static_folder=None)
+
+    @app.get("/lookup")
+    def look_up() -> Response:
+        return Response(BOOK, content_type="application/json")
+
+    return app
+
+
+class BareServer(BaseApplication):  # type: ignore[misc]
+    """gunicorn with the options of a role and its own worker class."""
+
+    def __init__(self, found: settings.Settings) -> None:
+        """`found` are the settings of a client; host, port and threads are used."""
+        self.found = found
+        super().__init__(prog="bare")
+
+    def load_config(self) -> None:
+        """Set the options of a role, without its worker and logger classes."""
+        for name, value in serve.options(self.found).items():
+            if name not in {"worker_class", "logger_class"}:
+                self.cfg.set(name, value)
+        self.cfg.set("worker_class", "gthread")
+
+    def load(self) -> Any:
+        """Make the app, in the worker."""
+        return create_app()
+
+
+def main() -> int:
+    """Serve until a signal stops it."""
+    BareServer(settings.read(dict(os.environ), "client")).run()
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,173 @@
+"""The seeds' questions as measurements: response times per tier, with and without a cache, and the
+lifetime of a copy whose book is bought.
+
+Three stores that differ only in the cache mode run at the same time, beside a bare endpoint. Each
+is measured in turn, in several portions, so that a slow moment of the machine affects all of them.
+The requests are the bookstore's; the tiers come from the `Server-Timing` of the answers.
+"""
+
+from __future__ import annotations
+
+import math
+import statistics
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from emporium.lab.bench import systems_under_test
+from emporium.lab.bench.measuring import mean_by_tier
+from emporium.lab.bench.systems_under_test import LOOKUP, Sample, SystemUnderTest
+from emporium.lab.cluster.local import LocalCluster
+
+Progress = Callable[[str], None]
+
+OFF, SERVER, FRONTEND = "off", "server", "frontend"
+MODES = (OFF, SERVER, FRONTEND)
+SEARCH, LOOK_UP, BUY = "search", "lookup", "buy"
+OPERATIONS = {
+    SEARCH: {"get": [f"/search?topic={topic}" for topic in systems_under_test.TOPICS]},
+    LOOK_UP: {"get": [f"/lookup?item_number={book}" for book in systems_under_test.BOOKS]},
+    BUY: {"get": [f"/buy?item_number={book}" for book in systems_under_test.BOOKS]},
+}
+BARE = "bare"
+PORTIONS = 4
+WARM = 10
+LEAST_ROUNDS = 10
+ROUNDS_SHARE = 5  # requests for each measured lifetime of a copy
+
+
+@dataclass(frozen=True, slots=True)
+class Cell:
+    """Mean response times of one operation in ms: for the client, and by tier."""
+
+    operation: str
+    mode: str
+    clients: int
+    client_ms: float
+    tiers_ms: dict[str, float]
+    failed: int
+
+
+@dataclass(frozen=True, slots=True)
+class CopyLifetime:
+    """Medians in ms: a lookup that a copy can answer, the buy that invalidates the copy, the lookup
+    after it. The shares are those of lookups that a copy answered."""
+
+    mode: str
+    before_ms: float
+    buy_ms: float
+    after_ms: float
+    before_copies: float
+    after_copies: float
+
+
+@dataclass(frozen=True, slots=True)
+class Evaluation:
+    """All results. `bare_ms` is the mean response time of the bare endpoint by number of
+    clients."""
+
+    machine: dict[str, str]
+    requests: int
+    clients: tuple[int, ...]
+    bare_ms: dict[int, float]
+    cells: tuple[Cell, ...]
+    lifetimes: tuple[CopyLifetime, ...]
+
+    @property
+    def unit_ms(self) -> float:
+        """The unit of all ratios: the bare endpoint with the fewest clients."""
+        return self.bare_ms[min(self.clients)]
+
+    def cell(self, operation: str, mode: str, clients: int) -> Cell:
+        """One cell. Raises KeyError."""
+        for cell in self.cells:
+            if (cell.operation, cell.mode, cell.clients) == (operation, mode, clients):
+                return cell
+        raise KeyError((operation, mode, clients))
+
+    def lifetime(self, mode: str) -> CopyLifetime:
+        """The lifetime of a copy in one mode. Raises KeyError."""
+        return {lifetime.mode: lifetime for lifetime in self.lifetimes}[mode]
+
+
+def evaluate(clients: Sequence[int], requests: int, progress: Progress) -> Evaluation:
+    """Measure everything. Raises LocalError."""
+    progress("Starting a bare endpoint and three stores")
+    with systems_under_test.all_of(
+        systems_under_test.bare_endpoint(), *(systems_under_test.store(3, mode) for mode in MODES)
+    ) as (
+        bare,
+        *stores,
+    ):
+        clusters = dict(zip(MODES, stores, strict=True))
+        bare_ms: dict[int, float] = {}
+        cells: list[Cell] = []
+        for count in clients:
+            for operation in OPERATIONS:
+                progress(f"  {operation}, {count} at a time")
+                found = _operation(bare, clusters, operation, count, requests)
+                if operation == LOOK_UP:
+                    bare_ms[count] = _mean_ms(found[BARE])
+                cells += [_cell(operation, mode, count, found[mode]) for mode in MODES]
+        progress("  the lifetime of a copy")
+        lifetimes = _lifetimes(clusters, max(LEAST_ROUNDS, requests // ROUNDS_SHARE))
+    return Evaluation(
+        systems_under_test.machine(),
+        requests,
+        tuple(clients),
+        bare_ms,
+        tuple(cells),
+        tuple(lifetimes),
+    )
+
+
+def _address(cluster: LocalCluster) -> str:
+    return systems_under_test.frontends_of(cluster)[0]
+
+
+def _operation(
+    bare: str, clusters: dict[str, LocalCluster], operation: str, clients: int, requests: int
+) -> dict[str, list[Sample]]:
+    requested = OPERATIONS[operation]
+    systems = [SystemUnderTest(mode, _address(clusters[mode]), requested) for mode in MODES]
+    if operation == LOOK_UP:
+        systems.append(SystemUnderTest(BARE, bare, {"get": [LOOKUP]}))
+    portion = math.ceil(requests / PORTIONS)
+    found: dict[str, list[Sample]] = {system.name: [] for system in systems}
+    for _ in range(PORTIONS):
+        for system in systems:
+            options: dict[str, Any] = {"requests": portion, "warm": WARM, "timings": True}
+            found[system.name].append(systems_under_test.measure(system, clients, **options))
+    return found
+
+
+def _mean_ms(samples: Sequence[Sample]) -> float:
+    return statistics.fmean(each for sample in samples for each in sample.latencies_ms)
+
+
+def _cell(operation: str, mode: str, clients: int, samples: Sequence[Sample]) -> Cell:
+    headers = [header for sample in samples for header in sample.timings]
+    failed = sum(sample.failed for sample in samples)
+    return Cell(operation, mode, clients, _mean_ms(samples), mean_by_tier(headers), failed)
+
+
+def _lifetimes(clusters: dict[str, LocalCluster], rounds: int) -> list[CopyLifetime]:
+    portion = math.ceil(rounds / PORTIONS)
+    results: dict[str, list[dict[str, Any]]] = {mode: [] for mode in clusters}
+    for _ in range(PORTIONS):
+        for mode, cluster in clusters.items():
+            task = {"mode": "cycle", "address": _address(cluster), "rounds": portion}
+            results[mode].append(systems_under_test.generate(task))
+    return [_lifetime(mode, portion * PORTIONS, parts) for mode, parts in results.items()]
+
+
+def _lifetime(mode: str, rounds: int, parts: Sequence[dict[str, Any]]) -> CopyLifetime:
+    def median_ms(name: str) -> float:
+        return float(statistics.median(ms for part in parts for ms in part["latencies_ms"][name]))
+
+    def share(name: str) -> float:
+        return sum(int(part["copies"][name]) for part in parts) / rounds
+
+    return CopyLifetime(
+        mode, median_ms("hit"), median_ms("buy"), median_ms("after"), share("hit"), share("after")
+    )

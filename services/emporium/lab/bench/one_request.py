@@ -1,0 +1,71 @@
+"""What metrics, and traces that are off, cost a request.
+
+The request goes to the bare endpoint, in this process and without a socket. A real one does more,
+so that the shares are smaller there. Rounds with and without each part take turns.
+"""
+
+from __future__ import annotations
+
+import statistics
+import time
+from typing import TYPE_CHECKING, Any, Final
+
+from werkzeug.test import create_environ
+
+from emporium.http.application import TRACE_FORM, Traced
+from emporium.lab.bench.bare_app import create_app
+from emporium.lab.bench.measuring import Aim
+from emporium.lab.bench.scale import ScaleFigure
+from emporium.ops.telemetry.metrics import FrontendMetrics
+
+if TYPE_CHECKING:
+    from _typeshed.wsgi import WSGIApplication, WSGIEnvironment
+
+ROUNDS, REQUESTS = 1_001, 40
+WHOLE: Final = "a request"
+SHARE: Final = Aim(3.0, "<= 3 %", most=True)
+
+
+class Untraced(Traced):
+    """Without the code for traces."""
+
+    def identify(self, environ: WSGIEnvironment) -> tuple[str, str]:
+        """Every request begins its own trace."""
+        trace_id = environ.get("HTTP_X_REQUEST_ID", "")
+        if not TRACE_FORM.fullmatch(trace_id):
+            trace_id = f"{self._prefix}-{next(self._numbers)}"
+        return trace_id, trace_id
+
+
+def measure() -> list[ScaleFigure]:
+    """The processor time of a request, and the parts of it."""
+    app, metrics = create_app().wsgi_app, FrontendMetrics(0)
+    systems: dict[str, WSGIApplication] = {
+        WHOLE: Traced(app, metrics, lambda _: None),
+        "metrics": Traced(app, None, lambda _: None),
+        "traces that are off": Untraced(app, metrics, lambda _: None),
+    }
+    rounds = []
+    for number in range(ROUNDS):
+        order = list(systems)[:: -1 if number % 2 else 1]
+        rounds.append({name: _took_us(systems[name]) for name in order})
+    whole = statistics.median(each[WHOLE] for each in rounds)
+    found = [ScaleFigure(WHOLE, whole, "µs")]
+    for name in list(systems)[1:]:
+        part = statistics.median(each[WHOLE] - each[name] for each in rounds)
+        found.append(ScaleFigure(f"of it, {name}", part, "µs"))
+        found.append(ScaleFigure("", part / whole * 100, "%", SHARE if "traces" in name else None))
+    return found
+
+
+def _start_response(_status: str, _headers: list[tuple[str, str]], _error: Any = None) -> Any:
+    """Nobody waits for the answer."""
+
+
+def _took_us(app: WSGIApplication) -> float:
+    """The processor time of one request, in µs: the mean of a round."""
+    environ = create_environ("/lookup")
+    began = time.thread_time()
+    for _ in range(REQUESTS):
+        app(environ.copy(), _start_response)
+    return (time.thread_time() - began) / REQUESTS * 1e6

@@ -1,0 +1,130 @@
+"""The overload curve: how many purchases a second a store sells to 1 to 512 clients, how many
+requests it refuses, and how long the slowest wait.
+
+All points are measured in turn on one store, round by round, so that a slow moment of the machine
+affects all. The goodput of each point is compared with that of the best one.
+"""
+
+from __future__ import annotations
+
+import statistics
+from collections.abc import Callable
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import Any
+
+from emporium.lab.bench import systems_under_test
+from emporium.lab.bench.measuring import Aim
+from emporium.lab.bench.systems_under_test import GENERATOR_OF_MANY, generate
+from emporium.lab.report import plots
+from emporium.lab.workload.latencies import percentile
+from emporium.local.errors import LocalError
+
+CLIENTS = (1, 4, 9, 32, 128, 512)
+WARM_S, POINT_S = 3.0, 4.0  # longer than a request may wait, so that each point is a steady state
+ROUNDS, QUICK_ROUNDS = 5, 2
+PLOT = "overload.svg"
+AIM = Aim(0.9, ">= 0.9x of the peak")
+REFUSED = "503"
+
+
+@dataclass(frozen=True, slots=True)
+class LoadPoint:
+    """The store under `clients` clients. `goodput`: purchases a second; `ratio`: the same over that
+    of the best point; `refused`: the share of all answers; `generator`: the part of a core that the
+    load generator took. Near 1 it would be what limits."""
+
+    clients: int
+    goodput: float
+    ratio: float
+    refused: float
+    failed: int
+    median_ms: float
+    p99_ms: float
+    generator: float
+
+    @property
+    def verdict(self) -> str:
+        """The aim of the last point."""
+        return AIM.verdict(self.ratio) if self.clients == CLIENTS[-1] else ""
+
+    def to_json(self) -> dict[str, Any]:
+        """The point for programs."""
+        return asdict(self) | {"aim": self.verdict}
+
+
+def measure(rounds: int, progress: Callable[[str], None]) -> list[LoadPoint]:
+    """The curve of a fresh store of 3 replicas with one frontend: 45 s for each round. Raises
+    LocalError."""
+    progress("Overload: starting a store")
+    answers: dict[int, list[dict[str, Any]]] = {clients: [] for clients in CLIENTS}
+    with systems_under_test.store(3, "off") as cluster:
+        address = systems_under_test.frontends_of(cluster)[0]
+        for number in range(rounds):
+            for clients in CLIENTS:
+                task = {
+                    "address": address,
+                    "requests_of": {"buy": systems_under_test.BOOKS},
+                    "clients": clients,
+                    "seconds": POINT_S,
+                    "warm": WARM_S,
+                }
+                found = generate(task, GENERATOR_OF_MANY)
+                answers[clients].append(found)
+                sold = len(found["latencies_ms"]) / found["seconds"]
+                progress(f"  round {number + 1} of {rounds}, {clients} at a time: {sold:.0f}/s")
+    return curve(answers)
+
+
+def curve(answers: dict[int, list[dict[str, Any]]]) -> list[LoadPoint]:
+    """The points of what the generator has counted in each round, by number of clients. Raises
+    LocalError when a point has no purchase at all."""
+    goodput = {
+        clients: statistics.median(len(one["latencies_ms"]) / one["seconds"] for one in found)
+        for clients, found in answers.items()
+    }
+    points = []
+    for clients, found in answers.items():
+        latencies = [each for one in found for each in one["latencies_ms"]]
+        if not latencies:
+            raise LocalError(f"nothing was sold to {clients} clients")
+        statuses = [one["statuses"] for one in found]
+        refused = sum(each.get(REFUSED, 0) for each in statuses)
+        answered = sum(sum(each.values()) for each in statuses)
+        points.append(
+            LoadPoint(
+                clients,
+                round(goodput[clients], 1),
+                round(goodput[clients] / max(goodput.values()), 3),
+                round(refused / answered, 4),
+                answered - refused - len(latencies),
+                round(percentile(latencies, 0.5), 1),
+                round(percentile(latencies, 0.99), 1),
+                round(statistics.fmean(one["cpu"] for one in found), 2),
+            )
+        )
+    return points
+
+
+def draw(points: list[LoadPoint], folder: Path) -> list[Path]:
+    """Write the plot. Raises LocalError without matplotlib."""
+    return plots.save({PLOT: lambda pyplot: _plot(pyplot, points)}, folder)
+
+
+def _plot(pyplot: Any, points: list[LoadPoint]) -> Any:
+    figure, axis = pyplot.subplots(figsize=(6, 3), layout="constrained")
+    clients = [point.clients for point in points]
+    axis.plot(clients, [100 * point.ratio for point in points], marker="o", label="goodput")
+    axis.plot(clients, [100 * point.refused for point in points], marker="x", label="refused")
+    axis.set_xscale("log", base=2)
+    axis.set_xticks(clients, [str(each) for each in clients])
+    axis.set_xlabel("clients")
+    axis.set_ylabel("% of the peak, % of all answers")
+    axis.set_ylim(0, 105)
+    times = axis.twinx()
+    times.plot(clients, [point.p99_ms for point in points], "k--", label="99th percentile")
+    times.set_ylabel("ms")
+    times.set_ylim(bottom=0)
+    handles = [*axis.get_legend_handles_labels()[0], *times.get_legend_handles_labels()[0]]
+    figure.legend(handles=handles, loc="outside upper center", ncols=3, frameon=False)
+    return figure

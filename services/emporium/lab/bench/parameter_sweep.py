@@ -1,0 +1,231 @@
+"""Response times over the probability of a trade, with and without a cache, and during failures.
+
+These are the experiments of the course designs 002 to 004. The stores run side by side, and the
+customers visit them in turns (A B A B), so that a slow moment of the machine affects all. Then
+order replicas of the first store are killed and started again while customers buy. With one try for
+each request, the customers notice every failure that the store doesn't hide.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import random
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, ExitStack
+from dataclasses import dataclass, field, replace
+
+from emporium.admin.digests import Digest
+from emporium.admin.findings import Finding
+from emporium.admin.orders_files import compare_orders_files
+from emporium.lab.bench import failover
+from emporium.lab.bench.systems_under_test import machine
+from emporium.lab.checkers.conservation import replicas_equal
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.cluster.port import DeadlinePassedError, wait_until
+from emporium.lab.report.customers import CustomerReport
+from emporium.lab.workload import customers
+from emporium.lab.workload.customers import CustomerSettings
+
+Progress = Callable[[str], None]
+
+NONE, RANDOM, LEADER = "none", "random", "leader"
+KILLS = (NONE, RANDOM, LEADER)
+COUNTS = {"frontend": 1, "catalog": 3, "order": 3}
+RUNNING = "as it runs"
+"""The name of the cache setting of a store that isn't the experiment's own."""
+TURNS = 4
+SHORTEST_S, LONGEST_S = 0.5, 2.0  # of a replica's absence
+EQUAL_S = 30.0
+KILL_PAUSE_S = 0.01  # of each customer, while replicas are killed
+KILL_P = 0.5
+SPARE_THREADS, MAX_THREADS = 16, 512
+
+
+@dataclass(frozen=True, slots=True)
+class ParameterSweep:
+    """What to measure. `items` is the text of an items file with enough of each. `visits` has what
+    is the same for all customers."""
+
+    edition: str
+    items: str
+    visits: CustomerSettings
+    probabilities: Sequence[float] = (0.0, 0.2, 0.4, 0.6, 0.8)
+    caches: Sequence[str] = ("frontend", "off")
+    frontends: Sequence[str] = ()  # of a running store; none: fresh stores
+    kill: str = RANDOM
+    kills: int = 3
+    cache_items: int = 0  # copies that a cache may hold; 0: as the setting has it
+    orders_file: str = "orders.csv"  # that each order replica writes
+    modes: tuple[tuple[str, str], ...] = ()  # settings of the groups' modes
+    store_delay_ms: int = 0  # that each answer of a replica takes longer
+
+
+@dataclass(frozen=True, slots=True)
+class MeasuredPoint:
+    """All customers of one probability and one cache setting."""
+
+    cache: str
+    p: float
+    report: CustomerReport
+
+
+@dataclass(frozen=True, slots=True)
+class ReplicaKill:
+    """One kill -9 of an order replica. Times are in seconds since the customers' start."""
+
+    name: str
+    led: bool
+    killed_s: float
+    healthy_s: float  # a voter again, and caught up
+
+
+@dataclass(slots=True)
+class ParameterSweepResult:
+    """All results. `replicas` says by cache setting whether the order replicas ended equal."""
+
+    asked: ParameterSweep
+    machine: Mapping[str, str] = field(default_factory=machine)
+    points: list[MeasuredPoint] = field(default_factory=list)
+    kills: list[ReplicaKill] = field(default_factory=list)
+    during_kills: CustomerReport | None = None
+    replicas: dict[str, Finding] = field(default_factory=dict)
+
+    @property
+    def reports(self) -> list[CustomerReport]:
+        """What all customers found, those during the kills last."""
+        found = [point.report for point in self.points]
+        return [*found, self.during_kills] if self.during_kills else found
+
+    @property
+    def good(self) -> bool:
+        """Whether all requests were answered, all orders verified, and the replicas equal."""
+        equal = all(finding.passed for finding in self.replicas.values())
+        return equal and all(report.good for report in self.reports)
+
+
+def measure(asked: ParameterSweep, progress: Progress) -> ParameterSweepResult:
+    """Do all experiments. Raises LocalError, StoreError and DeadlinePassedError."""
+    result = ParameterSweepResult(asked)
+    with ExitStack() as stack:
+        clusters: dict[str, LocalCluster] = {}
+        for cache in () if asked.frontends else asked.caches:
+            progress(f"Starting a store, edition {asked.edition}, cache mode {cache}")
+            clusters[cache] = stack.enter_context(_fresh(asked, cache))
+        frontends = {cache: cluster.frontends() for cache, cluster in clusters.items()}
+        for p in asked.probabilities:
+            points = _measure_in_turns(asked, p, frontends or {RUNNING: list(asked.frontends)})
+            for point in points:
+                lines = "; ".join(point.report.lines()[:3])
+                progress(f"  p = {p:.0%}, cache {point.cache}: {lines}")
+            result.points += points
+        if asked.kill != NONE:
+            _measure_kills(asked, next(iter(clusters.values())), result, progress)
+        for cache, cluster in clusters.items():
+            result.replicas[cache] = _compare_replicas(cluster, asked.orders_file)
+    return result
+
+
+def _measure_in_turns(
+    asked: ParameterSweep, p: float, frontends: Mapping[str, Sequence[str]]
+) -> list[MeasuredPoint]:
+    """The customers of one probability, divided into up to `TURNS` visits to each store."""
+    reports: dict[str, list[CustomerReport]] = {cache: [] for cache in frontends}
+    turns = min(TURNS, asked.visits.iterations)
+    for turn in range(turns):
+        iterations = (asked.visits.iterations + turn) // turns
+        seed = asked.visits.seed + turn
+        visits = replace(asked.visits, p=p, iterations=iterations, seed=seed)
+        for cache, urls in frontends.items():
+            reports[cache].append(customers.run(urls, visits))
+    return [
+        MeasuredPoint(cache, p, CustomerReport.merged(found, sum(each.seconds for each in found)))
+        for cache, found in reports.items()
+    ]
+
+
+def _fresh(asked: ParameterSweep, cache: str) -> AbstractContextManager[LocalCluster]:
+    sizes = {"CACHE_ITEMS": asked.cache_items, "STORE_DELAY_MS": asked.store_delay_ms}
+    if asked.store_delay_ms:  # each delayed request holds a thread; a queued one would time out
+        sizes["THREADS"] = min(asked.visits.clients + SPARE_THREADS, MAX_THREADS)
+    return LocalCluster.fresh(
+        COUNTS,
+        items=asked.items,
+        edition=asked.edition,
+        cache_mode=cache,
+        faults=False,
+        settings=(*asked.modes, *((name, str(size)) for name, size in sizes.items() if size)),
+    )
+
+
+def _measure_kills(
+    asked: ParameterSweep,
+    cluster: LocalCluster,
+    result: ParameterSweepResult,
+    progress: Progress,
+) -> None:
+    kills: list[ReplicaKill] = []
+    visits = replace(asked.visits, p=KILL_P, pause_s=KILL_PAUSE_S)
+    report = customers.run(
+        cluster.frontends(),
+        visits,
+        meanwhile=lambda: kills.extend(kill_replicas(cluster, asked, progress)),
+    )
+    result.during_kills = report
+    result.kills = [
+        replace(
+            kill, killed_s=kill.killed_s - report.began, healthy_s=kill.healthy_s - report.began
+        )
+        for kill in kills
+    ]
+    progress(f"  during the kills: {'; '.join(report.lines()[:3])}")
+
+
+def kill_replicas(
+    cluster: LocalCluster, asked: ParameterSweep, progress: Progress
+) -> Iterator[ReplicaKill]:
+    """Kill order replicas, one at a time, and start each again. Random ones come in rounds, so that
+    each is killed once, the leader too, before any is killed twice. Times are those of the
+    monotonic clock. Raises DeadlinePassedError and LocalError."""
+    chance = random.Random(asked.visits.seed)
+    names = [replica.name for replica in cluster.replicas("order")]
+    left: list[str] = []
+    for number in range(1, asked.kills + 1):
+        failover.wait_healthy(cluster)
+        leader = failover.primary(cluster, "order")
+        left = left or chance.sample(names, len(names))
+        victim = leader if asked.kill == LEADER else left.pop()
+        killed = time.monotonic()
+        cluster.kill(victim)
+        time.sleep(chance.uniform(SHORTEST_S, LONGEST_S))
+        failover.bring_back(cluster, victim)
+        wait_until(
+            lambda: all(replica.healthy for replica in cluster.replicas("order")),
+            failover.HEALTHY_S,
+            f"{victim} is a voter again",
+        )
+        kill = ReplicaKill(victim, victim == leader, killed, time.monotonic())
+        led = ", the leader," if kill.led else ""
+        absent_s = kill.healthy_s - killed
+        progress(f"  kill {number} of {asked.kills}: {victim}{led} is back after {absent_s:.1f} s")
+        yield kill
+
+
+def _compare_replicas(cluster: LocalCluster, file: str) -> Finding:
+    """Whether all order replicas have the same orders in memory and in their files, once they had
+    time to become equal."""
+    found: list[Digest] = []
+    names = [replica.name for replica in cluster.replicas("order")]
+
+    def equal() -> bool:
+        found[:] = [Digest.of(name, "order", cluster.digest(name)) for name in names]
+        return replicas_equal(found).passed
+
+    with contextlib.suppress(DeadlinePassedError):  # the finding names the difference
+        wait_until(equal, EQUAL_S, "the order replicas are equal")
+    finding = replicas_equal(found)
+    if not finding.passed:
+        return finding
+    [files] = compare_orders_files(cluster.folder, names, file, running=True)
+    detail = f"{file} with {found[0].length} orders is {files.detail}"
+    return replace(files, detail=detail)

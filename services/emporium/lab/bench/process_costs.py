@@ -1,0 +1,141 @@
+"""What a purchase costs in each process: CPU time, steps, events, syncs, and waits of threads.
+
+CPU time is measured rather than seconds, because it depends far less on what else the machine does.
+What the store does without a purchase (heartbeats) is measured first and taken off. The steps come
+from the processes' own metrics, the rest from Linux's /proc.
+"""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Callable
+from dataclasses import asdict, astuple, dataclass
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from emporium.client.addresses import direct_request
+from emporium.lab.bench import systems_under_test
+from emporium.lab.bench.systems_under_test import SystemUnderTest
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.errors import LocalError
+
+CLIENTS = (1, 9)
+IDLE_S = 5.0
+WARM_BUYS = 300
+TOTAL = "all"
+_PROC = Path("/proc")
+_WAITS = re.compile(r"^voluntary_ctxt_switches:\s+(\d+)", re.MULTILINE)
+_METRICS = (
+    "emporium_step_seconds_count",
+    "emporium_step_events_sum",
+    "emporium_journal_sync_seconds_count",
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Usage:
+    """What a process has used since its start, or for one purchase."""
+
+    cpu_ms: float = 0.0
+    waits: float = 0.0  # how often one of its threads has waited
+    steps: float = 0.0
+    events: float = 0.0  # messages, requests and answers that the steps took
+    syncs: float = 0.0
+
+    def less(self, other: Usage, times: float = 1.0) -> Usage:
+        """The difference to `times` the other."""
+        return Usage(*(a - times * b for a, b in zip(astuple(self), astuple(other), strict=True)))
+
+    def over(self, count: float) -> Usage:
+        """The share of one out of `count`."""
+        return Usage(*(each / count for each in astuple(self)))
+
+
+@dataclass(frozen=True, slots=True)
+class ProcessCost:
+    """The cost of one purchase in `process`, with so many clients at a time."""
+
+    process: str
+    clients: int
+    usage: Usage
+
+    def to_json(self) -> dict[str, Any]:
+        """The cost for programs."""
+        used = {name: round(value, 3) for name, value in asdict(self.usage).items()}
+        return {"process": self.process, "clients": self.clients, **used}
+
+
+def measure(buys: int, progress: Callable[[str], None]) -> list[ProcessCost]:
+    """The costs in a fresh store of 3 replicas, by number of clients. Raises LocalError."""
+    if not (_PROC / "self/schedstat").exists():
+        raise LocalError("the cost by process needs Linux's /proc with schedstat")
+    progress("Cost of a buy: starting a store")
+    found = []
+    with systems_under_test.store(3, "off") as cluster:
+        address = systems_under_test.frontends_of(cluster)[0]
+        store = SystemUnderTest("store", address, {"buy": systems_under_test.BOOKS})
+        systems_under_test.measure(store, max(CLIENTS), requests=WARM_BUYS)
+        idle, seconds = during(cluster, lambda: time.sleep(IDLE_S))
+        idle = {name: usage.over(seconds) for name, usage in idle.items()}
+        for clients in CLIENTS:
+            progress(f"  {buys} buys, {clients} at a time")
+            buy = partial(systems_under_test.measure, store, clients, requests=buys)
+            used, seconds = during(cluster, buy)
+            for name, usage in used.items():
+                cost = usage.less(idle[name], seconds).over(buys)
+                found.append(ProcessCost(name, clients, cost))
+    return found
+
+
+def total(costs: list[ProcessCost], clients: int) -> ProcessCost:
+    """All processes together."""
+    rows = [astuple(cost.usage) for cost in costs if cost.clients == clients]
+    return ProcessCost(TOTAL, clients, Usage(*map(sum, zip(*rows, strict=True))))
+
+
+def during(cluster: LocalCluster, work: Callable[[], object]) -> tuple[dict[str, Usage], float]:
+    """What each process uses while `work` is done, and the seconds that it takes."""
+    members = [(each.name, each.pid, each.health) for each in cluster.members()]
+    before, began = {name: _usage(pid, health) for name, pid, health in members}, time.monotonic()
+    work()
+    seconds = time.monotonic() - began
+    return {name: _usage(pid, port).less(before[name]) for name, pid, port in members}, seconds
+
+
+def _usage(leader: int, health: str) -> Usage:
+    """Of the process group of `leader`: gunicorn's master and its worker."""
+    cpu_ns = waits = 0
+    for task in _tasks(leader):
+        try:
+            cpu_ns += int((task / "schedstat").read_text("ascii").split()[0])
+            found = _WAITS.search((task / "status").read_text("utf-8", "replace"))
+        except OSError:  # the thread has ended
+            continue
+        waits += int(found[1]) if found else 0
+    return Usage(cpu_ns / 1e6, waits, *_metrics(health))
+
+
+def _tasks(leader: int) -> list[Path]:
+    """The threads of a process group."""
+    found: list[Path] = []
+    for process in _PROC.glob("[0-9]*"):
+        try:
+            stat = (process / "stat").read_text("utf-8", "replace")
+            if int(stat.rpartition(")")[2].split()[2]) == leader:
+                found += (process / "task").iterdir()
+        except OSError:
+            continue
+    return found
+
+
+def _metrics(health: str) -> list[float]:
+    """Steps, events and syncs so far."""
+    answer = direct_request("GET", f"http://{health}/metrics", timeout=10)
+    answer.raise_for_status()
+    lines = answer.text.splitlines()
+    return [
+        sum(float(line.rpartition(" ")[2]) for line in lines if line.startswith(f"{name}{{"))
+        for name in _METRICS
+    ]

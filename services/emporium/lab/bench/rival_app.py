@@ -1,0 +1,92 @@
+"""What a shop would be without Emporium: Flask over PostgreSQL and Redis.
+
+`python -m emporium.lab.bench.rival_app` serves the two calls that are compared, with the options of
+every role: an item, from Redis or else from the database, and a purchase, which is one transaction
+with the client's request id as a unique key.
+"""
+
+from __future__ import annotations
+
+import importlib
+import json
+import os
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from flask import Flask, Response, request
+
+from emporium.lab.bench.bare_app import BareServer
+from emporium.ops.config import settings
+
+CONNECTIONS = 32
+DATABASE, CACHE = "RIVAL_DATABASE", "RIVAL_CACHE"  # the environment: a DSN, and a port
+TAKE = "UPDATE items SET stock = stock - %s WHERE item = %s AND stock >= %s"
+RECORD = """INSERT INTO orders (item, quantity, request_id) VALUES (%s, %s, %s)
+    ON CONFLICT (request_id) DO NOTHING RETURNING number"""
+
+
+def create_app() -> Flask:
+    """The app over the database and the cache that the environment names."""
+    pool = importlib.import_module("psycopg2.pool")
+    # psycopg2 closes every returned connection above the minimum, so the pool has a fixed size.
+    connections = pool.ThreadedConnectionPool(CONNECTIONS, CONNECTIONS, os.environ[DATABASE])
+    cache = importlib.import_module("redis").Redis(port=int(os.environ[CACHE]))
+    app = Flask(__name__, static_folder=None)
+
+    @contextmanager
+    def transaction() -> Iterator[Any]:
+        connection = connections.getconn()
+        try:
+            with connection, connection.cursor() as cursor:
+                yield cursor
+        finally:
+            connections.putconn(connection)
+
+    @app.get("/v1/items/<item>")
+    def look_up(item: str) -> Response:
+        copy = cache.get(item)
+        if copy is None:
+            with transaction() as cursor:
+                cursor.execute("SELECT title, stock FROM items WHERE item = %s", (item,))
+                title, stock = cursor.fetchone()
+            copy = json.dumps({"item": item, "title": title, "stock": stock})
+            cache.set(item, copy)
+        return Response(copy, content_type="application/json")
+
+    @app.post("/v1/orders")
+    def place_order() -> tuple[dict[str, Any], int]:
+        wanted, request_id = request.get_json(), request.headers["Idempotency-Key"]
+        item, quantity = wanted["item"], wanted["quantity"]
+        with transaction() as cursor:
+            cursor.execute(TAKE, (quantity, item, quantity))
+            if not cursor.rowcount:
+                return {"detail": "out of stock"}, 409
+            cursor.execute(RECORD, (item, quantity, request_id))
+            row = cursor.fetchone()
+            if row is None:
+                cursor.connection.rollback()
+                return {"detail": "recorded before"}, 200
+        cache.delete(item)
+        return {"number": row[0], "item": item, "request_id": request_id}, 201
+
+    return app
+
+
+class RivalServer(BareServer):
+    """The server of the bare endpoint, with this app."""
+
+    def load(self) -> Any:
+        """Make the app, in the worker."""
+        return create_app()
+
+
+def main() -> int:
+    """Serve until a signal stops it."""
+    RivalServer(settings.read(dict(os.environ), "client")).run()
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,190 @@
+"""A purchase here and in a shop of PostgreSQL and Redis, side by side in one run.
+
+The rival has what this store promises: three PostgreSQL nodes, of which the primary answers when
+one standby has the purchase on its disk as well, and a Redis with copies of the items. Both are the
+system's programs; `emporium bench rivals` says what to install.
+"""
+
+from __future__ import annotations
+
+import importlib.util
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from http import HTTPStatus
+from pathlib import Path
+
+from emporium.lab.bench import systems_under_test, throughput
+from emporium.lab.bench.measuring import Aim
+from emporium.lab.bench.rival_app import CACHE, DATABASE
+from emporium.lab.bench.systems_under_test import SystemUnderTest
+from emporium.lab.bench.throughput import BARE, BUYS, LOOKUPS, Effort, Figure
+from emporium.local.errors import LocalError
+from emporium.local.layout import HOST
+from emporium.local.ports import free_base
+from emporium.local.readiness import POLL_S, get_json
+
+AIMS = {1: Aim(0.7, ">= 0.7x"), 9: Aim(1.0, ">= 1x"), 32: Aim(1.0, ">= 1x")}
+"""By number of clients."""
+OURS, THEIRS, ONE = "store, 3 replicas", "PostgreSQL x3 + Redis", "PostgreSQL x1 + Redis"
+START_S = 30.0
+WARM_BUYS = 600  # until then files grow, and a sync takes longer
+SCHEMA = """
+CREATE TABLE items (item text PRIMARY KEY, title text, stock int);
+CREATE TABLE orders (number bigserial PRIMARY KEY, item text, quantity int,
+    request_id text UNIQUE, committed_at timestamptz DEFAULT now());
+INSERT INTO items SELECT n::text, 'a book', 9000000 FROM generate_series(1, 7) n;
+"""
+STANDBYS = ("s1", "s2")
+
+
+def programs() -> Path:
+    """The folder of PostgreSQL's programs. Raises LocalError that says what is missing."""
+    found = sorted(Path("/usr/lib/postgresql").glob("*/bin/initdb"), key=_version)
+    initdb = found[-1] if found else Path(shutil.which("initdb") or "")
+    missing = [] if initdb.name else ["postgresql"]
+    missing += [] if shutil.which("redis-server") else ["redis-server"]
+    if missing:
+        raise LocalError(
+            f"the comparison needs {' and '.join(missing)}",
+            f"on Debian and Ubuntu: apt-get install {' '.join(missing)}",
+        )
+    if not all(map(importlib.util.find_spec, ("psycopg2", "redis"))):
+        raise LocalError("the comparison needs psycopg2 and redis", "`make bench-rivals` has them")
+    return initdb.parent
+
+
+def _version(program: Path) -> float:
+    return float(program.parts[-3])
+
+
+class Nodes:
+    """PostgreSQL nodes in a temporary folder, on loopback. PostgreSQL refuses to run as root: there
+    its own user runs it."""
+
+    def __init__(self, folder: Path, bin_dir: Path) -> None:
+        """No node runs."""
+        self._folder, self._bin = folder, bin_dir
+        self._user = "postgres" if os.geteuid() == 0 else None
+        if self._user:
+            shutil.chown(folder, self._user)
+
+    def run(self, program: str, *words: str) -> None:
+        """Run one of PostgreSQL's programs to its end. Raises LocalError."""
+        done = subprocess.run(
+            [self._bin / program, *words],
+            user=self._user,
+            cwd=self._folder,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,  # no pipe: a started server would keep it
+            stderr=subprocess.DEVNULL,
+            check=False,
+        )
+        if done.returncode:
+            raise LocalError(f"{program} failed with exit code {done.returncode}")
+
+    def start(self, name: str, port: int) -> None:
+        """Start a node."""
+        options = f"-p {port} -c listen_addresses={HOST} -c unix_socket_directories={self._folder}"
+        log = str(self._folder / f"{name}.log")
+        self.run("pg_ctl", "-w", "-D", name, "-l", log, "-o", options, "start")
+
+    def stop(self, name: str) -> None:
+        """Stop a node."""
+        self.run("pg_ctl", "-D", name, "-m", "immediate", "stop")
+
+    def query(self, port: int, text: str) -> None:
+        """Run statements on a node."""
+        self.run("psql", "-q", "-v", "ON_ERROR_STOP=1", "-c", text, self.address(port))
+
+    def address(self, port: int) -> str:
+        """The connection string of a node."""
+        user = self._user or "postgres"
+        return f"host={HOST} port={port} user={user} dbname=postgres"
+
+    @contextmanager
+    def group(self, name: str, standbys: tuple[str, ...]) -> Iterator[str]:
+        """Run a primary with standbys, of which one has to confirm each commit. Yields the
+        connection string."""
+        base = free_base(HOST, tuple(range(1 + len(standbys))))
+        with ExitStack() as stack:
+            self.run("initdb", "-A", "trust", "-U", self._user or "postgres", "-D", name)
+            self.start(name, base)
+            stack.callback(self.stop, name)
+            self.query(base, SCHEMA)
+            for port, standby in enumerate(standbys, base + 1):
+                source = f"{self.address(base)} application_name={standby}"
+                self.run("pg_basebackup", "-D", standby, "-R", "-X", "stream", "-d", source)
+                self.start(standby, port)
+                stack.callback(self.stop, standby)
+            if standbys:
+                names = f"ANY 1 ({', '.join(standbys)})"
+                self.query(base, f"ALTER SYSTEM SET synchronous_standby_names = '{names}'")
+                self.query(base, "SELECT pg_reload_conf()")
+            yield self.address(base)
+
+
+@contextmanager
+def _process(*command: str, **settings: str) -> Iterator[None]:
+    """Run a process of the comparison."""
+    environment = systems_under_test.environment() | settings
+    process = subprocess.Popen(
+        command,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        start_new_session=True,  # gunicorn acts on a hangup even under nohup
+    )
+    try:
+        yield
+    finally:
+        process.terminate()
+        process.wait()
+
+
+@contextmanager
+def _shop(database: str, cache: int) -> Iterator[str]:
+    """Run the rival's app. Yields its address."""
+    port = free_base(HOST, (0,))
+    served = {"EMPORIUM_ROLE": "client", "EMPORIUM_HOST": HOST, "EMPORIUM_PORT": str(port)}
+    command = (sys.executable, "-m", "emporium.lab.bench.rival_app")
+    with _process(*command, **served, **{DATABASE: database, CACHE: str(cache)}):
+        deadline = time.monotonic() + START_S
+        while get_json(HOST, port, "/v1/items/1")[0] != HTTPStatus.OK:
+            if time.monotonic() > deadline:
+                raise LocalError("the shop of PostgreSQL and Redis doesn't answer")
+            time.sleep(POLL_S)
+        yield f"{HOST}:{port}"
+
+
+def compare(effort: Effort, progress: Callable[[str], None]) -> Iterator[Figure]:
+    """Purchases here over those of the rivals, by number of clients. Raises LocalError."""
+    bin_dir = programs()
+    progress("Rivals: starting PostgreSQL, Redis, a bare endpoint and a store")
+    cache = free_base(HOST, (0,))
+    redis = ("redis-server", "--bind", HOST, "--port", str(cache), "--save", "")
+    with ExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="rivals-")))
+        nodes = Nodes(folder, bin_dir)
+        stack.enter_context(_process(*redis))
+        single = stack.enter_context(nodes.group("single", ()))
+        group = stack.enter_context(nodes.group("primary", STANDBYS))
+        systems = [
+            SystemUnderTest(BARE, stack.enter_context(systems_under_test.bare_endpoint()), LOOKUPS),
+            SystemUnderTest(ONE, stack.enter_context(_shop(single, cache)), BUYS),
+            SystemUnderTest(THEIRS, stack.enter_context(_shop(group, cache)), BUYS),
+        ]
+        store = stack.enter_context(systems_under_test.store(3, "frontend"))
+        systems.append(SystemUnderTest(OURS, systems_under_test.frontends_of(store)[0], BUYS))
+        for system in systems:
+            systems_under_test.measure(system, max(AIMS), requests=WARM_BUYS)
+        for clients, aim in AIMS.items():
+            samples = throughput.in_turn(systems, clients, effort, progress)
+            yield throughput.figure("buy", samples, (OURS, THEIRS), clients, aim)
+            yield throughput.figure("buy", samples, (OURS, ONE), clients)
+            yield throughput.figure("buy", samples, (THEIRS, BARE), clients)

@@ -1,0 +1,97 @@
+"""Writes the data folder of a store that has sold a lot, without selling it.
+
+The folder is that of a restored store: new groups begin at the first start. The sales are real:
+each has its hash, and both groups hold the same ones. So the table of all sales is made once, and
+copied for each replica.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from typing import Any, Final
+
+from emporium.catalog.state_machine import CatalogState, data_set
+from emporium.contracts.activity import InitialItem
+from emporium.contracts.roles import GROUPS
+from emporium.editions import find_edition
+from emporium.ledger.json_text import dump
+from emporium.ledger.sales import first_chain
+from emporium.local.folder import StoreFolder, write_json
+from emporium.order.state_machine import OrderState
+from emporium.storage.backup import Backup
+from emporium.storage.restore import place, write_rows
+from emporium.storage.row_table import RowsOfFile
+
+Progress = Callable[[str], None]
+
+REPLICAS: Final = 3
+ITEM: Final = "1"
+PRICE: Final = 1_000
+LEFT: Final = 9_000_000  # pieces of each item
+STAMP: Final = 1_700_000_000_000
+SHOWN: Final = 100_000
+SPREAD: Final = 2_654_435_761
+
+
+def write_sold_store(
+    folder: StoreFolder, sales: int, progress: Progress, items: Sequence[InitialItem] = ()
+) -> None:
+    """Make the folder of a bookstore with `sales` sales of one piece each. `items` are left
+    afterwards; without them, very many of each book. Raises OSError."""
+    folder.make()
+    items = items or [replace(each, stock=LEFT) for each in find_edition("bookstore").items]
+    data = data_set(
+        [replace(i, stock=i.stock + sales) if i.item == ITEM else i for i in items],
+    )
+    table = folder.root / "table"
+    write_rows(table, _rows(sales, first_chain(data), progress), _keys)
+    ledger = [sales, json.loads(RowsOfFile(table).text(sales) or "")[-2]]
+    heads = {
+        "catalog": _catalog_head(data, ledger),
+        "order": _changed(OrderState().head(), orders=ledger, pieces={ITEM: [sales, 0]}),
+    }
+    for role in GROUPS:
+        voters = tuple(range(REPLICAS))
+        backup = Backup(role, "", sales, 1, "", voters, sales, ledger[1], heads[role], STAMP)
+        for number in voters:
+            progress(f"  {role}-{number}")
+            replica = folder.replica(f"{role}-{number}")
+            replica.mkdir(parents=True)
+            place(replica, backup, table)
+    table.unlink()
+    store = {"edition": "bookstore", **dict.fromkeys(GROUPS, REPLICAS), "made": "by emporium bench"}
+    write_json(folder.store_file, store)
+
+
+def _changed(head: str, **fields: Any) -> str:
+    """A head with other fields."""
+    return dump(json.loads(head) | {"stamp": STAMP} | fields)
+
+
+def _catalog_head(data: str, ledger: list[Any]) -> str:
+    catalog = CatalogState()
+    catalog.start(data)
+    item = catalog.inventory.get(ITEM)
+    if item is not None:
+        catalog.inventory.buy(item, ledger[0])
+    return _changed(catalog.head(), sales=ledger)
+
+
+def _rows(sales: int, base: str, progress: Progress) -> Iterator[str]:
+    """The row of each sale, as `contracts.ledger.row_of` writes it."""
+    chain = base
+    for number in range(1, sales + 1):
+        random = f"{number * SPREAD % 2**72:018x}"
+        request_id = f"{STAMP + number:012x}7{random[:3]}8{random[3:]}"  # as clients make them
+        row = f'[{number},"{request_id}","{ITEM}",1,"buy",{PRICE},{STAMP}'
+        chain = first_chain(f"{chain}{row}]")
+        yield f'{row},"{chain}",0]'
+        if number % SHOWN == 0 or number == sales:
+            progress(f"  {number:,} of {sales:,} sales")
+
+
+def _keys(_previous: str, texts: Sequence[str]) -> list[str]:
+    """The request ids, without the check of the hashes that were just made."""
+    return [text.split('"', 2)[1] for text in texts]

@@ -1,0 +1,1 @@
+"""Checks of recorded histories: conservation and linearizability."""

@@ -1,0 +1,184 @@
+"""Checks of conservation: pure functions over digests, orders and a history.
+
+Each returns a `Finding`. Together they show that no purchase was lost, doubled or oversold (the
+README's promises 1, 3, 4 and 6). Their data is collected at rest: the load has stopped, and the
+replicas are equal.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+
+from emporium.admin.digests import Digest
+from emporium.admin.findings import Finding
+from emporium.client.orders import BUY, SELL, Order
+from emporium.lab.checkers.history import REFUSED, Operation
+
+SHOWN = 5
+"""Failures that a finding lists."""
+
+
+def _finding(name: str, wrong: Sequence[str], passed: str) -> Finding:
+    if not wrong:
+        return Finding(name, passed=True, detail=passed)
+    more = f"; and {len(wrong) - SHOWN} more" if len(wrong) > SHOWN else ""
+    return Finding(name, passed=False, detail="; ".join(wrong[:SHOWN]) + more)
+
+
+def numbers_without_gap(orders: Iterable[Order], length: int) -> Finding:
+    """Order numbers are 1 to n, each once, and n is the length of the ledger."""
+    counts = Counter(order.number for order in orders)
+    newest = max(counts, default=0)
+    wrong = [f"order {number} is missing" for number in range(1, newest + 1) if not counts[number]]
+    wrong += [f"order {n} is there {count} times" for n, count in counts.items() if count > 1]
+    wrong += [f"order number {number} is below 1" for number in counts if number < 1]
+    if newest != length:
+        wrong.append(f"the newest order is {newest}, the ledger has {length} sales")
+    return _finding("order numbers without gap", wrong, f"1 to {newest}")
+
+
+def one_order_per_request(orders: Iterable[Order]) -> Finding:
+    """No request id has two orders, so no client paid twice."""
+    counts = Counter(order.request_id for order in orders)
+    wrong = [f"request {name} has {count} orders" for name, count in counts.items() if count > 1]
+    return _finding("no duplicate order", wrong, f"{len(counts)} request ids")
+
+
+def acknowledged_are_there(orders: Iterable[Order], history: Iterable[Operation]) -> Finding:
+    """Every acknowledged purchase is an order with the same fields; no refused one is an order."""
+    by_request = {order.request_id: order for order in orders}
+    wrong, count = [], 0
+    for operation in history:
+        order = by_request.get(operation.request_id)
+        if operation.acknowledged:
+            count += 1
+            wrong += _contradictions(operation, order)
+        elif operation.kind in (BUY, SELL) and operation.outcome == REFUSED and order is not None:
+            wrong.append(f"refused {operation.request_id} is order {order.number}")
+    return _finding("no acknowledged purchase lost", wrong, f"{count} acknowledged, all there")
+
+
+def _contradictions(operation: Operation, order: Order | None) -> list[str]:
+    name = f"{operation.request_id} (order {operation.number or 'unnamed'})"
+    if order is None:
+        return [f"acknowledged {name} is lost"]
+    answer = (operation.number or order.number, operation.item, operation.quantity, operation.kind)
+    if answer != (order.number, order.item, order.quantity, order.side):
+        return [f"acknowledged {name} is {order}"]
+    return []
+
+
+def conserved(digests: Iterable[Digest], orders: Iterable[Order]) -> Finding:
+    """At every catalog replica initial + restocked + sold back - bought = stock, and the orders
+    have the same sums."""
+    bought, sold = _totals(orders)
+    wrong, count = [], 0
+    for digest in digests:
+        if digest.role != "catalog":
+            wrong += _order_errors(digest, bought, sold)
+            continue
+        count += 1
+        if not digest.inventory:
+            wrong.append(f"{digest.name} reports no inventory")
+        for item, counts in digest.inventory.items():
+            wrong += _item_errors(digest.name, item, counts, bought[item], sold[item])
+        wrong += [
+            f"{digest.name}: item {item} is ordered and unknown"
+            for item in bought
+            if item not in digest.inventory
+        ]
+    if not count:
+        wrong.append("no catalog replica reports its state")
+    return _finding("conservation", wrong, f"holds at {count} replicas and against the orders")
+
+
+def _order_errors(digest: Digest, bought: Counter[str], sold: Counter[str]) -> list[str]:
+    """Differences between the sums of an order replica, where it reports them, and the orders."""
+    if not digest.inventory:
+        return []
+    items = sorted({*digest.inventory, *bought, *sold})
+    sums = [digest.inventory.get(item, {}) for item in items]
+    return [
+        f"{digest.name}, item {item}: sums {dict(own)}, orders {bought[item]} and {sold[item]}"
+        for item, own in zip(items, sums, strict=True)
+        if (own.get("bought", 0), own.get("sold_back", 0)) != (bought[item], sold[item])
+    ]
+
+
+def _totals(orders: Iterable[Order]) -> tuple[Counter[str], Counter[str]]:
+    bought: Counter[str] = Counter()
+    sold: Counter[str] = Counter()
+    for order in orders:
+        (bought if order.side == BUY else sold)[order.item] += order.quantity
+    return bought, sold
+
+
+def _item_errors(
+    name: str, item: str, counts: Mapping[str, int], bought: int, sold: int
+) -> list[str]:
+    wrong = []
+    expected = counts["initial"] + counts["restocked"] + counts["sold_back"] - counts["bought"]
+    if counts["stock"] != expected:
+        wrong.append(f"{name}, item {item}: stock {counts['stock']}, expected {expected}")
+    if counts["bought"] != bought or counts["sold_back"] != sold:
+        wrong.append(
+            f"{name}, item {item}: bought {counts['bought']} and sold back {counts['sold_back']},"
+            f" and {bought} and {sold} by the orders"
+        )
+    return wrong
+
+
+def nothing_oversold(digests: Iterable[Digest], orders: Iterable[Order]) -> Finding:
+    """No stock is below zero, now or, where nothing was restocked, after any order."""
+    wrong, inventory = [], {}
+    for digest in digests:
+        if digest.role == "catalog":
+            inventory = dict(digest.inventory)
+            for item, counts in digest.inventory.items():
+                if counts["stock"] < 0:
+                    wrong.append(f"{digest.name}, item {item}: stock {counts['stock']}")
+    stock = {item: each["initial"] + each["restocked"] for item, each in inventory.items()}
+    for order in sorted(orders, key=lambda order: order.number):
+        change = -order.quantity if order.side == BUY else order.quantity
+        stock[order.item] = stock.get(order.item, 0) + change
+        if stock[order.item] < 0:
+            wrong.append(f"order {order.number} of item {order.item} leaves {stock[order.item]}")
+    return _finding("nothing oversold", wrong, f"{len(stock)} items")
+
+
+def replicas_equal(digests: Iterable[Digest]) -> Finding:
+    """Within a group applied index, digest and ledger are equal; both groups have the same
+    ledger."""
+    replicas = list(digests)
+    wrong = []
+    for role in sorted({digest.role for digest in replicas}):
+        group = [digest for digest in replicas if digest.role == role]
+        first = group[0]
+        for other in group[1:]:
+            for field in ("applied", "digest", "length", "chain"):
+                ours, theirs = getattr(first, field), getattr(other, field)
+                if ours != theirs:
+                    wrong.append(f"{field}: {first.name} {ours}, {other.name} {theirs}")
+    ledgers = {(digest.length, digest.chain) for digest in replicas if digest.length}
+    ledgers |= {
+        (0, "") for digest in replicas if not digest.length
+    }  # the chain starts with the first sale
+    if len(ledgers) > 1 and not wrong:
+        wrong.append(f"the groups' ledgers differ: {sorted(ledgers)}")
+    return _finding("replicas equal", wrong, f"{len(replicas)} replicas")
+
+
+def check_all(
+    digests: Sequence[Digest], orders: Sequence[Order], history: Sequence[Operation]
+) -> list[Finding]:
+    """All findings, in the order of the report."""
+    length = max((digest.length for digest in digests), default=0)
+    return [
+        replicas_equal(digests),
+        conserved(digests, orders),
+        nothing_oversold(digests, orders),
+        numbers_without_gap(orders, length),
+        one_order_per_request(orders),
+        acknowledged_are_there(orders, history),
+    ]

@@ -1,0 +1,345 @@
+"""A checker for linearizability of stock counters whose sales are numbered.
+
+Linearizability is local (Herlihy and Wing 1990, theorem 1), so every item is checked alone. The
+object is (stock, newest number): a sale needs a number above the newest and, when it is a buy,
+enough stock; a refusal needs too little stock; a read returns the stock; a restock adds. A purchase
+without an answer is resolved by its request id in the final order list first, so that every
+remaining outcome is known.
+
+**Theory of operation.** The order numbers give the order of all sales. So a search state consists
+of the number of sales that have happened, the restocks that have, and the open reads and refusals
+that haven't taken effect yet. Reads change nothing and take effect whenever the state fits. Events
+are processed in the order of time, and a search state moves only when an answer requires it
+(just-in-time linearization, Lowe 2017). Without restocks the smallest move dominates every other,
+so there is one search state, and the check is linear in the history. Restocks have no place in the
+order of sales and are searched for. An automatic restock is in no history: it is a move that is
+possible at any time at which its rule applies. A budget bounds the cost; an exceeded budget is a
+failure.
+
+A failure is a `Violation` with the shortest bad part that is soundly cut out: sales become part of
+the initial stock only when every remaining operation was called after their answers, and reads
+(which only constrain) are left out as long as the rest stays bad.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+
+from emporium.admin.digests import AutomaticRestock
+from emporium.client.orders import READ, RESTOCK, Order
+from emporium.lab.checkers.history import REFUSED, Operation
+from emporium.lab.checkers.item_histories import NEVER, HistorySorter, ItemHistory, Violation, delta
+
+DEFAULT_BUDGET = 5_000_000
+"""Steps of the search for one item; a history without restocks takes about ten per operation."""
+SHRINK_TRIES = 200
+
+
+# --- the search ---
+
+
+@dataclass(frozen=True, slots=True)
+class _SearchState:
+    """The number of sales done, the restocks done (as bits), the observations that are still open,
+    and the pieces of automatic restocks."""
+
+    sales: int
+    restocks: int
+    open: frozenset[int]
+    added: int = 0
+
+
+class _BudgetError(Exception):
+    """The search has taken too many steps."""
+
+
+class _Search:
+    """Processes the events of one item. `run` returns the operation that fits nowhere, or None."""
+
+    def __init__(self, item: ItemHistory, budget: int) -> None:
+        self._writes, self._restocks, self._observations = (
+            item.writes,
+            item.restocks,
+            item.observations,
+        )
+        self._automatic = item.automatic
+        self._budget = budget
+        self._levels = [item.stock]
+        for write in item.writes:
+            self._levels.append(self._levels[-1] + delta(write))
+        self._called_writes: set[int] = set()
+        self._called_restocks: list[int] = []
+        self._states: set[_SearchState] = {_SearchState(0, 0, frozenset())}
+
+    def run(self) -> Operation | None:
+        for _, is_return, kind, index in self._events():
+            if not is_return:
+                self._call(kind, index)
+                continue
+            moved: set[_SearchState] = set()
+            for state in self._states:
+                moved |= self._until_done(state, kind, index)
+            if not moved:
+                return self._operation(kind, index)
+            self._states = _minimal(moved)
+        return self._rest()
+
+    def _rest(self) -> Operation | None:
+        """A sale without an answer has still happened: it must fit after all other events."""
+        if not self._writes:
+            return None
+        last = len(self._writes) - 1
+        if any(self._until_done(state, "write", last) for state in self._states):
+            return None
+        return self._writes[last]
+
+    def _events(self) -> list[tuple[int, int, str, int]]:
+        events = []
+        groups = (
+            ("write", self._writes),
+            ("restock", self._restocks),
+            ("observation", self._observations),
+        )
+        for kind, operations in groups:
+            for index, operation in enumerate(operations):
+                events.append((operation.invoked, 0, kind, index))
+                if operation.returned is not None:
+                    events.append((operation.returned, 1, kind, index))
+        events.sort()  # calls before answers of the same time: they are concurrent
+        return events
+
+    def _operation(self, kind: str, index: int) -> Operation:
+        groups = {
+            "write": self._writes,
+            "restock": self._restocks,
+            "observation": self._observations,
+        }
+        return groups[kind][index]
+
+    def _stock(self, state: _SearchState) -> int:
+        stock = self._levels[state.sales] + state.added
+        for bit, restock in enumerate(self._restocks):
+            if state.restocks >> bit & 1:
+                stock += restock.quantity
+        return stock
+
+    def _fits(self, observation: int, stock: int) -> bool:
+        operation = self._observations[observation]
+        return stock == operation.stock if operation.kind == READ else stock < operation.quantity
+
+    def _call(self, kind: str, index: int) -> None:
+        if kind == "write":
+            self._called_writes.add(index)
+        elif kind == "restock":
+            self._called_restocks.append(index)
+        else:
+            opened = set()
+            for state in self._states:
+                done = self._fits(index, self._stock(state))
+                waiting = state.open | {index}
+                opened.add(state if done else dataclasses.replace(state, open=waiting))
+            self._states = opened
+
+    def _done(self, state: _SearchState, kind: str, index: int) -> bool:
+        if kind == "write":
+            return state.sales > index
+        if kind == "restock":
+            return bool(state.restocks >> index & 1)
+        return index not in state.open
+
+    def _until_done(self, start: _SearchState, kind: str, index: int) -> set[_SearchState]:
+        """Every search state in which the operation is done, reached by as few moves as its path
+        allows."""
+        found: set[_SearchState] = set()
+        seen = {start}
+        stack = [start]
+        while stack:
+            state = stack.pop()
+            self._budget -= 1
+            if self._budget < 0:
+                raise _BudgetError
+            if self._done(state, kind, index):
+                found.add(state)
+                continue
+            fresh = [step for step in self._steps(state) if step not in seen]
+            seen.update(fresh)
+            stack += fresh
+        return found
+
+    def _steps(self, state: _SearchState) -> list[_SearchState]:
+        stock, steps = self._stock(state), []
+        if state.sales < len(self._writes) and state.sales in self._called_writes:
+            change = delta(self._writes[state.sales])
+            if stock + change >= 0:
+                steps.append(self._settle(state, sales=state.sales + 1))
+        for restock in self._called_restocks:
+            bit = 1 << restock
+            possible = stock + self._restocks[restock].quantity >= 0
+            if possible and not state.restocks & bit:
+                steps.append(self._settle(state, restocks=state.restocks | bit))
+        pieces = self._automatic.pieces(stock) if self._automatic else 0
+        if pieces:
+            steps.append(self._settle(state, added=state.added + pieces))
+        return steps
+
+    def _settle(self, state: _SearchState, **changes: int) -> _SearchState:
+        """The state after a move. The open observations that fit now have taken effect."""
+        state = dataclasses.replace(state, **changes)  # type: ignore[arg-type]
+        if not state.open:
+            return state
+        stock = self._stock(state)
+        still = frozenset(look for look in state.open if not self._fits(look, stock))
+        return dataclasses.replace(state, open=still)
+
+
+def _key(state: _SearchState) -> tuple[int, int, int]:
+    return state.sales, state.restocks, state.added
+
+
+def _minimal(states: set[_SearchState]) -> set[_SearchState]:
+    """Of the search states with the same stock, those with a minimal set of open observations."""
+    if len(states) == 1:
+        return states
+    by_key: dict[tuple[int, int, int], list[_SearchState]] = {}
+    for state in sorted(states, key=lambda state: len(state.open)):
+        kept = by_key.setdefault(_key(state), [])
+        if not any(other.open <= state.open for other in kept):
+            kept.append(state)
+    return {state for kept in by_key.values() for state in kept}
+
+
+def _first_bad(item: ItemHistory, budget: int) -> Operation | None:
+    return _Search(item, budget).run()
+
+
+# --- the shortest bad part ---
+
+
+def _upto(item: ItemHistory, bad: Operation) -> ItemHistory:
+    """The item without operations that were called after the bad operation's answer."""
+    end = NEVER if bad.returned is None else bad.returned
+    return ItemHistory(
+        item.item,
+        item.stock,
+        [write for write in item.writes if write.invoked <= end],
+        [restock for restock in item.restocks if restock.invoked <= end],
+        [o for o in item.observations if o.invoked <= end and o is not bad] + _observation(bad),
+        item.automatic,
+    )
+
+
+def _observation(bad: Operation) -> list[Operation]:
+    return [bad] if bad.kind == READ or bad.outcome == REFUSED else []
+
+
+def _ends(writes: Sequence[Operation]) -> list[int]:
+    """The latest time at which each sale has happened: with its own answer, or with that of a later
+    sale."""
+    ends, end = [], NEVER
+    for write in reversed(writes):
+        end = min(end, NEVER if write.returned is None else write.returned)
+        ends.append(end)
+    return ends[::-1]
+
+
+def _folded(item: ItemHistory, count: int) -> ItemHistory:
+    """The item with the first `count` sales in its initial stock, and without observations called
+    before they ended."""
+    end = _ends(item.writes)[count - 1] if count else -NEVER
+    return ItemHistory(
+        item.item,
+        item.stock + sum(delta(write) for write in item.writes[:count]),
+        item.writes[count:],
+        item.restocks,
+        [observation for observation in item.observations if observation.invoked > end],
+    )
+
+
+def _shrink(item: ItemHistory, bad: Operation, budget: int) -> ItemHistory:
+    """A smaller history of the item that is bad for the same reason."""
+
+    def is_bad(candidate: ItemHistory) -> bool:
+        try:
+            return _first_bad(candidate, budget) is not None
+        except _BudgetError:
+            return False
+
+    item = _upto(item, bad)
+    if not item.restocks and item.automatic is None:
+        low, high = 0, len(item.writes)
+        while low < high:  # the more sales are folded, the fewer contradictions remain
+            middle = (low + high + 1) // 2
+            if is_bad(_folded(item, middle)):
+                low = middle
+            else:
+                high = middle - 1
+        item = _folded(item, low)
+    size, tries = max(1, len(item.observations) // 2), 0
+    while size and tries < SHRINK_TRIES:
+        start = 0
+        while start < len(item.observations) and tries < SHRINK_TRIES:
+            observations = item.observations[:start] + item.observations[start + size :]
+            fewer = dataclasses.replace(item, observations=observations)
+            tries += 1
+            if is_bad(fewer):
+                item = fewer
+            else:
+                start += size
+        size //= 2
+    return item
+
+
+def _explain(bad: Operation, item: ItemHistory) -> str:
+    if bad.kind == READ:
+        why = f"no moment between its call and its answer had a stock of {bad.stock}"
+        return why + ("" if item.restocks or item.automatic else _age(bad, item))
+    if bad.outcome == REFUSED:
+        return "it was refused, and the stock was sufficient all the time"
+    if bad.kind == RESTOCK:
+        return "a restock fits nowhere"
+    return f"order {bad.number} fits nowhere: by its number, the stock or the time of its call"
+
+
+def _age(bad: Operation, item: ItemHistory) -> str:
+    """Which sale ended the stock that a read returned, and how long before the read."""
+    stock, age = item.stock, ""
+    for write in item.writes:
+        if stock == bad.stock and write.returned is not None and write.returned < bad.invoked:
+            early = (bad.invoked - write.returned) / 1e6
+            age = (
+                f" (order {write.number} ended that stock, answered {early:.3f} ms before the call)"
+            )
+        stock += delta(write)
+    return age
+
+
+def check(
+    history: Iterable[Operation],
+    initial: Mapping[str, int],
+    orders: Iterable[Order] = (),
+    budget: int = DEFAULT_BUDGET,
+    restock: AutomaticRestock | None = None,
+) -> list[Violation]:
+    """All violations, at most one per item from the search; an empty list means linearizable.
+
+    `initial` is the stock of each item before the history, `orders` the final order list of the
+    sales during it. `budget` bounds the search steps of each item. `restock` is the rule of the
+    store's automatic restock.
+    """
+    sorter = HistorySorter(initial, orders, restock)
+    sorter.sort(history)
+    violations = sorter.violations
+    for item in sorter.items.values():
+        try:
+            bad = _first_bad(item, budget)
+            if bad is None:
+                continue
+            part = _shrink(item, bad, budget)
+            shown = sorted(part.writes + part.restocks + part.observations, key=lambda o: o.invoked)
+            violations.append(Violation(item.item, _explain(bad, item), tuple(shown), part.stock))
+        except _BudgetError:
+            text = f"undecided: the budget of {budget} steps is exceeded, which counts as failed"
+            violations.append(Violation(item.item, text))
+    return violations

@@ -1,0 +1,177 @@
+"""The fault agent of the scenario job: it injects from outside the faults that a pod may not.
+
+The job's pod may only delete pods of its namespace. To kill a process with SIGKILL, freeze a pod,
+lose a disk, cut a node off, run Helm or stop the API server, it asks a **fault agent** outside the
+cluster through a queue of files: `CommandQueue.ask` writes a request and waits for the answer. The
+agent runs, with `kubectl exec` in the job's pod, `python3 -m emporium.lab.cluster.fault_injection`
+with
+
+    next --wait 20    print the oldest request without an answer as JSON; {} when none comes
+    answer ID JSON    {"ok": true, ...} or {"ok": false, "reason": "..."}
+    pack              write the report's folder as a tar
+
+Requests are numbered, so that an answer that comes twice, or an exec that is interrupted and
+repeated, does no harm. Files are renamed into place, so that a reader sees only whole ones.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import sys
+import tarfile
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, BinaryIO, Final
+
+from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError, wait_until
+
+FOLDER: Final = "fault-agent"
+"""The queue's folder, below the report's."""
+REPORT: Final = "/report"
+ANSWER_S: Final = 600.0
+"""A roll-out of all roles on a slow cluster takes minutes."""
+
+KILL_PROCESS, FREEZE, THAW, LOSE_DISK = "kill-process", "freeze", "thaw", "lose-disk"
+CUT_NODE, HEAL_NODE, DRAIN_NODE, UNCORDON_NODE = (
+    "cut-node",
+    "heal-node",
+    "drain-node",
+    "uncordon-node",
+)
+EVICT_POD, CRASH_NODE, RESTART_NODE = "evict-pod", "crash-node", "restart-node"
+UPGRADE, ROLLBACK, API_OUTAGE, COLLECT = "upgrade", "rollback", "api-outage", "collect"
+SCALE: Final = "scale"
+"""The job's pod may do this itself, without the fault agent."""
+VERBS: Final = (
+    *(KILL_PROCESS, FREEZE, THAW, LOSE_DISK),
+    *(CUT_NODE, HEAL_NODE, DRAIN_NODE, UNCORDON_NODE),
+    *(EVICT_POD, CRASH_NODE, RESTART_NODE),
+    *(UPGRADE, ROLLBACK, API_OUTAGE, COLLECT),
+)
+
+
+@dataclass(frozen=True, slots=True)
+class FaultRequest:
+    """A fault to be injected. `parameters` has its target: a pod's member name, a node, Helm
+    values."""
+
+    id: int
+    verb: str
+    parameters: dict[str, str]
+
+    def to_json(self) -> str:
+        """The request on one line."""
+        return json.dumps({"id": self.id, "verb": self.verb, "parameters": self.parameters})
+
+
+class CommandQueue:
+    """Requests and answers, as files in one folder."""
+
+    def __init__(self, report: Path) -> None:
+        """The queue of the job whose report goes into `report`."""
+        self.folder = report / FOLDER
+
+    def ask(
+        self, verb: str, parameters: Mapping[str, str], deadline_s: float = ANSWER_S
+    ) -> dict[str, Any]:
+        """Have a fault injected. Returns the answer. Raises FaultInjectionError when the agent
+        couldn't do it or didn't answer."""
+        self.folder.mkdir(parents=True, exist_ok=True)
+        number = 1 + max((request.id for request in self._requests()), default=0)
+        _write(
+            self._path("request", number), FaultRequest(number, verb, dict(parameters)).to_json()
+        )
+        answer = self._path("answer", number)
+        try:
+            wait_until(answer.exists, deadline_s, f"the fault agent has done {verb}")
+        except DeadlinePassedError as error:
+            raise FaultInjectionError(str(error)) from error
+        content: dict[str, Any] = json.loads(answer.read_text("utf-8"))
+        if content.get("ok") is not True:
+            reason = content.get("reason", "the fault agent gives no reason")
+            raise FaultInjectionError(f"{verb} {dict(parameters)}: {reason}")
+        return content
+
+    def next(self, wait_s: float) -> FaultRequest | None:
+        """The oldest request without an answer; None when none comes within `wait_s`."""
+        found: list[FaultRequest] = []
+
+        def found_one() -> bool:
+            found.extend(r for r in self._requests() if not self._path("answer", r.id).exists())
+            return bool(found)
+
+        try:
+            wait_until(found_one, wait_s, "a request")
+        except DeadlinePassedError:
+            return None
+        return found[0]
+
+    def answer(self, number: int, content: Any) -> None:
+        """Answer a request; a second answer changes nothing. Raises ValueError for an answer
+        without `ok` and for an unknown request."""
+        if not (isinstance(content, dict) and content.get("ok") in (True, False)):
+            raise ValueError('an answer is an object with "ok": true or false')
+        if not self._path("request", number).exists():
+            raise ValueError(f"there is no request {number}")
+        path = self._path("answer", number)
+        if not path.exists():
+            _write(path, json.dumps(content))
+
+    def _path(self, kind: str, number: int) -> Path:
+        return self.folder / f"{kind}-{number:06}.json"
+
+    def _requests(self) -> list[FaultRequest]:
+        """All requests, the oldest first."""
+        paths = sorted(self.folder.glob("request-*.json"))
+        return [FaultRequest(**json.loads(path.read_text("utf-8"))) for path in paths]
+
+
+def _write(path: Path, text: str) -> None:
+    """Write a file so that a reader sees all of it or none."""
+    part = path.with_suffix(".part")
+    part.write_text(text + "\n", encoding="utf-8")
+    part.replace(path)
+
+
+def pack(report: Path, to: BinaryIO) -> None:
+    """Write the report's folder as a tar, without the queue."""
+    with tarfile.open(fileobj=to, mode="w|") as archive:
+        for path in sorted(report.iterdir()):
+            if path.name != FOLDER:
+                archive.add(path, arcname=path.name)
+
+
+def main(arguments: Sequence[str]) -> int:
+    """Run one command of the fault agent. Exit code 2 for an invalid answer."""
+    parser = argparse.ArgumentParser(prog="emporium.lab.cluster.fault_injection")
+    parser.add_argument("--report", type=Path, default=Path(REPORT), help=f"({REPORT})")
+    verbs = parser.add_subparsers(dest="verb", required=True)
+    next_request = verbs.add_parser("next", help="print the oldest request without an answer")
+    next_request.add_argument(
+        "--wait", type=float, default=20.0, metavar="S", help="seconds to wait (20)"
+    )
+    answer = verbs.add_parser("answer", help="answer a request")
+    answer.add_argument("id", type=int)
+    answer.add_argument("json")
+    verbs.add_parser("pack", help="the report's folder as a tar, on standard output")
+    chosen = parser.parse_args(arguments)
+    queue = CommandQueue(chosen.report)
+    if chosen.verb == "pack":
+        pack(chosen.report, sys.stdout.buffer)
+    elif chosen.verb == "next":
+        request = queue.next(chosen.wait)
+        print(request.to_json() if request else "{}")
+    else:
+        try:
+            queue.answer(chosen.id, json.loads(chosen.json))
+        except ValueError as error:
+            print(f"emporium.lab.cluster.fault_injection: {error}", file=sys.stderr)
+            return 2
+    return os.EX_OK
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,415 @@
+"""The `Cluster` port on Kubernetes, as the scenario job sees it from inside its pod.
+
+A kill is a pod's deletion: signal 9 deletes it without grace (its process gets at most the
+kubelet's two seconds), 15 as `kubectl delete pod` does. The StatefulSet recreates every pod, so
+`start` has nothing to do. The fault agent outside (`lab/cluster/fault_injection.py`) injects the
+faults that a pod may not.
+
+The address of a member is its pod's own IP address, since a name may lead to its successor. Clients
+use the names.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import re
+import socket
+from collections.abc import Callable, Collection, Iterator
+from typing import Any, Final, Protocol, TypeVar
+
+from emporium.lab.cluster import fault_injection
+from emporium.lab.cluster.port import (
+    CUT,
+    KILL,
+    LOSE_DISK,
+    PAUSE,
+    DeadlinePassedError,
+    FaultInjectionError,
+    HttpCluster,
+    Member,
+    wait_until,
+)
+from emporium.ops.config.settings import ClientSettings
+
+GRACE_S: Final = {9: 0, 15: None}
+"""The grace period of a pod's deletion, by signal; None: the pod's own."""
+GONE_S: Final = 60.0
+POLL_S: Final = 0.2
+"""Reading the state of all pods costs the API server and nine processes CPU time."""
+CONNECT_S: Final = 0.5
+SECRETS: Final = "emporium/secrets"
+"""An annotation of the store's pods: the generation of the group secret, whether the previous one
+is accepted, the generation of the operator token."""
+NOT_ACTIVITY: Final = re.compile(r"time=|\[\d{4}-")
+"""The start of lines of the structured log and of gunicorn, which a pod's log has, too."""
+
+
+SILENT_S: Final = 30.0
+"""The time in which the API server may be too busy to answer."""
+
+REFUSALS: Final = (400, 401, 403, 404, 409, 422)
+"""HTTP statuses; others mean that the API server, or a kubelet behind it, has failed itself."""
+
+T = TypeVar("T")
+
+
+class RefusedError(OSError):
+    """The API server refused a request: the pod doesn't exist, or another one has its name."""
+
+
+class PodApi(Protocol):
+    """The requests to the API server. All raise RefusedError for a refusal, and OSError without an
+    answer."""
+
+    def pods(self) -> list[dict[str, Any]]:
+        """The pods of this namespace, as JSON objects."""
+
+    def delete(self, pod: str, uid: str, grace_s: int | None) -> None:
+        """Delete a pod, unless another one has its name by now. `grace_s` None: with the pod's own
+        grace period."""
+
+    def log(self, pod: str) -> str:
+        """The log of a pod's container since its start."""
+
+    def scale(self, statefulset: str, replicas: int) -> None:
+        """Set the number of pods of a StatefulSet."""
+
+
+class KubernetesCluster(HttpCluster):
+    """Adapter of `client.cluster.Cluster`. `store` is the prefix of its pods' names."""
+
+    def __init__(
+        self,
+        api: PodApi,
+        settings: ClientSettings,
+        store: str,
+        queue: fault_injection.CommandQueue,
+        agent_verbs: Collection[str] = (),
+        token: Callable[[], str] | None = None,
+    ) -> None:
+        """`agent_verbs`: those of `fault_injection.VERBS` that the fault agent can do; empty
+        without an agent. `token` reads the operator token, which a rotation changes."""
+        self._api = api
+        self._settings = settings
+        self._store = store
+        self._queue = queue
+        self._agent_verbs = frozenset(agent_verbs)
+        self._token = token
+        self._members: list[Member] = []
+        self._uids: dict[str, str] = {}  # by pod
+
+    def injectable(self) -> frozenset[str]:
+        """The faults that the API server allows this pod, cuts by the operator's fault routes, and
+        the verbs of the fault agent."""
+        found = {KILL, CUT, fault_injection.SCALE} | self._agent_verbs
+        if {fault_injection.FREEZE, fault_injection.THAW} <= self._agent_verbs:
+            found.add(PAUSE)
+        if fault_injection.LOSE_DISK in self._agent_verbs:
+            found.add(LOSE_DISK)
+        return frozenset(found)
+
+    def members(self) -> list[Member]:
+        """Every pod that the settings name; while the API server is silent, as it last was."""
+        with contextlib.suppress(OSError):
+            pods = {pod["metadata"]["name"]: pod for pod in self._api.pods()}
+            self._uids = {name: str(pod["metadata"]["uid"]) for name, pod in pods.items()}
+            self._members = [
+                _member(
+                    role, replica, endpoint, health, pods.get(f"{self._store}-{role}-{replica}")
+                )
+                for role, replica, endpoint, health in self._endpoints()
+            ]
+        return self._members
+
+    def _endpoints(self) -> Iterator[tuple[str, int, str, int]]:
+        """Role, id, public `name:port` and the health port of every process of the store."""
+        found = self._settings
+        for role, endpoints in (
+            ("frontend", found.frontend),
+            ("cache", found.cache),
+            ("catalog", found.catalog),
+            ("order", found.order),
+        ):
+            for replica, endpoint in enumerate(endpoints):
+                yield role, replica, str(endpoint), endpoint.port + found.health_offset
+
+    def frontends(self) -> list[str]:
+        """The base URLs by name, which outlive the pods' addresses."""
+        return [f"http://{endpoint}" for endpoint in self._settings.frontend]
+
+    def cache_mode(self) -> str:
+        """The cache mode that the store was installed with."""
+        return str(self._settings.cache_mode)
+
+    def operator_token(self) -> str:
+        """The token of the mounted Secret, which the kubelet updates up to a minute late."""
+        return self._token() if self._token else self._settings.operator_token
+
+    def secret_generations(self) -> tuple[int, int]:
+        """The generations that the store's pods have; the newest during a rotation. Raises
+        FaultInjectionError."""
+        annotations = [
+            pod["metadata"].get("annotations", {}).get(SECRETS, "").split()
+            for pod in self._list()
+            if pod["metadata"]["name"].startswith(f"{self._store}-")
+        ]
+        found = [(int(words[0]), int(words[2])) for words in annotations if len(words) == 3]  # noqa: PLR2004
+        if not found:
+            raise FaultInjectionError(f"no pod of {self._store} has the annotation {SECRETS}")
+        return max(found)
+
+    def reachable(self) -> bool:
+        """Whether the API server answers."""
+        try:
+            self._api.pods()
+        except OSError:
+            return False
+        return True
+
+    def kill(self, name: str, signal: int = 9) -> None:
+        """Delete the pod and wait until its process has ended."""
+        if signal not in GRACE_S:
+            raise FaultInjectionError(f"a pod's deletion sends signal 15 or 9, never {signal}")
+        before = self.member(name)
+        if not before.running:
+            raise FaultInjectionError(f"{name} doesn't run")
+        pod = f"{self._store}-{name}"
+        self._delete(pod, self._uids[pod], GRACE_S[signal])
+        self._wait_gone(before)
+
+    def _delete(self, pod: str, uid: str, grace_s: int | None) -> None:
+        """Delete a pod. A retry after a lost answer may be refused, since the first try has
+        worked."""
+        tries = 0
+
+        def delete() -> None:
+            nonlocal tries
+            tries += 1
+            try:
+                self._api.delete(pod, uid, grace_s)
+            except RefusedError:
+                if tries == 1:
+                    raise
+
+        self._retry(delete, f"{pod} isn't deleted")
+
+    def _retry(self, request: Callable[[], T], failure: str) -> T:
+        """Send a request to the API server, again while it is silent. Raises FaultInjectionError,
+        which begins with `failure`."""
+        found: list[T] = []
+        silence: list[OSError] = []
+
+        def answered() -> bool:
+            try:
+                found.append(request())
+            except RefusedError:
+                raise
+            except OSError as error:
+                silence[:] = [error]
+            return bool(found)
+
+        try:
+            wait_until(answered, SILENT_S, "the API server answers", POLL_S)
+        except (RefusedError, DeadlinePassedError) as error:
+            reasons = [str(each) for each in (error, *silence)]
+            raise FaultInjectionError(f"{failure}: {'; '.join(reasons)}") from error
+        return found[0]
+
+    def _wait_gone(self, before: Member) -> None:
+        """Wait until a process has ended. A pod that was deleted by force leaves the list before
+        that."""
+
+        def gone() -> bool:
+            now = self.member(before.name)
+            if now.process == before.process:
+                return False
+            reused = now.running and now.health == before.health  # the successor has its address
+            return reused or not _listens(before.health)
+
+        try:
+            wait_until(gone, GONE_S, f"{before.name} is gone")
+        except DeadlinePassedError as error:
+            raise FaultInjectionError(str(error)) from error
+
+    def start(self, name: str) -> bool:
+        """Do nothing: the StatefulSet starts the pod. Raises FaultInjectionError for an unknown
+        name."""
+        self.member(name)
+        return False
+
+    def pause(self, name: str) -> None:
+        """Freeze all processes of the pod, by the fault agent."""
+        self._ask(fault_injection.FREEZE, pod=name)
+
+    def resume(self, name: str) -> None:
+        """Let the pod's processes run again, by the fault agent."""
+        self._ask(fault_injection.THAW, pod=name)
+
+    def lose_disk(self, name: str) -> None:
+        """Delete the volume claim and the pod, by the fault agent."""
+        before = self.member(name)
+        self._ask(fault_injection.LOSE_DISK, pod=name)
+        self._wait_gone(before)
+
+    def inject(self, verb: str, **parameters: str) -> dict[str, Any]:
+        """Scale a role (`role`, `replicas`) by the API server; leave all other faults to the fault
+        agent."""
+        if verb != fault_injection.SCALE:
+            return self._ask(verb, **parameters)
+        statefulset, replicas = f"{self._store}-{parameters['role']}", int(parameters["replicas"])
+        self._retry(
+            lambda: self._api.scale(statefulset, replicas), f"{parameters['role']} isn't scaled"
+        )
+        return {"ok": True, **parameters}
+
+    def pods(self, role: str) -> dict[str, bool]:
+        """All existing pods of a role, also those that no setting names, each with whether a
+        container of it has ever started. Raises FaultInjectionError."""
+        pattern = re.compile(re.escape(f"{self._store}-{role}-") + r"\d+")
+        found = {str(pod["metadata"]["name"]): _has_started(pod) for pod in self._list()}
+        return {name: found[name] for name in sorted(found) if pattern.fullmatch(name)}
+
+    def _list(self) -> list[dict[str, Any]]:
+        return self._retry(self._api.pods, "the pods can't be listed")
+
+    def _ask(self, verb: str, **parameters: str) -> dict[str, Any]:
+        if verb not in self._agent_verbs:
+            raise FaultInjectionError(f"this cluster has no fault for: {verb}")
+        return self._queue.ask(verb, parameters)
+
+    def logs(self, name: str) -> list[str]:
+        """The activity log of the running process; empty when none runs. Raises FaultInjectionError
+        while the API server is silent."""
+
+        def log() -> str:
+            try:
+                return self._api.log(f"{self._store}-{name}")
+            except RefusedError:
+                return ""
+
+        text = self._retry(log, f"the log of {name} can't be read")
+        return [line for line in text.splitlines() if not NOT_ACTIVITY.match(line)]
+
+    def wait_until(self, condition: Callable[[], object], deadline_s: float, what: str) -> None:
+        """Check a condition until it is true, less often than elsewhere. Raises
+        DeadlinePassedError."""
+        wait_until(condition, deadline_s, what, POLL_S)
+
+
+def _member(
+    role: str, replica: int, endpoint: str, health_port: int, pod: dict[str, Any] | None
+) -> Member:
+    """A member as its pod is. Its process is identified by the beginnings of the pod's uid and of
+    its container's id."""
+    name, port = f"{role}-{replica}", endpoint.rpartition(":")[2]
+    status = pod.get("status", {}) if pod else {}
+    states = status.get("containerStatuses") or [{}]
+    address = str(status.get("podIP") or "")
+    if pod is None or not address or "running" not in states[0].get("state", {}):
+        return Member(name, role, replica, endpoint, endpoint, pid=0)
+    container = str(states[0].get("containerID", "")).rpartition("/")[2]
+    host = f"[{address}]" if ":" in address else address
+    process = f"{pod['metadata']['uid'][:8]}/{container[:8]}"
+    return Member(name, role, replica, f"{host}:{port}", f"{host}:{health_port}", 0, process)
+
+
+def _has_started(pod: dict[str, Any]) -> bool:
+    """Whether a container of the pod runs or has ended."""
+    for status in pod.get("status", {}).get("containerStatuses", []):
+        states = {**status.get("state", {}), **status.get("lastState", {})}
+        if status.get("restartCount", 0) or states.keys() & {"running", "terminated"}:
+            return True
+    return False
+
+
+def _listens(address: str) -> bool:
+    """Whether a process accepts connections at the address."""
+    host, _, port = address.rpartition(":")
+    try:
+        with socket.create_connection((host.strip("[]"), int(port)), CONNECT_S):
+            return True
+    except OSError:
+        return False
+
+
+class InPodApi:
+    """The API server, reached from a pod with a ServiceAccount by the Kubernetes client."""
+
+    TIMEOUT_S: Final = 5.0
+
+    def __init__(self, namespace: str) -> None:
+        """Connect. Raises OSError outside of a pod."""
+        # Only the client image has this package, and only a pod can use it.
+        from kubernetes import client, config  # noqa: PLC0415
+
+        try:
+            config.load_incluster_config()
+        except config.ConfigException as error:
+            raise OSError(f"this is no pod with a ServiceAccount: {error}") from error
+        configuration = client.Configuration.get_default_copy()
+        configuration.retries = False  # the callers retry, with a deadline
+        configuration.proxy = None  # the default comes from the environment
+        connection = client.ApiClient(configuration)
+        self._core = client.CoreV1Api(connection)
+        self._apps = client.AppsV1Api(connection)
+        self._namespace = namespace
+
+    def pods(self) -> list[dict[str, Any]]:
+        """The pods as plain JSON: the client's own objects cost ten times as much."""
+        with _as_os_error():
+            answer = self._core.list_namespaced_pod(
+                self._namespace, _preload_content=False, _request_timeout=self.TIMEOUT_S
+            )
+            found: list[dict[str, Any]] = json.loads(answer.data)["items"]
+            return found
+
+    def delete(self, pod: str, uid: str, grace_s: int | None) -> None:
+        """Delete a pod with its uid as a precondition."""
+        body: dict[str, Any] = {"preconditions": {"uid": uid}}
+        if grace_s is not None:
+            body["gracePeriodSeconds"] = grace_s
+        with _as_os_error():
+            self._core.delete_namespaced_pod(
+                pod,
+                self._namespace,
+                body=body,
+                _preload_content=False,
+                _request_timeout=self.TIMEOUT_S,
+            )
+
+    def log(self, pod: str) -> str:
+        """The log as text."""
+        with _as_os_error():
+            answer = self._core.read_namespaced_pod_log(
+                pod, self._namespace, _preload_content=False, _request_timeout=self.TIMEOUT_S
+            )
+            return bytes(answer.data).decode("utf-8", "replace")
+
+    def scale(self, statefulset: str, replicas: int) -> None:
+        """Patch only the scale: this pod may change nothing else of a StatefulSet."""
+        with _as_os_error():
+            self._apps.patch_namespaced_stateful_set_scale(
+                statefulset,
+                self._namespace,
+                {"spec": {"replicas": replicas}},
+                _request_timeout=self.TIMEOUT_S,
+            )
+
+
+@contextlib.contextmanager
+def _as_os_error() -> Iterator[None]:
+    """Raise RefusedError for the client's refusals, and OSError for urllib3's errors and broken
+    answers."""
+    from kubernetes.client.exceptions import ApiException  # noqa: PLC0415
+    from urllib3.exceptions import HTTPError  # noqa: PLC0415
+
+    try:
+        yield
+    except ApiException as error:
+        text = f"the API server answers {error.status} {error.reason}"
+        raise (RefusedError if error.status in REFUSALS else OSError)(text) from error
+    except HTTPError as error:
+        raise OSError(f"the API server doesn't answer: {error}") from error
+    except (ValueError, KeyError) as error:
+        raise OSError(f"the API server's answer is cut off: {error!r}") from error

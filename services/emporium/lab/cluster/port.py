@@ -1,0 +1,324 @@
+"""The `Cluster` port: everything that scenarios may do to a store besides plain HTTP.
+
+An adapter names, kills and starts the processes of one substrate (`lab/cluster/local.py`: this
+machine; `kubernetes_cluster.py`: pods). The part that goes over HTTP is the same everywhere:
+`HttpCluster`. An adapter derives from it, lists its members and does the faults that `injectable()`
+returns. A scenario that needs another fault is "not shown".
+
+The name of a member is its role and id: `catalog-0`. Addresses are `host:port` of the public port.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from typing import Any, Protocol
+
+import requests
+
+from emporium.admin.digests import DigestUnavailable, fetch_digest
+from emporium.client.addresses import direct_request
+from emporium.contracts.roles import GROUPS
+from emporium.ops.telemetry.scrape import (
+    read_event_counts,
+    read_status,
+)
+
+KILL, PAUSE, LOSE_DISK, CUT = "kill", "pause", "lose-disk", "cut"
+FAULT_TIMEOUT_S = 5.0
+POLL_S = 0.05
+
+
+class DeadlinePassedError(AssertionError):
+    """A condition didn't become true in time; the text names it."""
+
+
+class FaultInjectionError(RuntimeError):
+    """The substrate can't inject a fault, or a process didn't take it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Member:
+    """One process as the substrate shows it. `pid` is 0 while it doesn't run, and on Kubernetes,
+    where `process` identifies a running process by the uids of its pod and container."""
+
+    name: str
+    role: str
+    replica: int
+    address: str  # public host:port
+    health: str  # health host:port
+    pid: int
+    process: str = ""
+
+    @property
+    def running(self) -> bool:
+        """Whether there is a process."""
+        return self.pid != 0 or bool(self.process)
+
+
+@dataclass(frozen=True, slots=True)
+class MemberStatus:
+    """One process with the status that it reports. Without an answer (`answers` is False) the
+    fields after it have no meaning."""
+
+    name: str
+    role: str
+    replica: int
+    address: str
+    pid: int
+    process: str
+    answers: bool
+    leading: bool = False
+    epoch: int = 0
+    primary: int = -1
+    voter: bool = False
+    caught_up: bool = False
+    serving: bool = False
+    incarnation: str = ""
+    commit: int = 0
+    applied: int = 0
+    visible_index: int = 0
+    last_index: int = 0
+    group: str = ""
+    message_version: int = 0  # the lowest on any of its connections
+    mode: str = ""  # of its group
+
+    @property
+    def healthy(self) -> bool:
+        """Whether a replica of a group is a voter, caught up and serves; for other roles: whether
+        it answers."""
+        if self.role not in GROUPS:
+            return self.answers
+        return self.answers and self.voter and self.caught_up and self.serving
+
+
+class Cluster(Protocol):
+    """What a scenario may do to a store. Names are member names; times are in seconds."""
+
+    def injectable(self) -> frozenset[str]:
+        """The faults that this cluster can inject: KILL, PAUSE, LOSE_DISK, CUT (which includes
+        delays), and verbs of `inject`."""
+
+    def frontends(self) -> list[str]:
+        """Base URLs of all frontends, in id order, running or not."""
+
+    def cache_mode(self) -> str:
+        """The cache mode: server, frontend or off (in lower case)."""
+
+    def operator_token(self) -> str:
+        """The current bearer token of the operator routes; empty where none is needed."""
+
+    def replicas(self, role: str = "") -> list[MemberStatus]:
+        """Every process, or those of a role, by role and id, with its current status."""
+
+    def pods(self, role: str) -> dict[str, bool]:
+        """The processes or pods that the substrate has of a role, also those that no setting names.
+        By name: whether it has ever been started. Raises FaultInjectionError."""
+
+    def secret_generations(self) -> tuple[int, int]:
+        """The generations of the group secret and of the operator token that the store uses,
+        counted from 1. Raises FaultInjectionError."""
+
+    def reachable(self) -> bool:
+        """Whether the substrate's control (an API server) answers."""
+
+    def kill(self, name: str, signal: int = 9) -> None:
+        """Send a signal; after 9 the process has ended. Raises FaultInjectionError."""
+
+    def kill_all(self, names: Sequence[str], signal: int = 9) -> None:
+        """Kill several processes at once. Raises FaultInjectionError."""
+
+    def start(self, name: str) -> bool:
+        """Start a killed process; it may not serve yet. Returns False, and does nothing, where the
+        substrate restarts processes. Raises FaultInjectionError."""
+
+    def pause(self, name: str) -> None:
+        """Freeze a process. Raises FaultInjectionError."""
+
+    def resume(self, name: str) -> None:
+        """Let a frozen process run again. Raises FaultInjectionError."""
+
+    def lose_disk(self, name: str) -> None:
+        """Kill a process and delete its data folder. Raises FaultInjectionError."""
+
+    def inject(self, verb: str, **parameters: str) -> dict[str, Any]:
+        """Inject a fault that only some substrates have (`lab/cluster/fault_injection.py` has the
+        verbs). Returns the answer. Raises FaultInjectionError."""
+
+    def cut(self, source: str, target: str) -> None:
+        """Drop all messages from `source` to `target` from now on. Raises FaultInjectionError."""
+
+    def delay(self, source: str, target: str, milliseconds: float) -> None:
+        """Delay all messages from `source` to `target` from now on. Raises FaultInjectionError."""
+
+    def heal(self) -> None:
+        """End all cuts and delays. Raises FaultInjectionError after it has tried every process."""
+
+    def logs(self, name: str) -> list[str]:
+        """The lines of a process's activity log since the store's first start. Raises
+        FaultInjectionError when it can't be read."""
+
+    def event_counts(self, name: str) -> dict[str, int]:
+        """The number of events of each kind in a process; empty when it doesn't answer."""
+
+    def digest(self, name: str) -> dict[str, Any]:
+        """The fields of the replica's StateDigest, with `books` decoded. Raises
+        FaultInjectionError."""
+
+    def wait_until(self, condition: Callable[[], object], deadline_s: float, what: str) -> None:
+        """Wait until the condition is true. Raises DeadlinePassedError, which names `what`."""
+
+
+def wait_until(
+    condition: Callable[[], object], deadline_s: float, what: str, poll_s: float = POLL_S
+) -> None:
+    """Check a condition until it is true. Raises DeadlinePassedError, which names `what`."""
+    end = time.monotonic() + deadline_s
+    while not condition():
+        if time.monotonic() > end:
+            raise DeadlinePassedError(f"not within {deadline_s:g} s: {what}")
+        time.sleep(poll_s)
+
+
+def with_status(member: Member, status: Mapping[str, Any] | None) -> MemberStatus:
+    """A member with the status that it reported; None: it didn't answer."""
+    plain = (member.name, member.role, member.replica, member.address, member.pid, member.process)
+    if status is None:
+        return MemberStatus(*plain, answers=False)
+    return MemberStatus(
+        *plain,
+        answers=True,
+        leading=bool(status.get("leading", False)),
+        epoch=int(status.get("epoch", 0)),
+        primary=int(status.get("leader", -1)),
+        voter=bool(status.get("voter", False)),
+        caught_up=bool(status.get("caught_up", False)),
+        serving=bool(status.get("serving", False)),
+        incarnation=str(status.get("incarnation", "")),
+        commit=int(status.get("commit", 0)),
+        applied=int(status.get("applied", 0)),
+        visible_index=int(status.get("visible_index", 0)),
+        last_index=int(status.get("last_index", 0)),
+        group=str(status.get("group", "")),
+        message_version=int(status.get("message_version", 0)),
+        mode=str(status.get("mode", "")),
+    )
+
+
+def modes_of(cluster: Cluster) -> str:
+    """The modes of both groups, for the title of a report."""
+    found = {replica.role: replica.mode for replica in cluster.replicas() if replica.mode}
+    return ", ".join(f"{role} {found[role]}" for role in GROUPS if role in found)
+
+
+class HttpCluster:
+    """The part of `Cluster` that goes over HTTP. An adapter adds `members()`, the faults of
+    processes, `cache_mode()`, `operator_token()` and `logs()`."""
+
+    def members(self) -> Iterable[Member]:
+        """Every process of the store, by role and id, running or not."""
+        raise NotImplementedError
+
+    def operator_token(self) -> str:
+        """No token, unless an adapter has one."""
+        return ""
+
+    def member(self, name: str) -> Member:
+        """The member of that name. Raises FaultInjectionError."""
+        for member in self.members():
+            if member.name == name:
+                return member
+        raise FaultInjectionError(f"there is no {name} in this store")
+
+    def frontends(self) -> list[str]:
+        """Base URLs of all frontends."""
+        return [f"http://{m.address}" for m in self.members() if m.role == "frontend"]
+
+    def replicas(self, role: str = "") -> list[MemberStatus]:
+        """Every process, or those of a role, with its current status."""
+        chosen = [m for m in self.members() if role in ("", m.role)]
+        if not chosen:
+            return []
+        with ThreadPoolExecutor(len(chosen)) as pool:  # a paused process delays no other
+            found = pool.map(lambda m: read_status(m.health) if m.running else None, chosen)
+            return [with_status(m, status) for m, status in zip(chosen, found, strict=True)]
+
+    def pods(self, role: str) -> dict[str, bool]:
+        """The running members."""
+        return {m.name: True for m in self.members() if m.role == role and m.running}
+
+    def secret_generations(self) -> tuple[int, int]:
+        """None: raises FaultInjectionError, unless an adapter overrides it."""
+        raise FaultInjectionError("this store's secrets have no generations")
+
+    def reachable(self) -> bool:
+        """True, where the processes run without a control server."""
+        return True
+
+    def kill(self, name: str, signal: int = 9) -> None:
+        """Send a signal to one process."""
+        raise NotImplementedError
+
+    def kill_all(self, names: Sequence[str], signal: int = 9) -> None:
+        """Kill each process in a thread of its own, so that no fault waits for the end of another
+        process."""
+        with ThreadPoolExecutor(len(names)) as pool:
+            list(pool.map(lambda name: self.kill(name, signal), names))
+
+    def inject(self, verb: str, **parameters: str) -> dict[str, Any]:
+        """None: raises FaultInjectionError, unless an adapter overrides it."""
+        raise FaultInjectionError(f"this cluster can't {verb} {parameters}")
+
+    def cut(self, source: str, target: str) -> None:
+        """Make `source` drop its messages to `target`."""
+        self._fault(source, "POST", {"to": target, "cut": True})
+
+    def delay(self, source: str, target: str, milliseconds: float) -> None:
+        """Make `source` delay its messages to `target`."""
+        self._fault(source, "POST", {"to": target, "delay_ms": milliseconds})
+
+    def heal(self) -> None:
+        """Make every running replica drop and delay no messages any more."""
+        errors = []
+        for member in self.members():
+            if member.role in GROUPS and member.running:
+                try:
+                    self._fault(member.name, "DELETE", None)
+                except FaultInjectionError as error:
+                    errors.append(str(error))
+        if errors:
+            raise FaultInjectionError("; ".join(errors))
+
+    def event_counts(self, name: str) -> dict[str, int]:
+        """The event counts in the metrics of the health port."""
+        return read_event_counts(self.member(name).health)
+
+    def digest(self, name: str) -> dict[str, Any]:
+        """The answer of one replica to `GET /v1/digest`. Raises FaultInjectionError."""
+        try:
+            return fetch_digest(name, self.member(name).address, self.operator_token())
+        except DigestUnavailable as error:
+            raise FaultInjectionError(str(error)) from error
+
+    def wait_until(self, condition: Callable[[], object], deadline_s: float, what: str) -> None:
+        """Check a condition until it is true. Raises DeadlinePassedError."""
+        wait_until(condition, deadline_s, what)
+
+    def _headers(self) -> dict[str, str]:
+        token = self.operator_token()
+        return {"Authorization": f"Bearer {token}"} if token else {}
+
+    def _fault(self, name: str, method: str, body: dict[str, Any] | None) -> None:
+        url = f"http://{self.member(name).address}/v1/faults"
+        try:
+            answer = direct_request(
+                method, url, json=body, headers=self._headers(), timeout=FAULT_TIMEOUT_S
+            )
+        except requests.RequestException as error:
+            raise FaultInjectionError(f"{name} takes no fault: {error}") from error
+        if not answer.ok:
+            raise FaultInjectionError(
+                f"{name} takes no fault: {answer.status_code} {answer.text[:200]}"
+            )

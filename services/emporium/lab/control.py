@@ -1,0 +1,187 @@
+"""The control route of `emporium up`: the frontends' way to the processes and to the load.
+
+It listens on loopback alone and wants the operator's token, which a frontend has checked before.
+
+| request | |
+|---|---|
+| `GET /state?after=N` | waits until the state has a number above N, for at most ten seconds |
+| `POST /processes` `{"action", "target"}` | `kill`, `start`, `pause` or `resume` one process |
+| the same with `"when"` | `now`: a frontend is signalled before the response; `never`: a dry run |
+| `POST /load` `{"clients"}` | so many clients buy and read from now on |
+| `POST /scenarios` `{"number", "reading_ms"}` | a scenario is played, step by step |
+"""
+
+from __future__ import annotations
+
+import hmac
+import json
+import socketserver
+import threading
+from collections.abc import Callable, Mapping
+from http import HTTPStatus
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any, Final
+
+from emporium.lab.lessons.player import LessonPlayer
+from emporium.lab.workload.load_process import LoadProcess
+from emporium.local.errors import LocalError
+from emporium.local.event_file import EventReader
+from emporium.local.launcher import Launcher
+from emporium.local.layout import HOST
+
+WAIT_S: Final = 10.0
+MOST_BYTES: Final = 4_096
+REQUEST_TIMEOUT_S: Final = 15.0
+LATER_S: Final = 0.1
+"""Frontends of earlier releases send no `when`, and need this time to respond before they die."""
+
+
+class Control:
+    """The state that frontends see, and what they may do. Safe for several threads."""
+
+    def __init__(self, launcher: Launcher) -> None:
+        """Nothing is known before the first `update`."""
+        self.load = LoadProcess(launcher)
+        self.lessons = LessonPlayer(launcher, self.load, self._tell)
+        self._launcher = launcher
+        self._changed = threading.Condition()
+        self._reader = EventReader(launcher.folder.events_file)
+        self._states: dict[str, str] = {}
+        self._clients = 0
+        self._number = 0
+
+    def update(self, states: Mapping[str, str]) -> None:
+        """Take the states of all processes in, and the new events."""
+        with self._changed:
+            clients = self.load.clients
+            if self._reader.look() or states != self._states or clients != self._clients:
+                self._states, self._clients = dict(states), clients
+                self._number += 1
+                self._changed.notify_all()
+
+    def _tell(self) -> None:
+        """Something else has changed."""
+        with self._changed:
+            self._number += 1
+            self._changed.notify_all()
+
+    def state(self, after: int) -> dict[str, object]:
+        """The state, once its number is above `after` or the time is over."""
+        with self._changed:
+            self._changed.wait_for(lambda: self._number > after, WAIT_S)
+            return {
+                "number": self._number,
+                "processes": self._states,
+                "events": self._reader.plain(),
+                "load": {"clients": self._clients},
+                "steps": list(self.lessons.steps),
+            }
+
+    def act(self, action: str, target: str, when: str = "") -> None:
+        """Do something to a process. Raises LocalError."""
+        actions: dict[str, Callable[[str], object]] = {
+            "kill": self._launcher.kill,
+            "start": self._launcher.start,
+            "pause": self._launcher.pause,
+            "resume": self._launcher.resume,
+        }
+        if action not in actions:
+            raise LocalError(f"action is {action!r}; allowed: {', '.join(actions)}")
+        endpoint = self._launcher.plan.endpoint(target)
+        if when == "never":
+            return
+        if when != "now" and endpoint.role == "frontend" and action in ("kill", "pause"):
+            self._launcher.key(target)  # raises for a dead one while the caller can be told
+            threading.Timer(LATER_S, actions[action], (target,)).start()
+        else:
+            actions[action](target)
+        self.update({**self._states, target: self._launcher.state(target)})
+
+
+class _ControlHandler(BaseHTTPRequestHandler):
+    """Answers frontends."""
+
+    server: ControlServer
+    timeout = REQUEST_TIMEOUT_S
+    protocol_version = "HTTP/1.1"
+    server_version, sys_version = "emporium", ""
+
+    def do_GET(self) -> None:
+        """`/state`."""
+        path, _, query = self.path.partition("?after=")
+        if path == "/state" and self._may():
+            self._write(HTTPStatus.OK, self.server.control.state(int(query or 0)))
+        else:
+            self._write(HTTPStatus.NOT_FOUND, {"reason": "there are /state, /processes, /load"})
+
+    def do_POST(self) -> None:
+        """`/processes` and `/load`."""
+        control = self.server.control
+        try:
+            length = min(int(self.headers.get("Content-Length", "0")), MOST_BYTES)
+            wanted: dict[str, Any] = json.loads(self.rfile.read(length))
+            if not self._may():
+                self._write(HTTPStatus.UNAUTHORIZED, {"reason": "this needs the operator's token"})
+                return
+            if self.path == "/processes":
+                control.act(str(wanted["action"]), str(wanted["target"]), wanted.get("when", ""))
+            elif self.path == "/scenarios":
+                control.lessons.play(int(wanted["number"]), int(wanted["reading_ms"]) / 1000)
+            else:
+                control.load.run(int(wanted["clients"]))
+        except (LocalError, KeyError, ValueError, TypeError) as error:
+            self._write(HTTPStatus.CONFLICT, {"reason": str(error)})
+        else:
+            self._write(HTTPStatus.ACCEPTED, {})
+
+    def _may(self) -> bool:
+        token = self.headers.get("Authorization", "").removeprefix("Bearer ")
+        return hmac.compare_digest(token.encode(), self.server.token.encode())
+
+    def _write(self, status: HTTPStatus, content: dict[str, object]) -> None:
+        body = json.dumps(content).encode()
+        self.send_response(status)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, format: str, *values: object) -> None:  # noqa: A002 as in the base
+        """Say nothing: the console is for people."""
+
+
+class ControlServer(ThreadingHTTPServer):
+    """Runs from `start` to `stop`, in the process of `emporium up`."""
+
+    daemon_threads = True
+
+    def __init__(self, control: Control, token: str) -> None:
+        """Listen on a free port of this machine's loopback."""
+        super().__init__((HOST, 0), _ControlHandler)
+        self.control, self.token = control, token
+        self._thread = threading.Thread(target=self.serve_forever, name="control", daemon=True)
+
+    @property
+    def address(self) -> str:
+        """Where it listens, as the frontends' setting has it."""
+        return f"{HOST}:{self.server_address[1]}"
+
+    def start(self) -> None:
+        """Begin to answer."""
+        self._thread.start()
+
+    def stop(self) -> None:
+        """End the load and close the port."""
+        self.control.lessons.stop()
+        self.control.load.run(0)
+        if self._thread.is_alive():
+            self.shutdown()
+        self.server_close()
+
+    def server_bind(self) -> None:
+        """Bind without a name look-up of this host, which can take seconds."""
+        socketserver.TCPServer.server_bind(self)
+        self.server_name, self.server_port = "emporium", int(self.server_address[1])
+
+    def handle_error(self, request: Any, client_address: Any) -> None:
+        """Say nothing of a frontend that was killed while it waited."""

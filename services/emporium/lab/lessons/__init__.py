@@ -1,0 +1,1 @@
+"""Plays lessons against a running store."""

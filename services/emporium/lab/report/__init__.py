@@ -1,0 +1,1 @@
+"""Reports and plots of scenarios and benchmarks."""

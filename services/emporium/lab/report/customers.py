@@ -1,0 +1,150 @@
+"""What the customers of a run measured and noticed, as records, lines and tables. Pure."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass, field
+from typing import Any
+
+from emporium.lab.workload.latencies import LatencySummary
+from emporium.ops.terminal import plural
+
+LOOKUP, PURCHASE, ORDER = "lookup", "purchase", "order"
+KINDS = (LOOKUP, PURCHASE, ORDER)
+MISMATCH = "mismatch"
+SHOWN = 5
+"""Mismatches that the lines name."""
+
+
+@dataclass(frozen=True, slots=True)
+class CustomerRequest:
+    """One request with all its tries. `noticed` has what went wrong, one text for each such try."""
+
+    customer: int
+    kind: str
+    began_s: float  # since the start of the run
+    latency_ms: float
+    status: int  # 0 without a definite answer
+    noticed: tuple[str, ...]
+    cached: bool = False  # a copy answered
+
+
+@dataclass(slots=True)
+class CustomerReport:
+    """What the customers measured and found."""
+
+    requests: list[CustomerRequest] = field(default_factory=list)
+    orders: int = 0
+    verified: int = 0
+    mismatches: list[str] = field(default_factory=list)
+    seconds: float = 0.0
+    began: float = 0.0  # by the monotonic clock
+
+    @classmethod
+    def merged(cls, reports: Sequence[CustomerReport], seconds: float) -> CustomerReport:
+        """One report of several."""
+        requests = [request for report in reports for request in report.requests]
+        return cls(
+            sorted(requests, key=lambda request: request.began_s),
+            sum(report.orders for report in reports),
+            sum(report.verified for report in reports),
+            [text for report in reports for text in report.mismatches],
+            seconds,
+            min(report.began for report in reports),
+        )
+
+    @property
+    def failed(self) -> int:
+        """The number of requests without a definite answer."""
+        return sum(not request.status for request in self.requests)
+
+    @property
+    def noticed(self) -> dict[str, int]:
+        """How often the customers noticed something, by its kind."""
+        found = Counter(text for request in self.requests for text in request.noticed)
+        found[MISMATCH] += len(self.mismatches)
+        return dict(+found)
+
+    @property
+    def good(self) -> bool:
+        """Whether every request was answered and every order is as remembered."""
+        return bool(self.requests) and not self.failed and not self.mismatches
+
+    @property
+    def success_rate(self) -> float:
+        """The share of requests with a definite answer."""
+        return 1 - self.failed / len(self.requests) if self.requests else 0.0
+
+    def cached_share(self, kind: str) -> float:
+        """The share of the requests of one type that a copy answered."""
+        found = [request.cached for request in self.requests if request.kind == kind]
+        return sum(found) / len(found) if found else 0.0
+
+    def latencies(self) -> dict[str, LatencySummary]:
+        """The response times of each type of request."""
+        found = {}
+        for kind in KINDS:
+            of_kind = [request for request in self.requests if request.kind == kind]
+            answered = [request.latency_ms for request in of_kind if request.status]
+            found[kind] = LatencySummary.of(answered, len(of_kind) - len(answered))
+        return found
+
+    def lines(self) -> list[str]:
+        """The result in three lines: success rate, orders, what was noticed."""
+        count = plural(len(self.requests), "request")
+        noticed = ", ".join(f"{times} x {kind}" for kind, times in self.noticed.items())
+        purchases = sum(request.kind == PURCHASE for request in self.requests if request.status)
+        refused = purchases - self.orders
+        return [
+            f"success rate: {self.success_rate:.2%} of {count} in {self.seconds:.1f} s",
+            f"orders: verified {self.verified} of {self.orders}"
+            + (f"; {plural(refused, 'purchase')} refused" if refused else ""),
+            f"noticed: {noticed or 'no'}",
+            *self.mismatches[:SHOWN],
+        ]
+
+    def figures(self) -> dict[str, Any]:
+        """The result for programs, without the single requests."""
+        return {
+            "latencies": {kind: asdict(found) for kind, found in self.latencies().items()},
+            "success_rate": self.success_rate,
+            "cached_lookups": self.cached_share(LOOKUP),
+            "orders": self.orders,
+            "verified": self.verified,
+            "noticed": self.noticed,
+            "mismatches": self.mismatches,
+            "seconds": self.seconds,
+        }
+
+
+LATENCY_HEAD = ("request", "count", "failed", "mean ms", "p50", "p95", "p99", "max")
+REQUEST_HEAD = ("customer", "request", "began_s", "latency_ms", "status", "noticed")
+
+
+def latency_rows(latencies: Mapping[str, LatencySummary]) -> list[list[str]]:
+    """The cells of a table under `LATENCY_HEAD`."""
+    return [
+        [
+            kind,
+            str(found.count),
+            str(found.failed),
+            *(
+                f"{each:.2f}"
+                for each in (found.mean_ms, found.p50_ms, found.p95_ms, found.p99_ms, found.max_ms)
+            ),
+        ]
+        for kind, found in latencies.items()
+    ]
+
+
+def request_row(request: CustomerRequest) -> list[str]:
+    """The cells of a CSV line under `REQUEST_HEAD`."""
+    return [
+        str(request.customer),
+        request.kind,
+        f"{request.began_s:.6f}",
+        f"{request.latency_ms:.3f}",
+        str(request.status or ""),
+        " ".join(request.noticed),
+    ]

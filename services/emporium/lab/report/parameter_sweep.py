@@ -1,0 +1,270 @@
+"""The results of a parameter sweep: the seeds' questions with their answers, tables and plots."""
+
+from __future__ import annotations
+
+import math
+import statistics
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import asdict
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from emporium.lab.bench.measuring import filled, markdown_table
+from emporium.lab.bench.parameter_sweep import KILL_P, ParameterSweepResult
+from emporium.lab.report.customers import (
+    KINDS,
+    LATENCY_HEAD,
+    LOOKUP,
+    CustomerReport,
+    latency_rows,
+)
+from emporium.lab.report.plots import legend_above, save
+from emporium.ops.terminal import plural
+
+OFF = "off"
+IMAGES = "images"
+FORMATS = ("svg", "png")
+COLOURS = ("#3cb44b", "#9a6324", "#4363d8")
+KIND_COLOURS = dict(zip(KINDS, ("#3cb44b", "#f58231", "#4363d8"), strict=True))
+HARDLY = 0.05
+"""A smaller difference of two mean times is none."""
+WINDOW_S = 0.1
+"""One dot of the plot over time is the slowest request of such a window."""
+CSV_HEAD = ("cache", "p", *LATENCY_HEAD)
+
+
+def mean_ms(report: CustomerReport, kind: str) -> float:
+    """The mean response time of one type of request; 0 without one."""
+    return report.latencies()[kind].mean_ms
+
+
+def answers(result: ParameterSweepResult) -> dict[str, str]:
+    """The questions of the course designs that the result answers."""
+    found = {"How much does caching help?": _caching(result)}
+    if result.during_kills:
+        found["Can the clients notice the failures?"] = _noticed(result)
+    if result.replicas:
+        found["Do all order replicas end with the same database file?"] = _same(result)
+    return {question: answer for question, answer in found.items() if answer}
+
+
+def _caching(result: ParameterSweepResult) -> str:
+    """How much of a lookup's time each cache saves, and how often its copies answered."""
+    plain = {point.p: point.report for point in result.points if point.cache == OFF}
+    found = []
+    for cache in dict.fromkeys(point.cache for point in result.points if point.cache != OFF):
+        points = [point for point in result.points if point.cache == cache and point.p in plain]
+        if not points:
+            continue
+        both = [(point.report, plain[point.p]) for point in points]
+        times = [(mean_ms(own, LOOKUP), mean_ms(other, LOOKUP)) for own, other in both]
+        error = math.hypot(*(_standard_error(reports) for reports in zip(*both, strict=True)))
+        own, without = (statistics.fmean(column) for column in zip(*times, strict=True))
+        by_p = [
+            f"{_saved(*pair)} at p = {point.p:.0%} ({point.report.cached_share(LOOKUP):.0%})"
+            for point, pair in zip(points, times, strict=True)
+        ]
+        found.append(
+            f"{_helps(own, without, error)}: with cache mode {cache} lookups take"
+            f" {_saved(own, without)} time, {own:.1f} ms in place of {without:.1f} ms. By the"
+            " probability of a trade, with the share of lookups that a copy answered:"
+            f" {', '.join(by_p)}."
+            f"{_hits_and_misses([point.report for point in points])}"
+        )
+    return " ".join(found)
+
+
+def _lookup_times(reports: Sequence[CustomerReport], *, cached: Sequence[bool]) -> list[float]:
+    """The times of the answered lookups, of those from a copy, of the others, or of both."""
+    return [
+        request.latency_ms
+        for report in reports
+        for request in report.requests
+        if request.kind == LOOKUP and request.status and request.cached in cached
+    ]
+
+
+def _standard_error(reports: Sequence[CustomerReport]) -> float:
+    """That of the mean time of a lookup, in ms."""
+    times = _lookup_times(reports, cached=(True, False))
+    return statistics.stdev(times) / math.sqrt(len(times)) if len(times) > 1 else math.inf
+
+
+def _helps(own: float, without: float, error: float) -> str:
+    """The answer in a few words. `error` is the standard error of the difference, and twice that
+    can be chance."""
+    small, chance = HARDLY * without, 2 * error
+    if abs(own - without) < max(small, chance):
+        return "Hardly" if chance <= small else "Too few lookups to tell"
+    return "It helps" if own < without else "It doesn't help"
+
+
+def _hits_and_misses(reports: Sequence[CustomerReport]) -> str:
+    """What a copy saves where there is one."""
+    hits, misses = (_lookup_times(reports, cached=(cached,)) for cached in (True, False))
+    if not hits or not misses:
+        return ""
+    hit, miss = statistics.fmean(hits), statistics.fmean(misses)
+    return f" A copy answered in {hit:.1f} ms, the catalog in {miss:.1f} ms."
+
+
+def _saved(own: float, without: float) -> str:
+    """A time compared with that without a cache."""
+    return f"{abs(1 - own / without):.0%} {'less' if own <= without else 'more'}"
+
+
+def _noticed(result: ParameterSweepResult) -> str:
+    report = result.during_kills
+    if report is None:
+        return ""
+    led = sum(kill.led for kill in result.kills)
+    slowest = max(request.latency_ms for request in report.requests)
+    noticed = ", ".join(f"{times} x {kind}" for kind, times in report.noticed.items())
+    return (
+        f"{f'Yes: {noticed}' if noticed else 'No'}. {plural(len(result.kills), 'kill')} of order"
+        f" replicas, {led} of them of the leader; {plural(len(report.requests), 'request')} with"
+        f" {plural(result.asked.visits.tries, 'try', 'tries')} each, {report.failed} failed;"
+        f" {report.verified} of {report.orders} orders verified. The slowest answer took"
+        f" {slowest:.0f} ms."
+    )
+
+
+def _same(result: ParameterSweepResult) -> str:
+    same = all(finding.passed for finding in result.replicas.values())
+    details = (f"{finding.detail} (cache {cache})" for cache, finding in result.replicas.items())
+    return f"{'Yes' if same else 'NO'}: {'; '.join(details)}."
+
+
+# --- files ---
+
+
+def document(result: ParameterSweepResult, *, plots: bool = True) -> str:
+    """The Markdown text: a section that can stand alone. With `plots` it shows those of `draw`."""
+    visits, shape = result.asked.visits, result.machine
+    dots = f"A dot is the slowest request of {WINDOW_S:g} s; the" if plots else "The"
+
+    def image(text: str, name: str) -> list[str]:
+        return [f"![{text}]({IMAGES}/{result.asked.edition}-{name}.svg)", ""] if plots else []
+
+    delay = result.asked.store_delay_ms
+    command = f"emporium sweep --edition {result.asked.edition}"
+    command += f" --store-delay-ms {delay}" if delay else ""
+    command += f" --iterations {result.asked.visits.iterations}"
+    ps = list(dict.fromkeys(point.p for point in result.points))
+    rows = []
+    for kind in KINDS:
+        for cache in dict.fromkeys(point.cache for point in result.points):
+            points = [point for point in result.points if point.cache == cache]
+            cells = [mean_ms(point.report, kind) for point in points]
+            rows.append([f"{kind}, cache {cache}", *(f"{ms:.1f}" if ms else "-" for ms in cells)])
+    lines = [
+        f"## Trades, caches and failures: edition {result.asked.edition}",
+        "",
+        filled(f"""Written by `{command}`:
+            {plural(visits.clients, "client")} with {visits.iterations} lookups each for every
+            setting. A trade follows a lookup with probability p; at the end each client reads its
+            orders. {_sizes(result)} The milliseconds are means on a machine of
+            {shape["cores"]} cores with all processes on it; only ratios carry over."""),
+        "",
+        *image("Response times over p", "latency"),
+        *markdown_table(["ms", *(f"p = {p:.0%}" for p in ps)], rows),
+        "",
+    ]
+    if result.kills:
+        lines += [
+            filled(f"""While the clients go on with p = {KILL_P:.0%}, order replicas get a kill -9
+                and are started again. {dots} clients check their orders at the end."""),
+            "",
+            *image("Response times during kills", "kills"),
+        ]
+    for question, answer in answers(result).items():
+        lines += [filled(f"**{question}** {answer}"), ""]
+    return "\n".join(lines)
+
+
+def _sizes(result: ParameterSweepResult) -> str:
+    """Sentences about a cache that was given a size, and about a slow store."""
+    items, asked = len(result.asked.items.splitlines()), result.asked
+    cache = f"A cache holds {asked.cache_items} of {items} items." if asked.cache_items else ""
+    delay = f"Each answer of a replica takes {asked.store_delay_ms} ms longer."
+    return f"{cache} {delay if asked.store_delay_ms else ''}"
+
+
+def figures(result: ParameterSweepResult) -> dict[str, Any]:
+    """The result for programs."""
+    killed = result.during_kills
+    return {
+        "edition": result.asked.edition,
+        "machine": dict(result.machine),
+        "visits": asdict(result.asked.visits),
+        "points": [
+            {"cache": point.cache, "p": point.p, **point.report.figures()}
+            for point in result.points
+        ],
+        "kills": [asdict(kill) for kill in result.kills],
+        "during_kills": killed.figures() if killed else None,
+        "replicas": {cache: asdict(finding) for cache, finding in result.replicas.items()},
+        "answers": answers(result),
+    }
+
+
+def csv_rows(result: ParameterSweepResult) -> Iterator[list[str]]:
+    """A line for each setting and type of request, under `CSV_HEAD`."""
+    for point in result.points:
+        for row in latency_rows(point.report.latencies()):
+            yield [point.cache, str(point.p), *row]
+
+
+def draw(result: ParameterSweepResult, folder: Path) -> list[Path]:
+    """Write the plots as SVG and PNG. Raises LocalError without matplotlib."""
+    plots: dict[str, Callable[[Any], Any]] = {"latency": partial(_over_p, result=result)}
+    if result.during_kills:
+        plots["kills"] = partial(_over_time, result=result)
+    names = {
+        f"{result.asked.edition}-{name}.{ending}": plot
+        for name, plot in plots.items()
+        for ending in FORMATS
+    }
+    return save(names, folder)
+
+
+def _over_p(pyplot: Any, result: ParameterSweepResult) -> Any:
+    figure, axes = pyplot.subplots(1, len(KINDS), figsize=(9, 3), layout="constrained")
+    caches = dict.fromkeys(point.cache for point in result.points)
+    for axis, kind in zip(axes, KINDS, strict=True):
+        for cache, colour in zip(caches, COLOURS, strict=False):
+            points = [p for p in result.points if p.cache == cache and mean_ms(p.report, kind)]
+            values = [mean_ms(point.report, kind) for point in points]
+            shares = [100 * point.p for point in points]
+            axis.plot(shares, values, marker="o", color=colour, label=f"cache {cache}")
+        axis.set_title(kind)
+        axis.set_xlabel("p, probability of a trade (%)")
+        axis.set_ylim(0, 1.1 * axis.get_ylim()[1])  # whole dots
+    axes[0].set_ylabel("ms, mean")
+    legend_above(figure, axes[0])
+    return figure
+
+
+def _over_time(pyplot: Any, result: ParameterSweepResult) -> Any:
+    figure, axis = pyplot.subplots(figsize=(9, 3), layout="constrained")
+    requests = result.during_kills.requests if result.during_kills else []
+    for kind, colour in KIND_COLOURS.items():
+        slowest: dict[int, float] = {}
+        for request in requests:
+            if request.kind == kind:
+                window = int(request.began_s / WINDOW_S)
+                slowest[window] = max(slowest.get(window, 0.0), request.latency_ms)
+        times = [window * WINDOW_S for window in slowest]
+        axis.plot(times, slowest.values(), ".", markersize=3, color=colour, label=kind)
+    for number, kill in enumerate(result.kills):
+        labels = ("killed", "healthy again") if number == 0 else (None, None)
+        axis.axvline(kill.killed_s, color="#e6194b", label=labels[0], zorder=0)
+        axis.axvline(kill.healthy_s, color="#808080", ls="--", label=labels[1], zorder=0)
+        name = f" {kill.name}{' (leader)' if kill.led else ''}"
+        axis.annotate(name, (kill.killed_s, 1), xycoords=("data", "axes fraction"), va="top")
+    axis.set_yscale("log")
+    axis.set_xlabel("seconds")
+    axis.set_ylabel(f"ms, slowest in {WINDOW_S:g} s")
+    legend_above(figure, axis)
+    return figure

@@ -1,0 +1,390 @@
+"""Scenarios for Kubernetes, second part: faults of nodes, releases and the API server."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Self
+
+from emporium.client.http_client import StoreError
+from emporium.contracts.roles import GROUPS, ROLES
+from emporium.lab.cluster import fault_injection
+from emporium.lab.cluster.port import (
+    Cluster,
+    DeadlinePassedError,
+    FaultInjectionError,
+    MemberStatus,
+)
+from emporium.lab.scenarios.context import NotPossibleError, ScenarioContext
+from emporium.lab.scenarios.timed_faults import Compare, Threshold, repeat
+from emporium.lab.workload.store import Store
+
+CUT_THRESHOLD = Threshold(3.0, 8.0)
+CHANGED = "requests.timeoutMs=4800"
+"""A value that every role reads: a change replaces every pod."""
+OUTAGE_S = 20
+CHECK_S = 0.2
+BROKEN = 500
+"""From this HTTP status on, an answer doesn't depend on the token."""
+
+
+def node_cut(context: ScenarioContext) -> None:
+    """Cut the node of a leading pod off, then heal it: the majority goes on without it."""
+    context.needs(fault_injection.CUT_NODE, fault_injection.HEAL_NODE)
+    times, proof = context.options.repeats, ("the same processes come back", _same_process)
+    _on_its_node(
+        context, (fault_injection.CUT_NODE, fault_injection.HEAL_NODE), times, proof, CUT_THRESHOLD
+    )
+
+
+def node_crashed(context: ScenarioContext) -> None:
+    """Crash the node of a leading pod, then bring it back: its disks and pods return."""
+    context.needs(fault_injection.CRASH_NODE, fault_injection.RESTART_NODE)
+    proof = ("other processes come back", lambda before, after: not _same_process(before, after))
+    _on_its_node(
+        context, (fault_injection.CRASH_NODE, fault_injection.RESTART_NODE), len(GROUPS), proof
+    )
+
+
+def _same_process(before: MemberStatus, after: MemberStatus) -> bool:
+    return (before.pid, before.process) == (after.pid, after.process)
+
+
+def _on_its_node(
+    context: ScenarioContext,
+    faults: tuple[str, str],
+    times: int,
+    proof: tuple[str, Compare],
+    threshold: Threshold | None = None,
+) -> None:
+    """Inject faults into nodes and recover each. Until then the pod that led there must be
+    silent."""
+    begin, end = faults
+    nodes: list[str] = []
+    silent: list[bool] = []
+
+    def inject(name: str) -> None:
+        nodes.append(_begin(context, begin, end, name))
+
+    def recover(name: str) -> None:
+        try:
+            silent.append(not context.replica(name).answers)
+        finally:
+            context.cluster.inject(end, node=nodes[-1])
+
+    repeat(context, inject, threshold, recover=recover, times=times, proof=proof)
+    detail = f"{sum(silent)} of {times}: {', '.join(nodes)}"
+    context.evidence(f"{begin} silences the pod", sum(silent) == times, detail)
+
+
+def _begin(context: ScenarioContext, begin: str, end: str, pod: str) -> str:
+    """Begin a fault on a pod's node. Returns the node. A fault that fails may be half done, so it
+    is ended before FaultInjectionError is raised."""
+    try:
+        return str(context.cluster.inject(begin, pod=pod)["node"])
+    except FaultInjectionError:
+        with contextlib.suppress(FaultInjectionError):
+            context.cluster.inject(end, pod=pod)
+        raise
+
+
+def node_drained(context: ScenarioContext) -> None:
+    """Drain the node of the catalog's primary: the group may lose one replica, and no second
+    one."""
+    context.needs(
+        fault_injection.DRAIN_NODE, fault_injection.UNCORDON_NODE, fault_injection.EVICT_POD
+    )
+    before = context.settled_primary("catalog")
+    with _RunningCounts(context.cluster) as counts:
+        node = _begin(
+            context, fault_injection.DRAIN_NODE, fault_injection.UNCORDON_NODE, before.name
+        )
+        try:
+            after = context.wait_leader("catalog", before.epoch)
+            context.new_epoch("catalog", before, after)
+            context.wait_for_purchases()
+            _check_disruption_budget(context, before)
+        finally:
+            context.cluster.inject(fault_injection.UNCORDON_NODE, node=node)
+        context.wait_healthy()
+    lowest = counts.lowest
+    detail = ", ".join(f"{role} {low} of {counts.all[role]}" for role, low in lowest.items())
+    majority = all(2 * low > counts.all[role] for role, low in lowest.items())
+    context.check("a majority of each group runs all the time", lowest and majority, detail)
+
+
+def _check_disruption_budget(context: ScenarioContext, drained: MemberStatus) -> None:
+    """Check that a group with a missing replica refuses the eviction of another one. Where the
+    drained pod runs on another node by now, one more is evicted first."""
+    group = drained.role
+    missing = drained.name
+    if context.replica(drained.name).healthy:
+        missing = next(r.name for r in context.backups(group) if r.name != drained.name)
+        context.cluster.wait_until(
+            lambda: (
+                not context.cluster.inject(fault_injection.EVICT_POD, pod=missing).get("refused")
+            ),
+            context.options.healthy_s,
+            f"{missing} may be evicted, now that {drained.name} is back",
+        )
+    answer = context.cluster.inject(fault_injection.EVICT_POD, pod=context.primary(group).name)
+    detail = f"{missing} is missing; {answer.get('reason', '')}"
+    context.evidence("the eviction of a second one is refused", answer.get("refused"), detail)
+
+
+class _RunningCounts:
+    """Counts the running processes of each group while the block runs, and keeps the lowest count.
+    A disruption budget is about processes; that clients follow a new leader takes longer."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._stopped = threading.Event()
+        self._thread = threading.Thread(target=self._count, name="running-counts", daemon=True)
+        self.lowest: dict[str, int] = {}
+        self.all: dict[str, int] = {}
+
+    def __enter__(self) -> Self:
+        self._thread.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._stopped.set()
+        self._thread.join()
+
+    def _count(self) -> None:
+        stopped = False
+        while not stopped:
+            replicas = self._cluster.replicas()
+            for role in GROUPS:
+                group = [r for r in replicas if r.role == role]
+                running = sum(bool(r.pid or r.process) for r in group)
+                self.all[role] = len(group)
+                self.lowest[role] = min(running, self.lowest.get(role, running))
+            stopped = self._stopped.wait(CHECK_S)
+
+
+def upgrade(context: ScenarioContext) -> None:
+    """`helm upgrade` with a value that every role reads: every pod is replaced, one by one."""
+    _roll(
+        context,
+        lambda: context.cluster.inject(fault_injection.UPGRADE, set=CHANGED),
+        fault_injection.UPGRADE,
+    )
+
+
+def rollback(context: ScenarioContext) -> None:
+    """`helm rollback`: every pod is replaced again."""
+    _roll(
+        context, lambda: context.cluster.inject(fault_injection.ROLLBACK), fault_injection.ROLLBACK
+    )
+
+
+def _roll(context: ScenarioContext, update: Callable[[], object], *needs: str) -> None:
+    """Replace every pod by a rolling update. The load must get an answer to every purchase and
+    read, which is checked after it has stopped."""
+    context.needs(*needs)
+    context.all_answered = True
+    before = context.cluster.replicas()
+    update()
+    now = {replica.name: replica for replica in context.wait_healthy()}
+    for replica in before:
+        context.new_process(replica, now[replica.name])
+    context.wait_for_purchases()
+
+
+def next_version(context: ScenarioContext) -> None:
+    """Roll every pod to an image with the next message version, and back, under load."""
+    tag = context.options.next_tag
+    if not tag:
+        raise NotPossibleError("no image with another message version was given")
+    context.needs(fault_injection.UPGRADE, fault_injection.ROLLBACK)
+    values = ",".join(f"image.tags.{role}={tag}" for role in ROLES)
+    version = max(_message_versions(context).values())
+    _prove_version(context, version, "before")
+    try:
+        _roll(context, lambda: context.cluster.inject(fault_injection.UPGRADE, set=values))
+        _prove_version(context, version + 1, "after the upgrade")
+    finally:
+        _roll(context, lambda: context.cluster.inject(fault_injection.ROLLBACK))
+    _prove_version(context, version, "after the rollback")
+
+
+def _message_versions(context: ScenarioContext) -> dict[str, int]:
+    """The message version that each replica of both groups uses."""
+    return {r.name: r.message_version for role in GROUPS for r in context.replicas(role)}
+
+
+def _prove_version(context: ScenarioContext, version: int, when: str) -> None:
+    """Add evidence that every replica uses this message version, once its old connections are
+    closed."""
+    with contextlib.suppress(DeadlinePassedError):  # the evidence will show it
+        context.cluster.wait_until(
+            lambda: set(_message_versions(context).values()) == {version},
+            context.options.settle_s,
+            f"all replicas use message version {version}",
+        )
+    found = _message_versions(context)
+    detail = ", ".join(f"{name} {used}" for name, used in found.items())
+    shown = version > 0 and set(found.values()) == {version}
+    context.evidence(f"all use message version {version} {when}", shown, detail)
+
+
+def secrets_rotated(context: ScenarioContext) -> None:
+    """Rotate the group secret in its two steps, then the operator token: the old token is refused.
+
+    For the group secret, the evidence is the order of the steps, and that every pod is replaced in
+    each and reaches the others: no process reveals its secret. For the operator token, both tokens
+    are tried.
+    """
+    context.needs(fault_injection.UPGRADE)
+    secret, token = context.cluster.secret_generations()
+    old = context.cluster.operator_token()
+    for values in (
+        f"secrets.generation={secret + 1},secrets.acceptPrevious=true",
+        "secrets.acceptPrevious=false",
+        f"secrets.operatorTokenGeneration={token + 1}",
+    ):
+        _roll(
+            context, functools.partial(context.cluster.inject, fault_injection.UPGRADE, set=values)
+        )
+    context.cluster.wait_until(  # the kubelet brings a changed Secret's files within about a minute
+        lambda: context.cluster.operator_token() != old,
+        context.options.healthy_s,
+        "the new operator token is mounted",
+    )
+    now = (secret + 1, token + 1)
+    found = context.cluster.secret_generations()
+    context.evidence("the pods have new generations", found == now, f"{(secret, token)} → {found}")
+    _check_token(context, "the old operator token is refused", old, 401)
+    _check_token(context, "the new one is accepted", context.cluster.operator_token(), 200)
+
+
+def _check_token(context: ScenarioContext, what: str, token: str, expected: int) -> None:
+    """Add evidence that every catalog replica answers an operator's request with this status."""
+    client = Store(context.cluster.frontends(), token=token)
+    found: dict[str, int] = {}
+
+    def all_answered() -> bool:
+        group = context.replicas("catalog")
+        for replica in group:
+            with contextlib.suppress(StoreError):  # too busy just now
+                found[replica.name] = client.get_at(f"http://{replica.address}/v1/digest").status
+        return len(found) == len(group) and max(found.values()) < BROKEN
+
+    try:
+        context.cluster.wait_until(
+            all_answered, context.options.settle_s, f"all show whether {what}"
+        )
+    except DeadlinePassedError:
+        pass  # the evidence will show it
+    finally:
+        client.close()
+    detail = ", ".join(f"{name} {status}" for name, status in found.items())
+    context.evidence(what, set(found.values()) == {expected}, detail)
+
+
+def api_outage(context: ScenarioContext) -> None:
+    """Stop Kubernetes' API server for a while: the store goes on selling without it."""
+    context.needs(fault_injection.API_OUTAGE)
+    for role in GROUPS:  # a failback during the outage would look like its effect
+        context.settled_primary(role)
+    before = {r.name: (r.process, r.epoch) for r in context.wait_healthy()}
+    outage = _BackgroundFault(
+        lambda: context.cluster.inject(fault_injection.API_OUTAGE, seconds=str(OUTAGE_S))
+    )
+    silent = _first_silence(context, outage)
+    context.evidence("the API server is silent", silent, "it doesn't list the pods")
+    context.wait_for_purchases(context.options.during)
+    silent_after = not context.cluster.reachable()
+    detail = f"{context.options.during} purchases, and it is still silent"
+    context.evidence("purchases while it is silent", silent_after, detail)
+    outage.wait()
+    after = {r.name: (r.process, r.epoch) for r in context.wait_healthy()}
+    changed = [name for name, state in after.items() if state != before.get(name)]
+    context.check("no replica and no leader changed", not changed, ", ".join(changed))
+
+
+def _first_silence(context: ScenarioContext, outage: _BackgroundFault) -> bool:
+    """Wait until the API server is silent, or the outage is over. Returns whether it was silent."""
+    silent = False
+
+    def silent_or_over() -> bool:
+        nonlocal silent
+        silent = not context.cluster.reachable()
+        return silent or outage.over
+
+    context.cluster.wait_until(
+        silent_or_over, context.options.healthy_s, "the API server is silent"
+    )
+    return silent
+
+
+@dataclass
+class _BackgroundFault:
+    """A fault that is injected by a thread of its own."""
+
+    inject: Callable[[], object]
+    errors: list[Exception] = field(default_factory=list)
+
+    def __post_init__(self) -> None:
+        self._thread = threading.Thread(target=self._run, name="background-fault", daemon=True)
+        self._thread.start()
+
+    def _run(self) -> None:
+        try:
+            self.inject()
+        except FaultInjectionError as error:
+            self.errors.append(error)
+
+    @property
+    def over(self) -> bool:
+        """Whether it has ended."""
+        return not self._thread.is_alive()
+
+    def wait(self) -> None:
+        """Wait for its end. Raises what it raised."""
+        self._thread.join()
+        for error in self.errors:
+            raise error
+
+
+def scaled(context: ScenarioContext) -> None:
+    """`kubectl scale` up and down: the voters are in the log, so it does no harm."""
+    context.needs(fault_injection.SCALE)
+    counts = {role: len(context.replicas(role)) for role in ("catalog", "frontend", "order")}
+    now: list[MemberStatus] = []
+    for role, steps in (("catalog", (2, 0, -1, 0)), ("frontend", (1, 0)), ("order", (1, 0))):
+        found: list[int] = []
+        try:
+            for step in steps:
+                found.append(_scale(context, role, counts[role] + step))
+                context.wait_for_purchases()
+        finally:
+            context.cluster.inject(fault_injection.SCALE, role=role, replicas=str(counts[role]))
+        now = context.wait_healthy()
+        expected = [counts[role] + step for step in steps]
+        detail = " → ".join(map(str, found))
+        context.evidence(f"{role} was scaled, and each pod started", found == expected, detail)
+    voters = {role: sum(r.voter for r in now if r.role == role) for role in GROUPS}
+    expected_voters = {role: counts[role] for role in GROUPS}
+    context.check("the voters are the same as before", voters == expected_voters, f"{voters}")
+
+
+def _scale(context: ScenarioContext, role: str, count: int) -> int:
+    """Scale a role, and wait until it has `count` pods and each has been started: a pod that no
+    setting names exits at once. Returns the number of pods."""
+    context.cluster.inject(fault_injection.SCALE, role=role, replicas=str(count))
+    found: dict[str, bool] = {}
+
+    def all_started() -> bool:
+        with contextlib.suppress(FaultInjectionError):  # the API server is busy
+            found.clear()
+            found.update(context.cluster.pods(role))
+        return len(found) == count and all(found.values())
+
+    what = f"{role} has {count} pods, and each has been started"
+    context.cluster.wait_until(all_started, context.options.healthy_s, what)
+    return len(found)

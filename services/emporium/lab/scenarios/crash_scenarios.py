@@ -1,0 +1,140 @@
+"""Scenarios 5-8: the seeds' crashes of a catalog replica, by kill -9, and its recovery."""
+
+from __future__ import annotations
+
+from emporium.client.http_client import Recorded
+from emporium.lab.checkers.history import now_ns
+from emporium.lab.cluster.port import KILL, MemberStatus
+from emporium.lab.scenarios import golden
+from emporium.lab.scenarios.context import ScenarioContext
+from emporium.lab.scenarios.purchase_scenarios import check_even_load, check_stock_everywhere
+from emporium.lab.scenarios.timed_faults import longest_gap_s
+
+BOOK = "4"
+COPIES = 3
+FAILBACK_S = 60.0
+"""The delay of a failback grows with each lost leadership."""
+
+
+def _buy_copies(context: ScenarioContext, before: int, number: int, marks: golden.Marks) -> None:
+    """Buy three copies of book 4, or as many as there are, and check that the stock shows it."""
+    store = context.store()
+    results = [store.buy_book(BOOK) for _ in range(COPIES)]
+    expected = min(before, COPIES)
+    bought = sum(isinstance(result, Recorded) for result in results)
+    context.check(f"{expected} of {COPIES} buys succeed", bought == expected, f"stock was {before}")
+    if expected == COPIES:
+        golden.compare(context, number, marks, words={})
+    after = store.lookup_book(BOOK).stock
+    context.check("a lookup shows the sales", after == before - bought, f"{before} → {after}")
+    check_stock_everywhere(context, store, BOOK, after)
+    store.close()
+
+
+def _healthy_primary(context: ScenarioContext) -> MemberStatus:
+    """Wait until all replicas are healthy, since another crash could take the majority away.
+    Returns the leader after a failback."""
+    context.wait_healthy()
+    return context.settled_primary("catalog")
+
+
+def _crash(context: ScenarioContext, victim: MemberStatus, number: int) -> None:
+    """Kill one catalog replica: buys and lookups still work, and the others log the updates. The
+    logs are those of scenario `number`."""
+    context.wait_equal("catalog")
+    stock = context.store(logged=False, recorded=False).lookup_book(BOOK).stock
+    marks = golden.without(golden.mark(context), victim.name)
+    killed = now_ns()
+    context.cluster.kill(victim.name)
+    context.memory[victim.name] = victim
+    context.all_gone([victim])
+    _buy_copies(context, stock, number, marks)
+    context.result.figures["longest_gap_s"] = longest_gap_s(context.recorder.operations(), killed)
+
+
+def _dead(context: ScenarioContext) -> MemberStatus | None:
+    """The dead replica as it was before its kill; None when all run."""
+    for replica in context.replicas("catalog"):
+        if not replica.pid and not replica.process:
+            return context.memory.get(replica.name, replica)
+    return None
+
+
+def _recover(context: ScenarioContext, before: MemberStatus, number: int) -> None:
+    """Start the dead replica: it catches up and shows the sales that it missed. The logs are those
+    of scenario `number`, unless the substrate starts it: then it may have missed fewer sales, and
+    have written its log before the mark."""
+    stock = context.store(logged=False, recorded=False).lookup_book(BOOK).stock
+    marks = golden.mark(context, before.name)
+    started = context.cluster.start(before.name)
+    (after,) = context.wait_healthy(before.name)
+    context.new_process(before, after)
+    context.wait_healthy()
+    store = context.store()
+    check_stock_everywhere(context, store, BOOK, stock)
+    if started:
+        golden.compare(context, number, marks, words={"STOCK": str(stock)})
+    context.check("it is a voter and caught up", after.voter and after.caught_up)
+    context.check(
+        "it kept its journal",
+        before.incarnation in ("", after.incarnation),
+        f"incarnation {after.incarnation}",
+    )
+    store.close()
+
+
+def _check_failback(context: ScenarioContext) -> None:
+    """Check that the preferred replica becomes the primary again, where the mode has one."""
+    if not context.fails_back("catalog"):
+        return
+    text = "the preferred replica is the primary again"
+    try:
+        preferred = context.wait_for_failback("catalog", FAILBACK_S)
+    except AssertionError as error:
+        context.check(text, passed=False, detail=str(error))
+    else:
+        context.check(text, passed=True, detail=preferred)
+
+
+def primary_crashes(context: ScenarioContext) -> None:
+    """Kill -9 of the primary catalog: a backup takes over, and buys and lookups go on."""
+    context.needs(KILL)
+    before = _healthy_primary(context)
+    _crash(context, before, 5)
+    after = context.wait_leader("catalog", before.epoch)
+    context.new_epoch("catalog", before, after)
+    check_even_load(context)
+
+
+def primary_recovers(context: ScenarioContext) -> None:
+    """The killed primary comes back, catches up and is the primary again."""
+    context.needs(KILL)
+    victim = _dead(context)
+    if victim is None:
+        victim = _healthy_primary(context)
+        _crash(context, victim, 5)
+        context.wait_leader("catalog", victim.epoch)
+    _recover(context, victim, 6)
+    _check_failback(context)
+
+
+def backup_crashes(context: ScenarioContext) -> None:
+    """Kill -9 of a backup catalog: clients notice nothing."""
+    context.needs(KILL)
+    before = _healthy_primary(context)
+    victim = context.backups("catalog")[0]
+    _crash(context, victim, 7)
+    after = context.primary("catalog")
+    context.check("the primary is the same", after.name == before.name, after.name)
+    check_even_load(context)
+
+
+def backup_recovers(context: ScenarioContext) -> None:
+    """The killed backup comes back and catches up."""
+    context.needs(KILL)
+    victim = _dead(context)
+    if victim is None:
+        _healthy_primary(context)
+        victim = context.backups("catalog")[0]
+        _crash(context, victim, 7)
+    _recover(context, victim, 8)

@@ -1,0 +1,173 @@
+"""Scenarios 12-15: a pause, a retry storm, a lost disk, one-way cuts; all under load."""
+
+from __future__ import annotations
+
+import contextlib
+import threading
+
+from emporium.client.http_client import PurchaseOutcome, Recorded, Refused
+from emporium.client.orders import BUY
+from emporium.contracts.roles import GROUPS
+from emporium.lab.cluster.port import CUT, LOSE_DISK, PAUSE, DeadlinePassedError, MemberStatus
+from emporium.lab.scenarios.context import ScenarioContext
+from emporium.lab.scenarios.items import LOAD_ITEMS
+from emporium.lab.workload.store import Store
+from emporium.ops.random_ids import new_request_id
+
+STORM_CLIENTS = 10
+STORM_CALLS = 8
+BETWEEN = 5
+STALE_EVENT = "stale_epoch_refused"
+DELAY_MS = 300.0
+"""Below the failure timeout and above the heartbeat interval of the default settings."""
+
+
+def _refused(context: ScenarioContext, names: list[str]) -> dict[str, int]:
+    """The number of refused messages of older epochs at each of these replicas that answers."""
+    counts = {name: context.cluster.event_counts(name) for name in names}
+    return {name: events.get(STALE_EVENT, 0) for name, events in counts.items() if events}
+
+
+def pause_primary(context: ScenarioContext) -> None:
+    """Pause the catalog's primary until a backup takes over: its late messages are refused.
+
+    Its messages are delayed a little before the pause, so that messages of its old epoch arrive
+    when it runs again as a zombie.
+    """
+    context.needs(PAUSE, CUT)
+    before = context.settled_primary("catalog")
+    others = [r.name for r in context.replicas("catalog") if r.name != before.name]
+    try:
+        for other in others:
+            context.cluster.delay(before.name, other, DELAY_MS)
+        context.wait_for_purchases(BETWEEN)
+        _pause(context, before, others)
+    finally:
+        context.cluster.heal()
+    zombie = next(r for r in context.wait_healthy() if r.name == before.name)
+    context.evidence(
+        "the paused process itself came back",
+        (zombie.pid, zombie.process) == (before.pid, before.process),
+        f"process {zombie.process or zombie.pid}",
+    )
+    context.check(
+        "the zombie follows the newer epoch",
+        zombie.epoch > before.epoch,
+        f"epoch {before.epoch} → {zombie.epoch}",
+    )
+
+
+def _pause(context: ScenarioContext, before: MemberStatus, others: list[str]) -> None:
+    """Pause the primary until another replica leads, then wait for a message of its old epoch."""
+    before_pause: dict[str, int] = {}
+    found: dict[str, int] = {}
+
+    def all_counted() -> bool:
+        before_pause.update(_refused(context, others))
+        return len(before_pause) == len(others)
+
+    def one_refused() -> bool:
+        found.update(_refused(context, others))
+        return any(count > before_pause.setdefault(name, count) for name, count in found.items())
+
+    with contextlib.suppress(DeadlinePassedError):  # a replica that has no event yet
+        context.cluster.wait_until(all_counted, context.options.settle_s, "all others count events")
+    context.cluster.pause(before.name)
+    try:
+        after = context.wait_leader("catalog", before.epoch)
+        context.new_epoch("catalog", before, after)
+        context.wait_for_purchases()
+    finally:
+        context.cluster.resume(before.name)
+    with contextlib.suppress(DeadlinePassedError):  # the evidence will show it
+        what = "a message of the zombie is refused"
+        context.cluster.wait_until(one_refused, context.options.settle_s, what)
+    refused = sum(count - before_pause.get(name, 0) for name, count in found.items())
+    context.evidence("messages of the zombie are refused", refused, f"{refused} refused")
+
+
+def retry_storm(context: ScenarioContext) -> None:
+    """Many clients send one purchase under one request id: it happens once."""
+    request_id, item = new_request_id(), LOAD_ITEMS[0]
+    gate = threading.Barrier(STORM_CLIENTS)
+    results: list[PurchaseOutcome] = []
+
+    def client(number: int) -> None:
+        store = Store(
+            context.cluster.frontends(),
+            name=f"storm{number}",
+            first=number,
+            recorder=context.recorder,
+        )
+        gate.wait(10)
+        results.extend(store.buy(item, 1, BUY, request_id) for _ in range(STORM_CALLS))
+        store.close()
+
+    threads = [threading.Thread(target=client, args=(n,)) for n in range(STORM_CLIENTS)]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join(context.options.load_s)
+    bought = [result for result in results if isinstance(result, Recorded)]
+    numbers = {result.number for result in bought}
+    context.check("every call is answered with the one order", len(numbers) == 1, f"{numbers}")
+    calls = STORM_CLIENTS * STORM_CALLS
+    context.check("every call succeeds", len(bought) == calls, f"{len(bought)} of {calls}")
+    repeats = sum(result.repeated for result in bought)
+    context.evidence("repeats received", repeats >= calls // 2, f"{repeats} of {calls} calls")
+    store = context.store(recorded=False)
+    purchase = store.purchase(request_id)
+    found = isinstance(purchase, Recorded) and purchase.number in numbers
+    context.check("the request id leads to its order", found, f"{purchase}")
+    other = store.buy(item, 2, BUY, request_id)
+    conflict = isinstance(other, Refused) and other.reason == "conflict"
+    context.check("another purchase under the same id is refused", conflict, f"{other}")
+    store.close()
+
+
+def lost_disk(context: ScenarioContext) -> None:
+    """A backup of each group loses its data folder: it returns as a learner, then is a voter
+    again."""
+    context.needs(LOSE_DISK)
+    victims = [context.backups(role)[-1] for role in GROUPS]
+    for victim in victims:
+        context.cluster.lose_disk(victim.name)
+    context.wait_for_purchases()
+    after = context.start_again(*[victim.name for victim in victims])
+    for victim, replica in zip(victims, after, strict=True):
+        context.evidence(
+            f"{victim.name} has a new incarnation",
+            replica.incarnation and replica.incarnation != victim.incarnation,
+            f"{victim.incarnation} → {replica.incarnation}",
+        )
+        context.check(f"{victim.name} is a voter again", replica.voter and replica.caught_up)
+
+
+def one_way_cuts(context: ScenarioContext) -> None:
+    """Cut the catalog's primary off, first its outgoing, then its incoming messages: a new
+    leader."""
+    context.needs(CUT)
+    for outward in (True, False):
+        before = context.settled_primary("catalog")
+        others = [r for r in context.replicas("catalog") if r.name != before.name]
+        try:
+            for other in others:
+                _cut(context, before, other, outward=outward)
+            after = context.wait_leader("catalog", before.epoch)
+            direction = "outgoing" if outward else "incoming"
+            context.evidence(
+                f"a new epoch while its {direction} messages are lost",
+                after.epoch > before.epoch and after.name != before.name,
+                f"{before.name} in epoch {before.epoch} → {after.name} in epoch {after.epoch}",
+            )
+            context.wait_for_purchases()
+        finally:
+            context.cluster.heal()
+        context.wait_healthy()
+
+
+def _cut(
+    context: ScenarioContext, primary: MemberStatus, other: MemberStatus, *, outward: bool
+) -> None:
+    source, target = (primary, other) if outward else (other, primary)
+    context.cluster.cut(source.name, target.name)

@@ -1,0 +1,68 @@
+"""Scenarios 17 and 18: frontends that contradict each other, and no frontend at all; under load.
+
+In mode `leader` the frontends nominate the leader of the order group, so that both could harm it.
+The replicas must find one leader all the same.
+"""
+
+from __future__ import annotations
+
+from contextlib import closing
+
+from emporium.lab.cluster.port import CUT, KILL, MemberStatus
+from emporium.lab.scenarios.context import NotPossibleError, ScenarioContext
+from emporium.lab.workload.store import Store
+
+GROUP = "order"
+
+
+def _picks(context: ScenarioContext) -> list[int | None]:
+    """The order replica that each frontend nominates or, in other modes, sees as the leader."""
+    found = []
+    for frontend in context.cluster.frontends():
+        with closing(Store([frontend])) as store:
+            view = store.get("/v1/cluster")
+        leader = view["leaders"][GROUP]
+        found.append(view["nominated"].get(GROUP, leader and leader["id"]))
+    return found
+
+
+def two_frontends(context: ScenarioContext) -> None:
+    """Cut the order leader off from one of two frontends: they contradict each other, and the
+    leader stays."""
+    context.needs(CUT)
+    frontends = context.replicas("frontend")
+    if len(frontends) == 1:
+        raise NotPossibleError("a second frontend is needed")
+    before = context.settled_primary(GROUP)
+    picks: list[int | None] = []
+
+    def contradict() -> bool:
+        picks[:] = _picks(context)
+        return len(set(picks)) > 1
+
+    try:
+        context.cluster.cut(before.name, frontends[0].name)
+        what = "the frontends contradict each other"
+        context.cluster.wait_until(contradict, context.options.takeover_s, what)
+        context.evidence(what, shown=True, detail=f"their leaders of {GROUP}: {picks}")
+        context.wait_for_purchases()
+        after = context.primary(GROUP)
+    finally:
+        context.cluster.heal()
+    same = (after.name, after.epoch) == (before.name, before.epoch)
+    detail = f"{before.name} in epoch {before.epoch} → {after.name} in epoch {after.epoch}"
+    context.check("the leader stays", same, detail)
+
+
+def frontends_gone(context: ScenarioContext) -> None:
+    """Kill -9 of all frontends and the order leader at once: the replicas find the next leader by
+    themselves."""
+    context.needs(KILL)
+    before = context.settled_primary(GROUP)
+    victims: list[MemberStatus] = [*context.replicas("frontend"), before]
+    names = [victim.name for victim in victims]
+    context.cluster.kill_all(names)
+    context.all_gone(victims)
+    context.new_epoch(GROUP, before, context.wait_leader(GROUP, before.epoch))
+    for victim, after in zip(victims, context.start_again(*names), strict=True):
+        context.new_process(victim, after)

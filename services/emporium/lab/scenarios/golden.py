@@ -1,0 +1,172 @@
+"""Golden logs: the lines that scenarios 1-8 add to the activity logs of a fresh store.
+
+The files in `golden/` are in the seeds' format. A section has a heading, `## client`, and the lines
+below it. `update` lines must be in every catalog replica's log; all other lines of a role are
+compared over all its replicas together, since any of them may have answered (docs/API.md). Where
+several clients race (scenario 4), lines are compared as a multiset and without the client's number.
+After a crash (scenarios 5-8) a request may be tried again, so that a client or the catalog logs it
+more than once; updates and orders are there once all the same.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import difflib
+import re
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import dataclass
+from importlib import resources
+
+from emporium.lab.cluster.port import DeadlinePassedError
+from emporium.lab.scenarios import log_marks
+from emporium.lab.scenarios.context import ScenarioContext
+
+CLIENT, CACHE = "client", "cache"
+CATALOG_EACH, CATALOG_ALL, ORDER_ALL = "catalog each", "catalog all", "order all"
+CATALOG_RETURNED = "catalog returned"  # the updates of a replica that was away
+RESYNC = "resync,"
+"""A line of a leader that had to find out where the log of a returned replica ended. It may know,
+so the line isn't compared."""
+READ_TWICE = (1, 2)
+"""Scenarios that read every item twice."""
+SECTIONS = (CLIENT, CATALOG_EACH, CATALOG_RETURNED, CATALOG_ALL, ORDER_ALL)
+"""Without the cache's, which is compared only where a file has it."""
+_BASE = re.compile(r"http://[^/ ]+")
+_CLIENT = re.compile(r"^Client\d+: ")
+
+
+@dataclass(frozen=True, slots=True)
+class Marks:
+    """The length of each log at the start of the golden part. `away` didn't run then."""
+
+    lengths: dict[str, int]
+    client: int
+    away: str = ""
+
+
+def load(number: int) -> dict[str, list[str]]:
+    """The golden logs of a scenario by section. Raises ValueError for an unknown section."""
+    folder = resources.files(__package__).joinpath("golden_logs")
+    text = folder.joinpath(f"scenario{number}.log").read_text(encoding="utf-8")
+    sections: dict[str, list[str]] = {name: [] for name in SECTIONS}
+    current: list[str] = []
+    for line in text.splitlines():
+        if line.startswith("## "):
+            name = line.removeprefix("## ")
+            if name == CACHE:
+                sections[CACHE] = []
+            if name not in sections:
+                raise ValueError(f"scenario{number}.log has an unknown section: {name}")
+            current = sections[name]
+        elif line and not line.startswith("# "):
+            current.append(line)
+    return sections
+
+
+def _names(context: ScenarioContext) -> list[str]:
+    roles = ("cache", "catalog", "order")
+    return [replica.name for role in roles for replica in context.replicas(role)]
+
+
+def _marked(context: ScenarioContext) -> tuple[str, ...]:
+    """The roles that log reads. The log of an order group is complete when `compare` ends."""
+    return ("cache", "catalog") if context.cluster.cache_mode() == "server" else ("catalog",)
+
+
+def mark(context: ScenarioContext, away: str = "") -> Marks:
+    """The current ends of all logs; `away` is a replica that doesn't run. Raises
+    DeadlinePassedError when a log doesn't become complete."""
+    marked = [replica for role in _marked(context) for replica in context.replicas(role)]
+    lengths = log_marks.mark(context, [replica for replica in marked if replica.name != away])
+    others = [name for name in _names(context) if name not in lengths]
+    lengths.update({name: len(context.cluster.logs(name)) for name in others})
+    return Marks(lengths, len(context.log.lines()), away)
+
+
+def without(marks: Marks, name: str) -> Marks:
+    """The marks for a part in which this replica is dead."""
+    rest = {each: length for each, length in marks.lengths.items() if each != name}
+    return dataclasses.replace(marks, lengths=rest)
+
+
+def written(context: ScenarioContext, marks: Marks, *, racing: bool) -> dict[str, list[str]]:
+    """The lines since the marks, by section; those of `catalog each` by replica, as `catalog-0`."""
+    sections: dict[str, list[str]] = {name: [] for name in (CACHE, CATALOG_ALL, ORDER_ALL)}
+    for name, length in marks.lengths.items():
+        lines = log_marks.without(context.cluster.logs(name)[length:])
+        role = name.rsplit("-", 1)[0]
+        if role == "catalog":
+            sections[name] = [line for line in lines if line.startswith("update,")]
+            sections[CATALOG_ALL] += [line for line in lines if not line.startswith("update,")]
+        else:
+            sections[CACHE if role == "cache" else ORDER_ALL] += lines
+    client = context.log.lines()[marks.client :]
+    sections[CLIENT] = [_BASE.sub("http://127.0.0.1:8000", line) for line in client]
+    if racing:
+        sections[CLIENT] = [_CLIENT.sub("", line) for line in sections[CLIENT]]
+    return sections
+
+
+def _expected(
+    number: int, context: ScenarioContext, marks: Marks, *, racing: bool
+) -> dict[str, list[str]]:
+    expected = load(number)
+    each, returned = expected.pop(CATALOG_EACH), expected.pop(CATALOG_RETURNED)
+    for name in marks.lengths:
+        if name.startswith("catalog-"):
+            expected[name] = returned if name == marks.away else each
+    if context.cluster.cache_mode() != "server":
+        expected.pop(CACHE, None)
+    if context.cluster.cache_mode() == "off" and number in READ_TWICE:
+        expected[CATALOG_ALL] *= 2  # without a cache the second read logs, too
+    if racing:
+        expected[CLIENT] = [_CLIENT.sub("", line) for line in expected[CLIENT]]
+    return expected
+
+
+def _difference(
+    expected: list[str], found: list[str], *, in_order: bool, repeats: bool = False
+) -> str:
+    if repeats and set(expected) == set(found) and Counter(found) >= Counter(expected):
+        return ""
+    if not in_order:
+        expected, found = sorted(expected), sorted(found)
+    if expected == found:
+        return ""
+    return "\n".join(difflib.unified_diff(expected, found, "golden", "log", n=0, lineterm=""))
+
+
+def compare(
+    context: ScenarioContext,
+    number: int,
+    marks: Marks,
+    *,
+    racing: bool = False,
+    words: Mapping[str, str] | None = None,
+) -> None:
+    """Check that the logs got the lines of the golden file; backups may take a moment. `words` are
+    given after a crash: they stand in the file for what only the run knows."""
+    expected = _expected(number, context, marks, racing=racing)
+    for name, value in (words or {}).items():
+        expected = {k: [line.replace(name, value) for line in v] for k, v in expected.items()}
+    in_order = set() if racing else {CLIENT, CACHE}
+    repeated = set() if words is None else {CLIENT, CATALOG_ALL}
+    found: dict[str, list[str]] = {}
+
+    def difference(name: str, lines: list[str]) -> str:
+        how = {"in_order": name in in_order, "repeats": name in repeated}
+        own = [line for line in found.get(name, []) if not line.startswith(RESYNC)]
+        return _difference(lines, own, **how)
+
+    def same() -> bool:
+        found.clear()
+        found.update(written(context, marks, racing=racing))
+        return not any(difference(name, lines) for name, lines in expected.items())
+
+    with contextlib.suppress(DeadlinePassedError):  # the checks below show the difference
+        context.cluster.wait_until(same, context.options.settle_s, "the logs are complete")
+    for name, lines in sorted(expected.items()):
+        wrong = difference(name, lines)
+        context.check(f"golden log: {name}", not wrong, wrong or f"{len(lines)} lines")

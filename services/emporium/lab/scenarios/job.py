@@ -1,0 +1,193 @@
+"""`python -m emporium.lab.scenarios.job`: the scenario job, in a pod of the store's namespace.
+
+It waits until the store is healthy, runs the scenarios, which delete pods, and checks the state of
+the store and the history of all clients. It prints each step as a line and at the end the report
+between two marker lines; the files go to the report's folder. The exit code is the verdict. Faults
+that a pod may not inject are done by a fault agent outside, when there is one (`--fault-agent`; see
+`lab/cluster/fault_injection.py`). A scenario that needs another fault is "not shown", with the
+missing fault.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import sys
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Final
+
+from emporium.admin.smoke import DEADLINE_S, getter, wait_until_healthy
+from emporium.lab.cluster import fault_injection
+from emporium.lab.cluster.kubernetes import InPodApi, KubernetesCluster
+from emporium.lab.cluster.port import FaultInjectionError
+from emporium.lab.report.results import Report, print_marked
+from emporium.lab.scenarios import runner
+from emporium.lab.scenarios.context import Options
+from emporium.ops.config import settings
+from emporium.ops.config.arguments import whole_number
+from emporium.ops.errors import SettingsError
+from emporium.ops.terminal import show_everything
+
+NAMESPACE: Final = "STORE_NAMESPACE"
+STORE: Final = "STORE_NAME"
+KNOWN: Final = (*runner.SCENARIOS, *runner.KUBERNETES)
+MOST_REPEATS, MOST_PURCHASES, MOST_GAP_S = 1000, 1_000_000, 600
+MALFORMED: Final = 2
+"""Exit code for invalid arguments and settings."""
+
+
+def _verbs(text: str) -> tuple[str, ...]:
+    """The verbs that the fault agent can do, separated by commas."""
+    found = tuple(part for part in text.split(",") if part)
+    for verb in found:
+        if verb not in fault_injection.VERBS:
+            known = ", ".join(fault_injection.VERBS)
+            raise argparse.ArgumentTypeError(
+                f"{verb!r} is no verb of the fault agent; there are: {known}"
+            )
+    return found
+
+
+def _seconds(text: str) -> float:
+    try:
+        seconds = float(text)
+    except ValueError:
+        seconds = -1.0
+    if not 0 <= seconds <= MOST_GAP_S:
+        raise argparse.ArgumentTypeError(f"{text!r} is no time from 0 to {MOST_GAP_S} s")
+    return seconds
+
+
+def _arguments(arguments: Sequence[str]) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="emporium.lab.scenarios.job", description=__doc__)
+    add = parser.add_argument
+    add("names", nargs="*", metavar="NAME", help="names, numbers, 9-16; none: all")
+    add("--list", action="store_true", help="only list them")
+    add(
+        "--fault-agent",
+        type=_verbs,
+        default=(),
+        metavar="LIST",
+        help="verbs that an agent outside can do",
+    )
+    add(
+        "--repeats",
+        type=whole_number(1, MOST_REPEATS),
+        default=3,
+        metavar="N",
+        help="of a fault (3)",
+    )
+    rounds = "of all scenarios; those that need a fresh store run in the first round only (1)"
+    add("--rounds", type=whole_number(1, MOST_REPEATS), default=1, metavar="N", help=rounds)
+    add(
+        "--purchases",
+        type=whole_number(1, MOST_PURCHASES),
+        default=500,
+        metavar="N",
+        help="each (500)",
+    )
+    add("--longest-gap", type=_seconds, default=0.0, metavar="S", help="without a buy (0: any)")
+    add("--next-tag", default="", metavar="TAG", help="of images with a higher message version")
+    add(
+        "--output",
+        type=Path,
+        default=Path(fault_injection.REPORT),
+        metavar="DIR",
+        help="for the report",
+    )
+    return parser.parse_args(arguments)
+
+
+def main(arguments: Sequence[str]) -> int:
+    """Run the scenarios. Exit code 0: all passed; 1: not; 2: the arguments or the environment are
+    invalid."""
+    show_everything()
+    chosen = _arguments(arguments)
+    if chosen.list:
+        for number, name, summary in runner.catalogue(KNOWN):
+            print(f"{number:2} {name}: {summary}")
+        return os.EX_OK
+    try:
+        runner.choose(chosen.names, KNOWN)
+        cluster = connect(os.environ, chosen.output, chosen.fault_agent)
+    except (SettingsError, ValueError, OSError) as error:
+        print(f"emporium.lab.scenarios.job: {error}", file=sys.stderr)
+        return MALFORMED
+    for url in cluster.frontends():
+        problems = wait_until_healthy(getter(url), DEADLINE_S)
+        if problems:
+            print(f"emporium.lab.scenarios.job: the store isn't healthy: {'; '.join(problems)}")
+            return 1
+    passed = True
+    for number in range(1, chosen.rounds + 1):
+        output = chosen.output / f"round-{number:02}" if chosen.rounds > 1 else chosen.output
+        report = runner.run(
+            cluster, chosen.names, output, _print, _options(chosen), KNOWN, again=number > 1
+        )
+        passed = passed and (report.passed or _has_only_left_out(report))
+        print_marked(report.to_text())
+        _collect_report(cluster)  # the files of a pod that has ended can't be read
+    return os.EX_OK if passed else 1
+
+
+def _has_only_left_out(report: Report) -> bool:
+    """Whether a later round had only scenarios that run once."""
+    return not report.results and bool(report.left_out)
+
+
+def connect(
+    environ: Mapping[str, str], output: Path, agent_verbs: Sequence[str]
+) -> KubernetesCluster:
+    """The store around this pod. Raises SettingsError, ValueError and OSError."""
+    found = _settings(environ)
+    missing = [name for name in (NAMESPACE, STORE) if not environ.get(name)]
+    if missing:
+        raise ValueError(f"{', '.join(missing)} isn't set; the chart's scenario job sets it")
+    api = InPodApi(environ[NAMESPACE])
+    queue = fault_injection.CommandQueue(output)
+
+    def token() -> str:
+        return _settings(environ).operator_token
+
+    return KubernetesCluster(api, found, environ[STORE], queue, agent_verbs, token)
+
+
+def _settings(environ: Mapping[str, str]) -> settings.ClientSettings:
+    """Read the settings again, with the files that they name."""
+    found = settings.read(environ, "client")
+    if not isinstance(found, settings.ClientSettings):
+        raise TypeError("the settings of a client are ClientSettings")
+    return found
+
+
+def _options(chosen: argparse.Namespace) -> Options:
+    return Options(
+        purchases=chosen.purchases,
+        healthy_s=180.0,
+        takeover_s=60.0,
+        load_s=180.0,
+        settle_s=60.0,
+        longest_gap_s=chosen.longest_gap,
+        repeats=chosen.repeats,
+        next_tag=chosen.next_tag,
+    )
+
+
+def _print(line: str) -> None:
+    print(line, flush=True)
+
+
+def _collect_report(cluster: KubernetesCluster) -> None:
+    """Have the fault agent fetch the report's folder while this pod still runs."""
+    if fault_injection.COLLECT in cluster.injectable():
+        try:
+            cluster.inject(fault_injection.COLLECT)
+        except FaultInjectionError as error:
+            print(
+                f"emporium.lab.scenarios.job: the report wasn't fetched: {error}", file=sys.stderr
+            )
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,85 @@
+"""Scenarios for Kubernetes, first part: deleted pods and killed processes."""
+
+from __future__ import annotations
+
+from emporium.lab.cluster import fault_injection
+from emporium.lab.cluster.port import KILL, MemberStatus
+from emporium.lab.scenarios.context import ScenarioContext
+from emporium.lab.scenarios.timed_faults import Threshold, latency, repeat, restart_together
+
+GRACEFUL, FORCED = 15, 9
+GRACEFUL_THRESHOLD, SIGKILL_THRESHOLD = Threshold(0.5, 2.0), Threshold(1.5, 5.0)
+ROLLING_SHARE = 0.999
+ROLLING_LOAD_S = 900.0
+
+
+def graceful_deletion(context: ScenarioContext) -> None:
+    """Delete the leading pod as `kubectl delete pod` does: it transfers the leadership."""
+    context.needs(KILL)
+    repeat(context, lambda name: context.cluster.kill(name, GRACEFUL), GRACEFUL_THRESHOLD)
+
+
+def forced_deletion(context: ScenarioContext) -> None:
+    """Delete the leading pod without grace: its successor waits for the same volume."""
+    context.needs(KILL)
+    repeat(context, lambda name: context.cluster.kill(name, FORCED))
+
+
+def process_killed(context: ScenarioContext) -> None:
+    """SIGKILL of the leading pod's process: the pod stays, and its container starts again."""
+    context.needs(fault_injection.KILL_PROCESS)
+
+    def inject(name: str) -> None:
+        context.cluster.inject(fault_injection.KILL_PROCESS, pod=name)
+
+    repeat(
+        context,
+        inject,
+        SIGKILL_THRESHOLD,
+        proof=("the same pods, other containers", _container_restarted),
+    )
+
+
+def _container_restarted(before: MemberStatus, after: MemberStatus) -> bool:
+    """Whether another container runs in the same pod."""
+    (pod, _, container), (now, _, another) = (r.process.partition("/") for r in (before, after))
+    return bool(pod) and now == pod and another not in ("", container)
+
+
+def role_deleted(context: ScenarioContext) -> None:
+    """Delete all pods of a role at once, role after role: each comes back by itself."""
+    context.needs(KILL)
+    for role in ("cache", "catalog", "order", "frontend"):
+        victims = context.replicas(role)
+        if victims:
+            restart_together(context, victims, FORCED)
+            context.wait_for_purchases()
+
+
+def release_restarted(context: ScenarioContext) -> None:
+    """Delete every pod of the store at once: it comes back with all its data."""
+    context.needs(KILL)
+    restart_together(context, context.cluster.replicas(), GRACEFUL)
+
+
+def rolling_deletion(context: ScenarioContext) -> None:
+    """Delete every pod, one after the other, under thousands of purchases: they end in time."""
+    context.needs(KILL)
+    if context.load is None:
+        return
+    needed = context.options.rolling_purchases
+    start = context.load.counts().acknowledged
+    pods = [replica.name for replica in context.cluster.replicas()]
+    share = needed // len(pods) + 1
+    for number, name in enumerate(pods, 1):
+        before = context.replica(name)
+        context.cluster.kill(name, GRACEFUL)
+        (after,) = context.start_again(name)
+        context.new_process(before, after)
+        context.wait_healthy()
+        context.progress(f"   {number}/{len(pods)} {name}")
+        context.load.wait_acknowledged(number * share, ROLLING_LOAD_S, since=start)
+    found = latency(context.recorder.operations())
+    context.evidence(f"{needed} purchases", found.count >= needed, f"{found.count}")
+    word = "met" if found.share >= ROLLING_SHARE else "MISSED"
+    context.result.figures["threshold"] = f"{word}: {found} (threshold {ROLLING_SHARE:.1%})"

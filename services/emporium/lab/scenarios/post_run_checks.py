@@ -1,0 +1,121 @@
+"""The checks after each scenario: the load has stopped, the replicas become equal, and their state
+is checked."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Sequence
+
+from emporium.admin.digests import AutomaticRestock, Digest
+from emporium.admin.findings import Finding
+from emporium.client.orders import READ, Order
+from emporium.contracts.roles import GROUPS
+from emporium.lab.checkers import conservation, linearizability
+from emporium.lab.checkers.history import Operation
+from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError
+from emporium.lab.scenarios.context import ScenarioContext
+from emporium.lab.workload.store import Store
+
+SAMPLES = 20
+"""Orders that are also read by their numbers."""
+FEWEST_DIGESTS = 2
+"""One for each group, where a group has a single replica."""
+SHOWN_VIOLATIONS = 3
+CHECKED = "orders"
+"""The figure of a result whose store was checked."""
+
+
+class StoreAudit:
+    """Reads the state of the store over HTTP, and checks that no order changes between two
+    readings."""
+
+    def __init__(self) -> None:
+        """Start without known orders."""
+        self._known: dict[int, Order] = {}
+
+    def digests(self, context: ScenarioContext) -> list[Digest]:
+        """The digest of every replica once all are equal; after the deadline, as they are."""
+        found: list[Digest] = []
+
+        def equal() -> bool:
+            found[:] = _digests(context)
+            return bool(found) and conservation.replicas_equal(found).passed
+
+        with contextlib.suppress(DeadlinePassedError):  # the check will show the difference
+            context.cluster.wait_until(equal, context.options.settle_s, "replicas are equal")
+        return found
+
+    def orders(self, context: ScenarioContext) -> list[Order]:
+        """All orders as a frontend lists them. Adds the findings on the list itself."""
+        store = Store(context.cluster.frontends(), token=context.cluster.operator_token())
+        try:
+            found = store.orders()
+            sample = {order.number: order for order in found[:: max(1, len(found) // SAMPLES)]}
+            alone = {number: store.order(number) for number in sample}
+        finally:
+            store.close()
+        now = {order.number: order for order in found}
+        lost = [f"{was} is {now.get(n)}" for n, was in self._known.items() if now.get(n) != was]
+        context.check("orders never change", not lost, "; ".join(lost[:5]))
+        differs = [
+            f"{number}: {alone[number]}" for number in sample if alone[number] != now[number]
+        ]
+        context.check("each order can be read by its number", not differs, "; ".join(differs[:5]))
+        self._known = now
+        return found
+
+
+def _digests(context: ScenarioContext) -> list[Digest]:
+    found = []
+    for role in GROUPS:
+        for replica in context.replicas(role):
+            if not replica.answers and not replica.pid and not replica.process:
+                continue  # dead; a scenario that must not leave it dead has checked that
+            try:
+                found.append(Digest.of(replica.name, role, context.cluster.digest(replica.name)))
+            except FaultInjectionError:
+                return []
+    return found
+
+
+def stock_before(context: ScenarioContext, audit: StoreAudit) -> tuple[dict[str, int], int]:
+    """The stock of every item and the number of orders, at rest. Raises FaultInjectionError."""
+    digests = [digest for digest in audit.digests(context) if digest.role == "catalog"]
+    if not digests:
+        raise FaultInjectionError("no catalog replica gives a digest")
+    best = max(digests, key=lambda digest: digest.applied)
+    return {item: counts["stock"] for item, counts in best.inventory.items()}, best.length
+
+
+def check_store(
+    context: ScenarioContext, audit: StoreAudit, initial: dict[str, int], ordered: int
+) -> None:
+    """Add the findings on the replicas, the orders, the history and its linearizability to the
+    context."""
+    history = context.recorder.operations()
+    digests = audit.digests(context)
+    if len(digests) < FEWEST_DIGESTS:
+        context.check("digests", passed=False, detail="not every replica gives a digest")
+        return
+    orders = audit.orders(context)
+    context.result.checks += conservation.check_all(digests, orders, history)
+    new = [order for order in orders if order.number > ordered]
+    rule = next((digest.restock for digest in digests if digest.restock), None)
+    context.result.checks.append(reads_linearizable(history, initial, new, rule))
+    context.result.figures[CHECKED] = len(new)
+
+
+def reads_linearizable(
+    history: Sequence[Operation],
+    initial: dict[str, int],
+    orders: Sequence[Order],
+    restock: AutomaticRestock | None = None,
+) -> Finding:
+    """The finding of the linearizability checker on the history of all clients. `restock`: the
+    store's automatic one."""
+    violations = linearizability.check(history, initial, orders, restock=restock)
+    reads = sum(operation.kind == READ for operation in history)
+    detail = f"{len(history)} operations, {reads} of them reads"
+    if violations:
+        detail = "\n".join(str(violation) for violation in violations[:SHOWN_VIOLATIONS])
+    return Finding("reads linearizable", not violations, detail)

@@ -1,0 +1,218 @@
+"""Scenarios 1-4: the seeds' tests without a fault, on a fresh store, against the golden logs."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import threading
+import uuid
+from urllib.parse import quote
+
+from emporium.client.http_client import PurchaseOutcome, Recorded, Refused, StoreError
+from emporium.contracts.roles import GROUPS
+from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
+from emporium.lab.scenarios import golden
+from emporium.lab.scenarios.context import ScenarioContext
+from emporium.lab.scenarios.items import LOAD_ITEMS
+from emporium.lab.workload.store import Store
+
+EVEN_READS = 12
+UNKNOWN_STOCK = -1
+CACHE_READY_S = 20.0
+TOPICS = ("distributed systems", "graduate school")
+STOCKS = {"1": 3, "2": 3, "3": 3, "4": 6, "5": 3, "6": 3, "7": 3}
+
+
+def begin(context: ScenarioContext) -> golden.Marks:
+    """Make the copies as in a fresh store, and mark the ends of the logs: the cache works and has
+    no copy of a book, though earlier scenarios may have read some. There must be no failback
+    either, since a new leader's copies start empty."""
+    for role in GROUPS:
+        context.settled_primary(role)
+    store = context.store(logged=False, recorded=False)
+    if context.cluster.cache_mode() != "off":
+        context.cluster.wait_until(
+            lambda: store.lookup(LOAD_ITEMS[0]).cached, CACHE_READY_S, "a copy answers a lookup"
+        )
+        for book in STOCKS:
+            what = f"the copies of book {book} go"
+            gone = functools.partial(_drop_copies, context, store, book)
+            context.cluster.wait_until(gone, context.options.settle_s, what)
+    store.close()
+    context.wait_equal("catalog")
+    return golden.mark(context)
+
+
+def _drop_copies(context: ScenarioContext, store: Store, book: str) -> bool:
+    """Set the same price again, which invalidates the copies of the book and of its topic. Returns
+    whether it worked; it may be repeated."""
+    operator = context.operator()
+    try:
+        price = int(store.get(f"/v1/items/{book}?read=primary")["price"])
+        operator.change(book, price=price)
+    except (StoreError, KeyError):  # between two leaderships
+        return False
+    finally:
+        operator.close()
+    return True
+
+
+def search_twice(context: ScenarioContext) -> None:
+    """Search each topic twice: both answers are right, the second comes from the cache."""
+    marks = begin(context)
+    store = context.store()
+    answers = [store.get(f"/search?topic={quote(topic)}") for _ in range(2) for topic in TOPICS]
+    context.check("both searches of a topic agree", answers[:2] == answers[2:])
+    counts = [len(answer.get("result", [])) for answer in answers[:2]]
+    context.check("all books are found", counts == [2, 4], f"{counts}")
+    golden.compare(context, 1, marks)
+
+
+def lookup_twice(context: ScenarioContext) -> None:
+    """Look each book up twice: both answers are right, the second comes from the cache."""
+    marks = begin(context)
+    store = context.store()
+    wrong = []
+    for item, stock in STOCKS.items():
+        first, second = store.lookup_book(item), store.lookup_book(item)
+        if (first.stock, second.stock) != (stock, stock) or first.title != second.title:
+            wrong.append(f"book {item}: {first}, {second}")
+    context.check("both lookups of a book agree and are right", not wrong, "; ".join(wrong))
+    golden.compare(context, 2, marks)
+
+
+def buy_until_gone(context: ScenarioContext) -> None:
+    """Buy the 3 copies of book 1 and one more: replicas and cache agree, the load is even."""
+    marks = begin(context)
+    store = context.store()
+    results = [store.buy_book("1") for _ in range(4)]
+    context.check(
+        "three buys succeed, the fourth fails",
+        all(isinstance(result, Recorded) for result in results[:3])
+        and isinstance(results[3], Refused),
+        _kinds(results),
+    )
+    golden.compare(context, 3, marks)
+    seen = [store.lookup_book("1").stock for _ in range(3)]
+    context.check("the cache shows the sale", seen == [0, 0, 0], f"{seen}")
+    check_stock_everywhere(context, store, "1", 0)
+    check_even_load(context)
+
+
+def race_for_the_last(context: ScenarioContext) -> None:
+    """Four clients race for the 3 copies of book 2: three get one, on every replica."""
+    marks = begin(context)
+    gate = threading.Barrier(4)
+    results: list[PurchaseOutcome] = []
+
+    def client(number: int) -> None:
+        store = context.store(f"Client{number}")
+        gate.wait(10)
+        results.append(store.buy_book("2"))
+        store.close()
+
+    threads = [threading.Thread(target=client, args=(number,)) for number in range(1, 5)]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join(60)
+    won = sum(isinstance(result, Recorded) for result in results)
+    lost = sum(isinstance(result, Refused) for result in results)
+    context.check("three clients win, one loses", (won, lost) == (3, 1), _kinds(results))
+    golden.compare(context, 4, marks, racing=True)
+    check_stock_everywhere(context, context.store(logged=False), "2", 0)
+
+
+def _kinds(results: list[PurchaseOutcome]) -> str:
+    return ", ".join(type(result).__name__ for result in results)
+
+
+def replica_stock(store: Store, address: str, item: str) -> int:
+    """The stock by a catalog replica's own `query_by_item`; -1 when it doesn't answer."""
+    try:
+        answer = store.get_at(f"http://{address}/query_by_item?item_number={item}")
+    except StoreError:
+        return UNKNOWN_STOCK
+    result = answer.body.get("result")
+    return int(result["stock"]) if isinstance(result, dict) else UNKNOWN_STOCK
+
+
+def check_stock_everywhere(context: ScenarioContext, store: Store, item: str, stock: int) -> None:
+    """Check that every serving catalog replica shows the same stock. A replica that can't answer,
+    as between two leaderships, is read again; its first answer counts."""
+    seen: dict[str, int] = {}
+
+    def all_answered() -> bool:
+        serving = [r for r in context.replicas("catalog") if r.healthy or r.name in seen]
+        for replica in serving:
+            if seen.get(replica.name, UNKNOWN_STOCK) == UNKNOWN_STOCK:
+                seen[replica.name] = replica_stock(store, replica.address, item)
+        return bool(seen) and UNKNOWN_STOCK not in seen.values()
+
+    with contextlib.suppress(DeadlinePassedError):  # the check will show a missing answer
+        what = f"the catalog's replicas return the stock of book {item}"
+        context.cluster.wait_until(all_answered, context.options.settle_s, what)
+    context.check(
+        f"all catalog replicas have {stock} copies of book {item}",
+        set(seen.values()) == {stock},
+        ", ".join(f"{name} {count}" for name, count in seen.items()),
+    )
+
+
+def check_even_load(context: ScenarioContext) -> None:
+    """Check that reads per healthy catalog replica differ by at most 1, and that a dead one gets
+    none.
+
+    Every read searches a topic of its own, so that no copy answers. All go through one frontend,
+    since each frontend has a round robin of its own. Only reads count during which no replica came
+    or went, neither by the status of the replicas nor by that frontend's view.
+    """
+    store = context.store(logged=False, recorded=False)
+    replicas = context.replicas("catalog")
+    word = ""
+
+    def undisturbed() -> bool:
+        nonlocal replicas, word
+        replicas, view = context.replicas("catalog"), _view(store)
+        word = uuid.uuid4().hex[:8]
+        for number in range(EVEN_READS):
+            store.get(f"/search?topic=even-{word}-{number}")
+        return view == _view(store) and _identities(replicas) == _identities(
+            context.replicas("catalog")
+        )
+
+    def counted() -> dict[str, int]:
+        line = f"query_by_topic,even-{word}-"
+        logs = {replica.name: context.cluster.logs(replica.name) for replica in replicas}
+        return {name: sum(line in each for each in lines) for name, lines in logs.items()}
+
+    with contextlib.suppress(DeadlinePassedError):  # then the last reads count
+        what = f"no replica comes or goes during {EVEN_READS} reads"
+        context.cluster.wait_until(undisturbed, context.options.healthy_s, what)
+    store.close()
+    counts: dict[str, int] = {}
+
+    def logged() -> bool:
+        counts.update(counted())
+        return sum(counts.values()) >= EVEN_READS
+
+    with contextlib.suppress(DeadlinePassedError):  # the check below shows missing reads
+        what = "every read is in an activity log"
+        context.cluster.wait_until(logged, context.options.settle_s, what)
+    healthy = {replica.name for replica in replicas if replica.healthy}
+    alive = [count for name, count in counts.items() if name in healthy]
+    dead = [count for name, count in counts.items() if name not in healthy]
+    even = alive and max(alive) - min(alive) <= 1 and sum(alive) == EVEN_READS and not any(dead)
+    detail = ", ".join(f"{name} {count}" for name, count in counts.items())
+    context.check("reads are spread evenly, a dead replica gets none", even, detail)
+
+
+def _view(store: Store) -> list[tuple[object, ...]]:
+    """The catalog replicas that a frontend sends reads to, by its own view."""
+    rows = store.get("/v1/cluster").get("replicas", [])
+    return [(row["id"], row.get("serving")) for row in rows if row["role"] == "catalog"]
+
+
+def _identities(replicas: list[MemberStatus]) -> list[tuple[object, ...]]:
+    """The properties of the replicas that decide where reads go."""
+    return [(r.name, r.process or r.pid, r.healthy, r.epoch) for r in replicas]

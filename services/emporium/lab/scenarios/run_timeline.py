@@ -1,0 +1,131 @@
+"""What happened during a run, and when: the faults that were made, what the frontends observed of
+the cluster, and the purchases of its clients."""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+import time
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Any, Final
+
+from emporium.client.addresses import direct_request
+from emporium.lab.checkers.history import Operation
+from emporium.lab.cluster.port import Cluster, FaultInjectionError
+
+GAP_MS: Final = 200
+"""Shorter times without a purchase are no gap, as on the page."""
+MOST_BARS: Final = 240
+BARS_MS: Final = (100, 200, 500, 1_000, 2_000, 5_000, 10_000, 30_000, 60_000, 300_000)
+HISTORY_S: Final = 1.0
+MARKS: Final = {
+    "kill": "killed",
+    "kill_all": "killed",
+    "lose_disk": "killed, its disk lost",
+    "start": "started",
+    "pause": "paused",
+    "resume": "resumed",
+    "cut": "cut off",
+    "delay": "delayed",
+    "heal": "cuts and delays ended",
+    "inject": "fault",
+}
+"""Methods of a `Cluster` that break or mend something, in words."""
+BUYER: Final = "buyer"
+"""The clients of the load, without whose purchases there is a gap."""
+
+
+class RunTimeline:
+    """Collects the events of one run. Times are ms since 1970."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        """The run begins now."""
+        self._source = cluster
+        self._wall_ms = time.time() * 1000 - time.monotonic() * 1000
+        self._began = self._now()
+        self._events: dict[tuple[int, str, str], dict[str, Any]] = {}
+        marked: Any = _MarkedCluster(cluster, self._mark)
+        self.cluster: Cluster = marked  # notes each fault, and else is the given one
+
+    def _now(self) -> int:
+        return int(self._wall_ms + time.monotonic() * 1000)
+
+    def _mark(self, method: str, call: Callable[..., Any], *places: Any, **more: Any) -> Any:
+        """Note a fault. The history is read before, because frontends may be what is killed."""
+        self.look()
+        at, found = self._now(), call(*places, **more)
+        names, *rest = places or ("",)
+        detail = " ".join(str(each) for each in (*rest, *more.values()))
+        for name in [names] if isinstance(names, str) else names:
+            self._add(at, name, MARKS[method], detail=detail, fault=True)
+        return found
+
+    def _add(self, at: int, process: str, what: str, **more: Any) -> None:
+        self._events[at, process, what] = {"at": at, "process": process, "what": what, **more}
+
+    def look(self) -> None:
+        """Add what a frontend has observed in the last ten minutes; nothing if none answers."""
+        for url in self._source.frontends():
+            with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
+                answer = direct_request("GET", f"{url}/v1/cluster/history", timeout=HISTORY_S)
+                for change in answer.json()["changes"]:
+                    name = change["role"] + (f"-{change['id']}" if change["id"] >= 0 else "")
+                    self._add(change["at"], name, change["what"], epoch=change["epoch"])
+                return
+
+    def _shown(self) -> list[dict[str, Any]]:
+        """The events of the run, after those that say who led and who was silent at its start."""
+        events = sorted(self._events.values(), key=lambda event: int(event["at"]))
+        known = {
+            event["process"].partition("-")[0]
+            if event["what"] == "leader"
+            else event["process"]: event
+            for event in events
+            if event["at"] < self._began and event["what"] in ("leader", "silent", "healthy")
+        }
+        return [*known.values(), *(event for event in events if event["at"] >= self._began)]
+
+    def _processes(self) -> list[str]:
+        """The names of all processes; those with an event where the substrate doesn't answer."""
+        with contextlib.suppress(OSError, FaultInjectionError):
+            return [replica.name for replica in self._source.replicas()]
+        return sorted({name for _, name, _ in self._events if "-" in name})
+
+    def to_plain(self, operations: Sequence[Operation]) -> dict[str, Any]:
+        """The timeline as JSON objects, with times in ms since the run began: `events`, purchases
+        in each time of `bar_ms`, and `gaps` of the load."""
+        self.look()
+        began, ended = self._began, self._now()
+        answers = sorted(
+            (round(self._wall_ms + each.returned / 1e6) - began, each.process)
+            for each in operations
+            if each.acknowledged and each.returned is not None
+        )
+        bar_ms = next((ms for ms in BARS_MS if (ended - began) / ms <= MOST_BARS), BARS_MS[-1])
+        bars = [0] * ((ended - began) // bar_ms + 1)
+        for at, _ in answers:
+            bars[min(max(at // bar_ms, 0), len(bars) - 1)] += 1
+        bought = [at for at, process in answers if process.startswith(BUYER)]
+        pairs = itertools.pairwise(bought)
+        return {
+            "began": began,
+            "ms": ended - began,
+            "processes": self._processes(),
+            "events": [{**event, "at": event["at"] - began} for event in self._shown()],
+            "bar_ms": bar_ms,
+            "purchases": bars,
+            "gaps": [[since, until] for since, until in pairs if until - since >= GAP_MS],
+        }
+
+
+class _MarkedCluster:
+    """A cluster whose faults are noted."""
+
+    def __init__(self, cluster: Cluster, mark: Callable[..., Any]) -> None:
+        self._cluster = cluster
+        self._mark = mark
+
+    def __getattr__(self, name: str) -> Any:
+        found = getattr(self._cluster, name)
+        return partial(self._mark, name, found) if name in MARKS else found

@@ -1,0 +1,333 @@
+"""Runs scenarios one after the other on one store, and writes the report."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import time
+import traceback
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from emporium.lab.checkers import history
+from emporium.lab.cluster.port import Cluster, FaultInjectionError, MemberStatus, modes_of
+from emporium.lab.report.results import Report, ScenarioResult
+from emporium.lab.scenarios import (
+    cluster_scenarios,
+    crash_scenarios,
+    fault_scenarios,
+    frontend_scenarios,
+    kill_scenarios,
+    pod_deletion_scenarios,
+    purchase_scenarios,
+)
+from emporium.lab.scenarios.context import NotPossibleError, Options, ScenarioContext
+from emporium.lab.scenarios.post_run_checks import CHECKED, StoreAudit, check_store, stock_before
+from emporium.lab.scenarios.timed_faults import latency
+from emporium.lab.workload import customers
+
+Progress = Callable[[str], None]
+TRACE_FRAMES = 3
+"""The innermost frames of an error that the report has."""
+
+
+BOOKSTORE = "bookstore"
+RESTART_GAP_S = 60.0
+"""Where all processes of a role are killed nothing is sold until they are started: six pods on a
+machine with other work took 8.4 s, and as much as that machine likes."""
+
+
+@dataclass(frozen=True, slots=True)
+class Scenario:
+    """One scenario. `under_load`: with the background load, and its conditions."""
+
+    number: int
+    name: str
+    run: Callable[[ScenarioContext], None]
+    under_load: bool = False
+    follows_a_crash: bool = False  # and begins with the replica that it killed
+    fresh_store: bool = False  # needs the first stock or empty logs
+    gap_s: float = 0.0  # its own bound for the time without a buy; 0: the run's
+
+    def options(self, run: Options) -> Options:
+        """The run's options, with the scenario's own bound where the run has a bound."""
+        if not (self.gap_s and run.longest_gap_s):
+            return run
+        return dataclasses.replace(run, longest_gap_s=self.gap_s)
+
+    @property
+    def summary(self) -> str:
+        """The fault and its expected effect, in one line."""
+        return " ".join((self.run.__doc__ or "").split("\n\n")[0].split())
+
+
+SCENARIOS = (
+    Scenario(1, "search", purchase_scenarios.search_twice, fresh_store=True),
+    Scenario(2, "lookup", purchase_scenarios.lookup_twice, fresh_store=True),
+    Scenario(3, "buy", purchase_scenarios.buy_until_gone, fresh_store=True),
+    Scenario(4, "race", purchase_scenarios.race_for_the_last, fresh_store=True),
+    Scenario(5, "primary-crash", crash_scenarios.primary_crashes, fresh_store=True),
+    Scenario(
+        6,
+        "primary-recovery",
+        crash_scenarios.primary_recovers,
+        follows_a_crash=True,
+        fresh_store=True,
+    ),
+    Scenario(7, "backup-crash", crash_scenarios.backup_crashes, fresh_store=True),
+    Scenario(
+        8,
+        "backup-recovery",
+        crash_scenarios.backup_recovers,
+        follows_a_crash=True,
+        fresh_store=True,
+    ),
+    Scenario(9, "order-primary", kill_scenarios.order_primary, under_load=True),
+    Scenario(10, "cache-and-frontend", kill_scenarios.cache_and_frontend, under_load=True),
+    Scenario(
+        11,
+        "all-at-once",
+        kill_scenarios.everything_at_once,
+        under_load=True,
+        gap_s=RESTART_GAP_S,
+    ),
+    Scenario(12, "pause", fault_scenarios.pause_primary, under_load=True),
+    Scenario(13, "retry-storm", fault_scenarios.retry_storm, under_load=True),
+    Scenario(14, "lost-disk", fault_scenarios.lost_disk, under_load=True),
+    Scenario(15, "one-way-cut", fault_scenarios.one_way_cuts, under_load=True),
+    Scenario(16, "both-primaries", kill_scenarios.both_primaries, under_load=True),
+)
+
+ONE_MACHINE = (
+    *SCENARIOS,
+    Scenario(17, "two-frontends", frontend_scenarios.two_frontends, under_load=True),
+    Scenario(18, "frontends-gone", frontend_scenarios.frontends_gone, under_load=True),
+)
+"""Those of one machine: in Kubernetes all frontends have one name and one address."""
+
+KUBERNETES = (
+    Scenario(21, "graceful-deletion", pod_deletion_scenarios.graceful_deletion, under_load=True),
+    Scenario(22, "forced-deletion", pod_deletion_scenarios.forced_deletion, under_load=True),
+    Scenario(23, "process-killed", pod_deletion_scenarios.process_killed, under_load=True),
+    Scenario(
+        24,
+        "role-deleted",
+        pod_deletion_scenarios.role_deleted,
+        under_load=True,
+        gap_s=RESTART_GAP_S,
+    ),
+    Scenario(25, "node-drained", cluster_scenarios.node_drained, under_load=True),
+    Scenario(26, "node-cut", cluster_scenarios.node_cut, under_load=True),
+    Scenario(27, "upgrade", cluster_scenarios.upgrade, under_load=True),
+    Scenario(28, "rollback", cluster_scenarios.rollback, under_load=True),
+    Scenario(
+        31,
+        "release-restarted",
+        pod_deletion_scenarios.release_restarted,
+        under_load=True,
+        gap_s=RESTART_GAP_S,
+    ),
+    Scenario(32, "node-crashed", cluster_scenarios.node_crashed, under_load=True),
+    Scenario(33, "next-version", cluster_scenarios.next_version, under_load=True),
+    Scenario(34, "api-outage", cluster_scenarios.api_outage, under_load=True),
+    Scenario(35, "scaled", cluster_scenarios.scaled, under_load=True),
+    Scenario(36, "secrets-rotated", cluster_scenarios.secrets_rotated, under_load=True),
+    Scenario(37, "rolling-deletion", pod_deletion_scenarios.rolling_deletion, under_load=True),
+)
+"""Scenarios that need a substrate which restarts processes."""
+
+
+ONCE = "it needs a fresh store, and was run in the first round"
+BOOKS = "it reads the bookstore's routes and logs, and the store's edition is another one"
+
+
+def catalogue(known: Sequence[Scenario] = ONE_MACHINE) -> list[tuple[int, str, str]]:
+    """The number, the name and the summary of every scenario."""
+    return [(scenario.number, scenario.name, scenario.summary) for scenario in known]
+
+
+def choose(names: Sequence[str], known: Sequence[Scenario] = ONE_MACHINE) -> list[Scenario]:
+    """The scenarios of these names, numbers or ranges (`9-16`); all when empty. Raises ValueError,
+    which lists the names or explains what is wrong with a range."""
+    chosen: set[int] = set()
+    by_name = {scenario.name: scenario.number for scenario in known}
+    numbers = {scenario.number for scenario in known}
+    for name in names:
+        low, dash, high = name.partition("-")
+        if name in by_name:
+            chosen.add(by_name[name])
+        elif name.isdecimal() and int(name) in numbers:
+            chosen.add(int(name))
+        elif dash and low.isdecimal() and high.isdecimal() and {int(low), int(high)} <= numbers:
+            if int(low) > int(high):
+                raise ValueError(f"{name!r} is a reversed range; {high}-{low} is valid")
+            chosen |= numbers & set(range(int(low), int(high) + 1))
+        else:
+            listed = ", ".join(f"{s.number} {s.name}" for s in known)
+            raise ValueError(f"there is no scenario {name!r}; there are: {listed}")
+    return [s for s in known if not names or s.number in chosen]
+
+
+def run(
+    cluster: Cluster,
+    names: Sequence[str],
+    output_dir: Path,
+    progress: Progress = print,
+    options: Options | None = None,
+    known: Sequence[Scenario] = ONE_MACHINE,
+    *,
+    again: bool = False,
+) -> Report:
+    """Run scenarios against a store that was started with `items.scenario_items()`.
+
+    Scenarios 1-8 compare with golden logs, so they need a fresh store. The report
+    (`scenarios.html`, `.md` and `.json`), each scenario's history and the activity logs go to
+    `output_dir`. With `again` the store has run them before: they are left out, as in a store that
+    sells no books, which the report shows. Raises ValueError for an unknown name, and StoreError.
+    """
+    chosen = choose(names, known)
+    output_dir.mkdir(parents=True, exist_ok=True)
+    (output_dir / "client_log").unlink(missing_ok=True)  # of an earlier run
+    report = Report(f"Emporium scenarios: {modes_of(cluster)}")
+    why = ONCE if again else "" if customers.edition_of(cluster.frontends()) == BOOKSTORE else BOOKS
+    report.left_out = {s.name: why for s in chosen if why and s.fresh_store}
+    audit, memory = StoreAudit(), dict[str, MemberStatus]()
+    for name, why in report.left_out.items():
+        progress(f"{name} is left out: {why}")
+    for scenario in [s for s in chosen if s.name not in report.left_out]:
+        progress(f"{scenario.number:2} {scenario.name}: {scenario.summary}")
+        result = ScenarioResult(scenario.number, scenario.name, scenario.summary)
+        own = scenario.options(options or Options())
+        context = ScenarioContext(cluster, own, result, output_dir, progress, memory)
+        _play(context, scenario, audit)
+        report.results.append(result)
+        progress(_line(result))
+        report.write(output_dir, "scenarios")
+    keep_logs(cluster, output_dir / "operation_logs")
+    return report
+
+
+def _line(result: ScenarioResult) -> str:
+    parts = [f"{result.number:2} {result.name}: {result.verdict}", f"{result.seconds:.1f} s"]
+    gap = result.figures.get("longest_gap_s")
+    if isinstance(gap, float):
+        parts.append(f"longest time without a buy {gap:.2f} s")
+    bad = [found.name for found in result.checks + result.evidence if not found.passed]
+    if bad or result.error:
+        parts.append("; ".join([*bad, *result.error.splitlines()[:1]]))
+    return ", ".join(parts)
+
+
+def keep_logs(cluster: Cluster, folder: Path) -> None:
+    """Copy every readable activity log into the folder, under the seeds' names."""
+    folder.mkdir(parents=True, exist_ok=True)
+    for replica in cluster.replicas():
+        lines: list[str] = []
+        with contextlib.suppress(FaultInjectionError):
+            lines = cluster.logs(replica.name)
+        if lines:
+            number = "" if replica.role in ("cache", "frontend") else str(replica.replica)
+            path = folder / f"{replica.role}{number}_log"
+            path.write_text("\n".join(lines) + "\n", encoding="utf-8")
+
+
+def _play(context: ScenarioContext, scenario: Scenario, audit: StoreAudit) -> None:
+    """Run one scenario. After any error the store is checked as far as it can be read."""
+    began, result = time.monotonic(), context.result
+    before: list[tuple[dict[str, int], int]] = []
+    crash = scenario.follows_a_crash
+    _attempt(context, lambda: before.append(prepare(context, audit, allow_dead_replica=crash)))
+    if before:
+        _attempt(context, lambda: act(context, scenario))
+        _attempt(context, lambda: finish(context))
+        if result.error:
+            _attempt(context, context.wait_healthy)
+        _attempt(context, lambda: check_store(context, audit, *before[0]))
+    if CHECKED not in result.figures:
+        result.figures["store"] = "not checked"
+    result.seconds = time.monotonic() - began
+    path = context.output / f"history-{scenario.number:02}.jsonl"
+    operations = context.recorder.operations()
+    result.timeline = context.timeline.to_plain(operations)
+    history.write(path, operations)
+    result.history = path.name
+
+
+def _attempt(context: ScenarioContext, part: Callable[[], object]) -> None:
+    """Do one part of a scenario. An error goes into the result."""
+    try:
+        part()
+    except NotPossibleError as error:
+        context.evidence("the fault can be made", shown=False, detail=str(error))
+    except Exception as error:  # noqa: BLE001 (the later scenarios run after any error)
+        frames = traceback.extract_tb(error.__traceback__)[-TRACE_FRAMES:]
+        trace = [f"  {Path(frame.filename).name}:{frame.lineno} {frame.line}" for frame in frames]
+        lines = [f"{type(error).__name__}: {error}", *trace]
+        context.result.error = "\n".join([*context.result.error.splitlines(), *lines])
+
+
+def prepare(
+    context: ScenarioContext, audit: StoreAudit, *, allow_dead_replica: bool
+) -> tuple[dict[str, int], int]:
+    """Start every dead process. Returns the stock and the number of orders before the scenario."""
+    if not allow_dead_replica:
+        down = [r.name for r in context.cluster.replicas() if not r.pid and not r.process]
+        for name in down:
+            context.cluster.start(name)
+        context.wait_healthy()
+    return stock_before(context, audit)
+
+
+def act(context: ScenarioContext, scenario: Scenario) -> None:
+    """Run the scenario itself, with the load where it needs one."""
+    if not scenario.under_load:
+        scenario.run(context)
+        return
+    load = context.start_load()
+    scenario.run(context)
+    context.wait_healthy()
+    context.wait_for_purchases()
+    load.wait_acknowledged(context.options.purchases, context.options.load_s, since=0)
+
+
+def finish(context: ScenarioContext) -> None:
+    """Stop the load and add its figures and findings."""
+    load, result = context.load, context.result
+    if load is None:
+        return
+    load.stop()
+    counts = load.counts()
+    result.figures.update(
+        longest_gap_s=counts.longest_gap_s,
+        acknowledged=counts.acknowledged,
+        sold_back=counts.sold_back,
+        refused=counts.refused,
+        unknown=counts.unknown,
+        reads=counts.reads,
+        cached_reads=counts.cached_reads,
+        failed_reads=counts.failed_reads,
+    )
+    needed = context.options.purchases
+    context.evidence(
+        f"at least {needed} background purchases",
+        counts.acknowledged >= needed,
+        f"{counts.acknowledged} acknowledged",
+    )
+    if context.all_answered:
+        detail = f"{counts.unknown} purchases unknown, {counts.failed_reads} reads failed"
+        answered = not counts.unknown and not counts.failed_reads
+        context.check("every purchase and read was answered", answered, detail)
+        result.figures["latency"] = str(latency(context.recorder.operations()))
+    if context.cluster.cache_mode() != "off":
+        context.evidence(
+            "a cached read", counts.cached_reads, f"{counts.cached_reads} cached reads"
+        )
+    if bound := context.options.longest_gap_s:
+        result.figures["gap_bound_s"] = bound
+        context.check(
+            f"a buy every {bound:g} s at least",
+            counts.longest_gap_s <= bound,
+            f"the longest time without one is {counts.longest_gap_s:.2f} s",
+        )
+    context.check("the load ran to its end", not load.errors, "; ".join(load.errors[:3]))

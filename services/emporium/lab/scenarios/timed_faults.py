@@ -1,0 +1,203 @@
+"""Faults that are repeated and timed: how long is no purchase possible?
+
+The gap of a fault is the longest time between two successful buys of any client, from just before
+the fault until the store is healthy again, including a failback.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+import statistics
+import time
+from collections import Counter
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from emporium.client.orders import BUY
+from emporium.contracts.roles import GROUPS
+from emporium.lab.checkers.history import UNKNOWN, Operation, now_ns
+from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
+from emporium.lab.scenarios.context import ScenarioContext
+
+FaultAction = Callable[[str], None]
+"""Injects a fault into the named process, or ends it."""
+Compare = Callable[[MemberStatus, MemberStatus], bool]
+"""Whether a fault had its effect, by the status of the replica before and after it."""
+LATENCY_S = 5.0
+"""The bound of a timely purchase."""
+SELLS_AGAIN_S = 30.0
+"""From a running majority to a purchase. An idle machine takes about a second, and a slow disk, on
+which six journals open at once, longer."""
+
+
+@dataclass(frozen=True, slots=True)
+class Threshold:
+    """The longest acceptable gaps: the median over all faults and the maximum, in seconds."""
+
+    median_s: float
+    most_s: float
+
+    def verdict(self, gaps: Sequence[float]) -> str:
+        """The figures and the threshold in one line."""
+        median, most = statistics.median(gaps), max(gaps)
+        word = "met" if median <= self.median_s and most <= self.most_s else "MISSED"
+        return (
+            f"{word}: {len(gaps)} faults, median {median:.2f} s (threshold {self.median_s:g}),"
+            f" longest {most:.2f} s (threshold {self.most_s:g})"
+        )
+
+
+def restart_together(
+    context: ScenarioContext, victims: Sequence[MemberStatus], signal: int
+) -> None:
+    """Kill processes at once and start them again. Adds the check that the store sells soon after a
+    majority of each role runs: how long it takes to start processes depends on the machine, and
+    isn't the store's. Raises DeadlinePassedError."""
+    names = [victim.name for victim in victims]
+    context.cluster.kill_all(names, signal)
+    context.all_gone(victims)
+    for name in names:
+        context.cluster.start(name)
+    what = f"a majority of {', '.join(names)} runs again"
+    context.cluster.wait_until(
+        lambda: _majorities_run(context, victims), context.options.healthy_s, what
+    )
+    began = time.monotonic()
+    context.wait_for_purchases(1)
+    took_s = time.monotonic() - began
+    detail = f"{took_s:.2f} s after a majority runs"
+    context.check(f"sells again within {SELLS_AGAIN_S:g} s", took_s <= SELLS_AGAIN_S, detail)
+    now = {replica.name: replica for replica in context.wait_healthy(*names)}
+    for victim in victims:
+        context.new_process(victim, now[victim.name])
+
+
+def _majorities_run(context: ScenarioContext, victims: Sequence[MemberStatus]) -> bool:
+    """Whether more than half of the victims of each role are new processes that answer."""
+    old = {victim.name: victim.process or victim.pid for victim in victims}
+    roles = Counter(victim.role for victim in victims)
+    new = Counter(
+        replica.role
+        for replica in context.cluster.replicas()
+        if replica.answers and old.get(replica.name) not in (None, replica.process or replica.pid)
+    )
+    return all(2 * new[role] > count for role, count in roles.items())
+
+
+def longest_gap_s(operations: Sequence[Operation], since: int, until: int | None = None) -> float:
+    """The longest time without a successful buy from `since` to the last buy, or to `until`."""
+    moments = sorted(
+        operation.returned
+        for operation in operations
+        if operation.kind == BUY and operation.acknowledged and operation.returned is not None
+    )
+    inside = [moment for moment in moments if since < moment < (until or moment + 1)]
+    ends = [until] if until else []
+    return max((b - a for a, b in itertools.pairwise([since, *inside, *ends])), default=0) / 1e9
+
+
+@dataclass(frozen=True, slots=True)
+class Latency:
+    """The duration of purchases that weren't refused."""
+
+    share: float  # of them acknowledged within LATENCY_S
+    count: int
+    longest_s: float  # of those acknowledged
+
+    def __str__(self) -> str:
+        """In one line."""
+        return (
+            f"{self.share:.2%} of {self.count} purchases within {LATENCY_S:g} s,"
+            f" the longest took {self.longest_s:.2f} s"
+        )
+
+
+def latency(operations: Sequence[Operation]) -> Latency:
+    """The latency of all purchases of a history."""
+    buys = [o for o in operations if o.kind == BUY and (o.acknowledged or o.outcome == UNKNOWN)]
+    took = [(o.returned - o.invoked) / 1e9 for o in buys if o.acknowledged and o.returned]
+    timely = sum(seconds <= LATENCY_S for seconds in took)
+    return Latency(timely / max(1, len(buys)), len(buys), max(took, default=0.0))
+
+
+def inject_timed(
+    context: ScenarioContext, role: str, inject: FaultAction, recover: FaultAction | None = None
+) -> tuple[float, MemberStatus, MemberStatus]:
+    """Inject a fault into the primary of a group, wait for a successor that sells, recover the
+    replica, and wait until the store is healthy. Returns the gap in seconds and the replica before
+    and after. Raises DeadlinePassedError."""
+    # A fault with a recovery takes a while to inject; a failback meanwhile would move the leader.
+    # Other faults hit the current leader: after many faults a failback is delayed (PROTOCOL 2.4).
+    before = context.primary(role) if recover is None else context.settled_primary(role)
+    injected = now_ns()
+    inject(before.name)
+    try:
+        context.wait_leader(role, before.epoch)
+        context.wait_for_purchases(10)
+    finally:
+        if recover is not None:
+            recover(before.name)
+    after = next(r for r in context.wait_healthy() if r.name == before.name)
+    context.wait_for_purchases(1)
+    gap = longest_gap_s(context.recorder.operations(), injected, now_ns())
+    return gap, before, after
+
+
+def _proved(
+    context: ScenarioContext, proof: Compare, before: MemberStatus, now: MemberStatus
+) -> MemberStatus:
+    """The replica once it proves the fault, or as it is at the deadline: a busy substrate may still
+    show the old process when the new one serves."""
+    found = [now]
+
+    def proves() -> bool:
+        if proof(before, found[-1]):
+            return True
+        found.append(context.replica(before.name))
+        return False
+
+    with contextlib.suppress(DeadlinePassedError):  # the evidence will show it
+        context.cluster.wait_until(
+            proves, context.options.settle_s, f"{before.name} proves the fault"
+        )
+    return found[-1]
+
+
+def repeat(
+    context: ScenarioContext,
+    inject: FaultAction,
+    threshold: Threshold | None = None,
+    *,
+    recover: FaultAction | None = None,
+    times: int = 0,
+    proof: tuple[str, Compare] | None = None,
+) -> None:
+    """Inject a fault into the primaries of catalog and order in turn, `times` times (0: as the
+    options have it). The gaps become figures. `proof` is evidence that must hold of each fault. A
+    missed threshold is reported, not failed: it depends on the speed of one machine."""
+    gaps: list[float] = []
+    shown: list[bool] = []
+    processes: list[str] = []
+    epochs = {role: context.primary(role).epoch for role in GROUPS}
+    times = times or context.options.repeats
+    for number in range(times):
+        role = GROUPS[number % len(GROUPS)]
+        gap, before, now = inject_timed(context, role, inject, recover)
+        gaps.append(gap)
+        if proof is not None:
+            now = _proved(context, proof[1], before, now)
+            shown.append(proof[1](before, now))
+        processes.append(f"{now.name} {before.process or before.pid} → {now.process or now.pid}")
+        context.progress(f"   {number + 1}/{times} {role}'s primary: {gaps[-1]:.2f} s")
+    after = {role: context.primary(role).epoch for role in GROUPS}
+    detail = ", ".join(f"{role} {epochs[role]} → {after[role]}" for role in GROUPS)
+    if proof is not None:
+        context.evidence(proof[0], all(shown), ", ".join(processes))
+    newer = all(after[role] > epochs[role] for role in GROUPS[: len(gaps)])
+    context.evidence("a new epoch for each fault", newer, detail)
+    context.result.figures["gaps_s"] = " ".join(f"{gap:.2f}" for gap in gaps)
+    context.result.figures["gap_median_s"] = statistics.median(gaps)
+    context.result.figures["gap_longest_s"] = max(gaps)
+    if threshold is not None:
+        context.result.figures["threshold"] = threshold.verdict(gaps)

@@ -1,0 +1,195 @@
+"""A client of the store that keeps a history, for the workload, the scenarios and the checks.
+
+It is a `Client` that records each operation and writes the clients' activity log; it also speaks
+the bookstore's own routes. Make one in each thread; recorder and log may be shared.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+
+import requests
+
+from emporium.client import connection_errors, responses
+from emporium.client.http_client import (
+    DEADLINE_S,
+    Client,
+    HttpAnswer,
+    PurchaseOutcome,
+    ReadItem,
+    ReadLevel,
+    Recorded,
+    Refused,
+    StoreError,
+    Unknown,
+)
+from emporium.client.orders import BUY, READ
+from emporium.lab.checkers import history
+from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation, Recorder
+
+
+class ClientLog:
+    """The clients' activity log, in the seeds' format; all threads may write to it."""
+
+    def __init__(self, path: Path) -> None:
+        """Append to the file at `path`."""
+        self._lock = threading.Lock()
+        self._path = path
+
+    def write(self, line: str) -> None:
+        """One line."""
+        with self._lock, self._path.open("a", encoding="utf-8") as file:
+            file.write(line + "\n")
+
+    def lines(self) -> list[str]:
+        """All lines so far."""
+        with self._lock:
+            if not self._path.exists():
+                return []
+            return self._path.read_text(encoding="utf-8").splitlines()
+
+
+class Store(Client):
+    """One client of the store whose operations are checked afterwards."""
+
+    def __init__(
+        self,
+        frontends: Sequence[str],
+        *,
+        name: str = "Client0",
+        first: int = 0,
+        recorder: Recorder | None = None,
+        log: ClientLog | None = None,
+        token: str = "",
+        retry_s: float = DEADLINE_S,
+    ) -> None:
+        """`name` is the client's in the history and the log; the rest is as for `Client`."""
+        super().__init__(frontends, first=first, token=token, retry_s=retry_s, direct=True)
+        self.name = name
+        self._recorder = recorder
+        self._log = log
+        self._invoked = 0  # when the newest request left
+
+    def buy(
+        self,
+        item: str,
+        quantity: int = 1,
+        side: str = BUY,
+        request_id: str = "",
+        deadline_s: float | None = None,
+    ) -> PurchaseOutcome:
+        """As `Client.buy`: one operation, whatever the number of its tries."""
+        invoked = history.now_ns()
+        outcome = super().buy(item, quantity, side, request_id, deadline_s)
+        self._record_purchase(outcome, invoked, item, quantity, side)
+        return outcome
+
+    def buy_book(
+        self, item: str, request_id: str = "", deadline_s: float | None = None
+    ) -> PurchaseOutcome:
+        """Buy one book through the bookstore's `/buy`, with retries under one request id."""
+
+        def judge(answer: HttpAnswer, request_id: str) -> PurchaseOutcome | None:
+            if not responses.settles(answer, path, request_id, {}):
+                return None
+            result = answer.body.get("result")
+            if result == "Success":
+                repeated = False
+                return Recorded(request_id, 0, item, 1, BUY, repeated)
+            return Refused(request_id, "out_of_stock") if result == "Failed" else None
+
+        invoked = history.now_ns()
+        path = f"/buy?item_number={quote(item)}"
+        outcome = self._purchase("GET", path, None, judge, request_id, deadline_s)
+        self._record_purchase(outcome, invoked, item, 1, BUY)
+        return outcome
+
+    def _record_purchase(
+        self, outcome: PurchaseOutcome, invoked: int, item: str, quantity: int, side: str
+    ) -> None:
+        if self._recorder is None:
+            return
+        known = not isinstance(outcome, Unknown)
+        self._recorder.record(
+            Operation(
+                process=self.name,
+                kind=side,
+                item=item,
+                invoked=invoked,
+                returned=history.now_ns() if known else None,
+                outcome=_outcome(outcome),
+                request_id=outcome.request_id,
+                quantity=quantity,
+                number=outcome.number if isinstance(outcome, Recorded) else 0,
+                repeated=isinstance(outcome, Recorded) and outcome.repeated,
+                reason="" if isinstance(outcome, Recorded) else outcome.reason,
+            )
+        )
+
+    def lookup(
+        self, item: str, read: ReadLevel = "linearizable", deadline_s: float | None = None
+    ) -> ReadItem:
+        """As `Client.lookup`; the operation is the try that was answered."""
+        return self._record_read(super().lookup(item, read, deadline_s))
+
+    def lookup_book(self, item: str, deadline_s: float | None = None) -> ReadItem:
+        """Read an item through the bookstore's `/lookup`. Raises as `lookup`."""
+        with self._within(deadline_s):
+            body, cached = self._read(f"/lookup?item_number={quote(item)}")
+        try:
+            book = body["result"]
+            number, title, topic = (str(book[name]) for name in ("item_number", "title", "type"))
+            cents = round(float(book["cost"]) * 100)
+            read = ReadItem(number, title, topic, cents, int(book["stock"]), -1, cached)
+        except (KeyError, TypeError, ValueError) as error:
+            raise StoreError(f"item {item}: unreadable answer {body}: {error}") from error
+        return self._record_read(read)
+
+    def _record_read(self, read: ReadItem) -> ReadItem:
+        if self._recorder is not None:
+            self._recorder.record(
+                Operation(
+                    process=self.name,
+                    kind=READ,
+                    item=read.item,
+                    invoked=self._invoked,
+                    returned=history.now_ns(),
+                    outcome=OK,
+                    stock=read.stock,
+                    commit_index=read.commit_index,
+                    cached=read.cached,
+                )
+            )
+        return read
+
+    def get_at(self, url: str) -> HttpAnswer:
+        """Read any URL (a replica's own route) once, with a line in the log. Raises StoreError."""
+        try:
+            return self._call("GET", url)
+        except requests.RequestException as error:
+            raise StoreError(f"{url}: {connection_errors.describe(error)}") from error
+
+    def _call(
+        self,
+        method: str,
+        url: str,
+        headers: Mapping[str, str] | None = None,
+        body: Mapping[str, Any] | None = None,
+    ) -> HttpAnswer:
+        if self._log is not None:
+            self._log.write(f"{self.name}: Send request {url}")
+        self._invoked = history.now_ns()
+        answer = super()._call(method, url, headers, body)
+        if self._log is not None:
+            self._log.write(f"{self.name}: Get response {answer.content}")
+        return answer
+
+
+def _outcome(outcome: PurchaseOutcome) -> str:
+    if isinstance(outcome, Recorded):
+        return OK
+    return REFUSED if isinstance(outcome, Refused) else UNKNOWN

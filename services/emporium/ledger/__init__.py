@@ -1,0 +1,1 @@
+"""The hash-chained ledger of sales, its encoding, and comparisons between replicas."""

@@ -1,0 +1,209 @@
+"""The sequence of all sales, which is also the table of all successful request ids.
+
+The ledger isn't trimmed (PROTOCOL 3.4). Each sale has the hash over all sales up to it. The first
+hash continues `base`: the text `ledger_chain` of the catalog's data set or, without one, a hash of
+the data set. A backup keeps the chain, so that a restored store continues the same ledger.
+
+The order group has the same structure, because its orders are the sales. It starts with an empty
+base and takes over the chain of sale 1.
+
+Each sale is a row of the state, as compact JSON: its fields, then the log index at which it was
+applied. The rows are on the disk; only their number and the newest chain hash stay in memory.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+import msgspec
+
+from emporium.contracts.catalog_requests import Sale
+from emporium.ledger.json_text import BadState, dump
+from emporium.replication.rows import Rows
+
+_CHAIN_CHARACTERS = 32  # of the hexadecimal SHA-256: 128 bits
+_SALE_FIELDS = 8  # in a row, before the log index
+_decode = msgspec.json.Decoder().decode  # several times as fast as `json`
+_ANSWERS = 16  # of `visible` are kept; sales that come later don't change them
+_CHAIN_BEGINS = ',"'  # the hash is the last text of a row
+
+
+class BrokenLedger(RuntimeError):
+    """The ledger contradicts itself, and this replica must stop."""
+
+
+def first_chain(text: str) -> str:
+    """The base of a chain, made from any text."""
+    data = text.encode("utf-8", "surrogatepass")
+    return hashlib.sha256(data).hexdigest()[:_CHAIN_CHARACTERS]
+
+
+def next_chain(previous: str, sale: Sale) -> str:
+    """The chain hash of `sale` after the hash `previous`. It doesn't depend on `sale.chain`."""
+    number, stamp = sale.number, sale.stamp
+    row = [number, sale.request_id, sale.item, sale.quantity, sale.side, sale.price, stamp]
+    return first_chain(previous + dump(row))
+
+
+def fingerprint(purchase: Any) -> tuple[str, int, str]:
+    """What a request id stands for (PROTOCOL 3.1), of a TakeStock, a Purchase or a Sale."""
+    return (purchase.item, purchase.quantity, purchase.side)
+
+
+def keys_of_rows(previous: str, texts: Sequence[str]) -> list[str]:
+    """The request ids in the rows of sales that follow the row `previous` (empty before sale 1).
+    Raises BadState for one that can't follow.
+
+    A row begins with the very text that its sale's hash covers. So a row with the right hash is one
+    that a ledger has written, and nothing has to be decoded or encoded."""
+    keys, number, chain = [], 0, ""
+    if previous:
+        number, *_, chain, _ = _decode(previous)
+    for text in texts:
+        number += 1
+        begin, end = f'[{number},"', text.rfind(_CHAIN_BEGINS)
+        hashed = first_chain(f"{chain}{text[:end]}]") if chain else _first_hash(text)
+        rest = text[end + len(_CHAIN_BEGINS) :]
+        index = rest[_CHAIN_CHARACTERS + 2 : -1]
+        if not text.startswith(begin) or rest != f'{hashed}",{index}]' or not index.isdecimal():
+            raise BadState(f"the row after sale {number - 1} isn't the one of sale {number}")
+        key = text[len(begin) : text.index('"', len(begin))]
+        keys.append(_decode(text)[1] if "\\" in key else key)
+        chain = hashed
+    return keys
+
+
+def _first_hash(text: str) -> str:
+    """The hash in the row of sale 1: nothing is known that it follows. Raises BadState."""
+    try:
+        return str(_decode(text)[_SALE_FIELDS - 1])
+    except (msgspec.DecodeError, LookupError, TypeError) as error:
+        raise BadState(f"the row of sale 1 can't be read: {error}") from None
+
+
+def row_of(index: int, sale: Sale) -> str:
+    """The row of a sale that was applied at log index `index`."""
+    row = [sale.number, sale.request_id, sale.item, sale.quantity, sale.side, sale.price]
+    return dump([*row, sale.stamp, sale.chain, index])
+
+
+def row_for_new_group(text: str) -> str:
+    """The row of a sale for another group, in whose log its index means nothing."""
+    return f"{text[: text.rindex(',')]},0]"
+
+
+def _sale(text: str) -> Sale:
+    return Sale(*_decode(text)[:_SALE_FIELDS])
+
+
+class Ledger:
+    """Sales by number (from 1) and by request id. Equal ledgers give equal rows and chains."""
+
+    def __init__(self, rows: Rows, base: str = "") -> None:
+        """Begin without a sale."""
+        rows.clear()
+        self.base = self.chain = base
+        self._rows = rows
+        self._last_index = 0  # log index at which the newest sale was applied
+        self._visible: dict[int, int] = {}  # the last answers of `visible`, by index
+
+    @property
+    def length(self) -> int:
+        """The number of sales, which is the newest sale's number."""
+        return self._rows.length
+
+    def fits(self, sale: Sale) -> bool:
+        """Whether `sale` is the next one of this ledger and has a new request id."""
+        if sale.number != self.length + 1 or self.find(sale.request_id) is not None:
+            return False
+        if not self.chain:
+            return bool(sale.chain)
+        return sale.chain == next_chain(self.chain, sale)
+
+    def append(self, index: int, sale: Sale) -> None:
+        """Add `sale`, which `fits` and was applied at log index `index`."""
+        self._rows.append(sale.request_id, row_of(index, sale))
+        self.chain, self._last_index = sale.chain, index
+
+    def sale(self, number: int) -> Sale | None:
+        """The sale of this number."""
+        return _sale(self._rows.text(number)) if 0 < number <= self.length else None
+
+    def find(self, request_id: str) -> Sale | None:
+        """The sale under this request id."""
+        for text in self._rows.find(request_id):
+            sale = _sale(text)
+            if sale.request_id == request_id:
+                return sale
+        return None
+
+    def after(self, number: int, last: int, limit: int) -> tuple[Sale, ...]:
+        """At most `limit` sales with numbers above `number`, up to `last`."""
+        return tuple([_sale(text) for text in self._rows.after(number, last, limit)])
+
+    def visible(self, visible_index: int) -> int:
+        """The number of the newest sale whose log index is at most `visible_index`."""
+        if visible_index >= self._last_index:
+            return self.length
+        if visible_index not in self._visible:
+            if len(self._visible) >= _ANSWERS:
+                self._visible.clear()
+            self._visible[visible_index] = self._newest_up_to(visible_index)
+        return self._visible[visible_index]
+
+    def _newest_up_to(self, index: int) -> int:
+        """The log indexes grow with the numbers. What is asked for is nearly always among the
+        newest sales, which are in memory: look there first, then by halves."""
+        high, step = self.length, 1  # sale `high` is above the index
+        while high > step and self._index_of(high - step) > index:
+            high, step = high - step, 2 * step
+        low = max(high - step, 0)
+        while high - low > 1:
+            middle = (low + high) // 2
+            if self._index_of(middle) <= index:
+                low = middle
+            else:
+                high = middle
+        return low
+
+    def _index_of(self, number: int) -> int:
+        """The log index at which sale `number` was applied."""
+        return int(_decode(self._rows.text(number))[_SALE_FIELDS])
+
+    def chain_at(self, number: int) -> str | None:
+        """The chain hash after sale `number`; None when the ledger is shorter."""
+        if number == 0:
+            return self.base
+        sale = self.sale(number)
+        return None if sale is None else sale.chain
+
+    def holds(self, number: int, chain: str) -> bool:
+        """Whether this ledger has sale `number` with the chain hash `chain`. A group without sales
+        has no hash yet and fits any ledger."""
+        if number == 0 and not chain:
+            return True
+        if number == self.length:
+            return self.chain == chain
+        return self.chain_at(number) == chain
+
+    def resume(self, length: int, chain: str) -> None:
+        """Go on after the first `length` sales of the table, the last of which has the hash
+        `chain`. Raises BrokenLedger when the table has others."""
+        self._rows.resume(length)
+        last = _decode(self._rows.text(length)) if length else None
+        first = self.sale(1)
+        begins = first is None or not self.base or first.chain == next_chain(self.base, first)
+        if chain != (last[_SALE_FIELDS - 1] if last else self.base) or not begins:
+            raise BrokenLedger(f"the {length} sales of the table aren't those of this state")
+        self.chain, self._last_index = chain, last[_SALE_FIELDS] if last else 0
+
+    def load(self, rows: Iterable[list[Any]]) -> None:
+        """Load the rows of a backup into this empty ledger. Their log indexes are those of another
+        group, and mean nothing here. Raises BrokenLedger."""
+        for row in rows:
+            sale = Sale(*row[:_SALE_FIELDS])
+            if not self.fits(sale):
+                raise BrokenLedger(f"sale {sale.number} doesn't follow sale {self.length}")
+            self.append(0, sale)

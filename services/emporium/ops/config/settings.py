@@ -1,0 +1,201 @@
+"""Every setting: read once from the environment, checked, and handed on as one frozen record.
+
+House rules. All names begin with `EMPORIUM_`; a name with this prefix that isn't in the table is
+refused, with the nearest known name, so that a typing error never leaves a default in force. An
+empty value counts as not set. Every role may be given every setting (one environment serves a whole
+store) and checks those that it reads. Times are in milliseconds.
+
+The records are defined in `setting_records` and exported from here.
+"""
+
+from __future__ import annotations
+
+import difflib
+from collections.abc import Mapping
+from typing import Any
+
+from emporium.ops.config.setting_kinds import (
+    LAST_PORT,
+    PREFIX,
+    Address,
+    Kind,
+    Setting,
+    default_addresses,
+)
+from emporium.ops.config.setting_records import (
+    AS_THE_EDITION,
+    CONNECTED_TO,
+    LOOPBACK,
+    MODES,
+    NAMES,
+    RECORDS,
+    ROLES,
+    SETTINGS,
+    TABLE,
+    WAITERS_KEPT_FREE,
+    CacheSettings,
+    CatalogSettings,
+    ClientSettings,
+    CommonSettings,
+    FrontendSettings,
+    LeaseHolderSettings,
+    OrderSettings,
+    ReplicaSettings,
+    Settings,
+    Tls,
+    settings_of,
+)
+from emporium.ops.errors import SettingsError
+from emporium.replication.settings import GROUP_SIZES
+
+__all__ = [
+    "AS_THE_EDITION",
+    "CONNECTED_TO",
+    "LAST_PORT",
+    "LOOPBACK",
+    "MODES",
+    "NAMES",
+    "PREFIX",
+    "RECORDS",
+    "ROLES",
+    "SETTINGS",
+    "TABLE",
+    "WAITERS_KEPT_FREE",
+    "Address",
+    "CacheSettings",
+    "CatalogSettings",
+    "ClientSettings",
+    "CommonSettings",
+    "FrontendSettings",
+    "Kind",
+    "LeaseHolderSettings",
+    "OrderSettings",
+    "ReplicaSettings",
+    "Setting",
+    "Settings",
+    "Tls",
+    "default_addresses",
+    "read",
+    "settings_of",
+]
+
+
+def read(environ: Mapping[str, str], role: str = "") -> Settings:
+    """The settings of a role; without `role`, of the one that EMPORIUM_ROLE names.
+
+    Raises SettingsError, naming the setting, its value and what is allowed."""
+    return _Reader(environ).read(role)
+
+
+class _Reader:
+    """Reads one environment. `values` are the fields that are known so far."""
+
+    def __init__(self, environ: Mapping[str, str]) -> None:
+        self._environ = environ
+        self.values: dict[str, Any] = {}
+
+    def read(self, role: str) -> Settings:
+        """The record of the role, checked."""
+        self._refuse_unknown()
+        if self._text("role") or not role:
+            self._take("role")
+        if role and self.values.get("role", role) != role:
+            raise self._refused("role", f"{role}, the role of this process")
+        self.values["role"] = role or self.values["role"]
+        if self.values["role"] not in ROLES:
+            raise SettingsError(f"{role!r} is not a role; allowed: {', '.join(ROLES)}")
+        record = RECORDS[self.values["role"]]
+        for name in settings_of(record):
+            if name not in self.values:
+                self._take(name)
+        self._check_addresses()
+        self._check_ports()
+        self._check_times()
+        self._check_secrets()
+        self._check_stores()
+        return record(**self.values)
+
+    def _text(self, name: str) -> str:
+        return self._environ.get(SETTINGS[name].variable, "").strip()
+
+    def _take(self, name: str) -> None:
+        """Read one field: its text, or its default, must be allowed."""
+        setting, text = SETTINGS[name], self._text(name)
+        if not text and setting.derived is not None:
+            self.values[name] = setting.derived(self.values)
+            return
+        try:
+            self.values[name] = setting.kind.parse(text or setting.default)
+        except (ValueError, KeyError, OSError) as problem:
+            raise self._refused(name, setting.kind.allowed) from problem
+
+    def _refused(self, name: str, allowed: str) -> SettingsError:
+        """The error for a value: which setting, which value, what is allowed."""
+        setting, text = SETTINGS[name], self._text(name)
+        unset = f"not set, so {setting.default}" if setting.default else "not set"
+        return SettingsError(
+            f"{setting.variable} is {repr(text) if text else unset}; allowed: {allowed}"
+        )
+
+    def _refuse_unknown(self) -> None:
+        """A name with our prefix that isn't in the table is a typing error, or a newer one's."""
+        for name in sorted(self._environ):
+            if name.startswith(PREFIX) and name not in NAMES:
+                near = difflib.get_close_matches(name, sorted(NAMES), n=1, cutoff=0.7)
+                hint = f"; did you mean {near[0]}?" if near else ""
+                raise SettingsError(f"{name} is not a setting of this version{hint}")
+
+    # --- rules between settings ---
+
+    def _check_addresses(self) -> None:
+        """Groups have a size that can have a majority. A frontend or client may stand beside its
+        list (a pod of a Deployment has no ordinal); a member of a list that others connect to may
+        not."""
+        for group in ("catalog", "order"):
+            if len(self.values[group]) not in GROUP_SIZES:
+                raise self._refused(group, "1, 3 or 5 addresses, so that there is a majority")
+        if self.values["cache_mode"] != "server":
+            self.values["cache"] = ()
+        role = self.values["role"]
+        if role in CONNECTED_TO and self.values["replica"] >= len(self.values[role]):
+            last = len(self.values[role]) - 1
+            raise self._refused("replica", f"0 to {last}, an id in {SETTINGS[role].variable}")
+
+    def _check_ports(self) -> None:
+        """Public, internal and health port are three ports that exist."""
+        internal, health = self.values["internal_offset"], self.values["health_offset"]
+        if internal == health:
+            raise self._refused("health_offset", f"another than {internal}, the internal")
+        highest = LAST_PORT - max(internal, health)
+        if self.values["port"] > highest:
+            raise SettingsError(
+                f"{SETTINGS['port'].variable} is {self.values['port']}; allowed: at most {highest},"
+                " so that the internal and the health port fit above it"
+            )
+
+    def _check_times(self) -> None:
+        """The failure timeout is at least four heartbeats and at least two leases."""
+        timeout = self.values["failure_timeout_ms"]
+        of = f"of {SETTINGS['failure_timeout_ms'].variable} {timeout}"
+        if self.values["heartbeat_interval_ms"] * 4 > timeout:
+            raise self._refused("heartbeat_interval_ms", f"at most {timeout // 4}, a quarter {of}")
+        if self.values["lease_ms"] * 2 > timeout:
+            raise self._refused("lease_ms", f"at most {timeout // 2}, half {of}")
+
+    def _check_stores(self) -> None:
+        """A restock adds pieces; the store that is to fail exists."""
+        if self.values.get("restock_below", 0) > (level := self.values.get("restock_level", 0)):
+            raise self._refused("restock_below", f"at most {level}, the level of a restock")
+        failing, orders = self.values.get("fail_store"), len(self.values["order"])
+        if failing and failing[0] >= orders:
+            raise self._refused("fail_store", f"order-0 to order-{orders - 1}")
+
+    def _check_secrets(self) -> None:
+        """Without a secret, only loopback may listen. TLS has all of its files, or none."""
+        host = self.values["host"]
+        if not self.values["secrets"] and host not in LOOPBACK:
+            raise self._refused("secrets", f"a file with a secret, because the host is {host}")
+        files = ("tls_cert_file", "tls_key_file", "tls_ca_file")
+        missing = [name for name in files if not self.values[name]]
+        if 0 < len(missing) < len(files):
+            raise self._refused(missing[0], SETTINGS[missing[0]].kind.allowed)

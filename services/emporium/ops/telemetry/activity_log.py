@@ -1,0 +1,168 @@
+"""The activity log: one line per operation of a process, in the seeds' format.
+
+`catalog0_log` and `order1_log` carry the id; `cache_log` and `client_log` do so only from the
+second process on, and a replica that is alone in its group has `catalog_log` or `order_log`, as in
+seed 001. The lines are for people and for the comparison with the seeds' logs. No promise rests on
+them, so nothing waits for them: `write` puts a line into a bounded queue, and one thread appends
+the lines of 10 ms at once, because waking that thread for each line would cost the caller more than
+the line. When the queue is full, or the disk fails, lines are dropped and counted. A kill
+-9 can lose the lines of the last milliseconds; `close` loses none.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import sys
+import threading
+from collections import deque
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, Final, TextIO
+
+from emporium.contracts.text import in_a_line
+from emporium.ops import files
+from emporium.ops.errors import SettingsError
+from emporium.ops.telemetry import logs
+from emporium.ops.terminal import show_everything
+
+QUEUE_LINES: Final = 10_000
+FILE_BYTES: Final = 16 * 1024 * 1024
+FILES_KEPT: Final = 2  # older ones beside it
+CLOSE_TIMEOUT_S: Final = 2.0
+GATHER_S: Final = 0.1
+"""How long a line waits for others: with one client, to wake the writer for each took 7 % of the
+processor time of a purchase."""
+_WITH_ID: Final = ("catalog", "order", "frontend")
+_log = logs.logger("activity_log")
+
+
+def file_name(role: str, replica: int, *, alone: bool = False) -> str:
+    """The seeds' name of a role's activity log. `alone`: there is no other replica of it."""
+    numbered = replica > 0 or (role in _WITH_ID and not alone)
+    return f"{role}{replica}_log" if numbered else f"{role}_log"
+
+
+def open_log(
+    output_dir: str,
+    role: str,
+    replica: int,
+    line_of: Callable[[Any], str] = str,
+    *,
+    alone: bool = False,
+) -> ActivityLog:
+    """The log of one process: a file in `output_dir`, standard output when that is empty. `alone`:
+    see `file_name`.
+
+    Raises SettingsError when the file can't be opened."""
+    if not output_dir:
+        show_everything()  # a line that it can't encode would be lost
+        return ActivityLog(sys.stdout, owned=False, line_of=line_of)
+    path = Path(output_dir) / file_name(role, replica, alone=alone)
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        stream = path.open("a", encoding="utf-8")
+    except OSError as problem:
+        raise SettingsError(f"EMPORIUM_OUTPUT_DIR is {output_dir!r}: {problem}") from problem
+    return ActivityLog(stream, owned=True, path=path, line_of=line_of)
+
+
+class ActivityLog:
+    """Appends lines in the order of `write`. Safe for several threads."""
+
+    def __init__(
+        self,
+        stream: TextIO,
+        *,
+        owned: bool,
+        path: Path | None = None,
+        line_of: Callable[[Any], str] = str,
+    ) -> None:
+        """`line_of` gives the edition's line of a fact, empty for none. `owned` streams are closed
+        with the log; with a `path` it is bounded: what is older moves to path.1 and further, and
+        away in the end."""
+        self._stream = stream
+        self._path = path
+        self._line_of = line_of
+        self._owned = owned
+        self._lines: deque[str] = deque()
+        self._changed = threading.Condition()
+        self._writing = False
+        self._closed = False
+        self._hurry = False
+        self.dropped = 0  # lines that were not written
+        self._thread = threading.Thread(target=self._run, name="activity-log", daemon=True)
+        self._thread.start()
+
+    def write(self, fact: object) -> None:
+        """Queue the line of a fact; returns at once. A line end within becomes a space, and what
+        could change how a terminal shows the line is escaped."""
+        text = in_a_line(" ".join(self._line_of(fact).splitlines()))
+        if not text:
+            return
+        with self._changed:
+            if self._closed or len(self._lines) >= QUEUE_LINES:
+                self.dropped += 1
+                return
+            self._lines.append(text)
+            if len(self._lines) == 1:  # else the writer is awake already
+                self._changed.notify_all()
+
+    def flush(self, timeout_s: float = CLOSE_TIMEOUT_S) -> bool:
+        """Wait until all queued lines are written; False when the time was too short."""
+        with self._changed:
+            self._hurry = True
+            self._changed.notify_all()
+            return self._changed.wait_for(
+                lambda: not self._lines and not self._writing, timeout=timeout_s
+            )
+
+    def close(self) -> None:
+        """Write the queued lines, then stop. A second call does nothing."""
+        with self._changed:
+            self._closed = True
+            self._changed.notify_all()
+        self._thread.join(CLOSE_TIMEOUT_S)
+        if self._owned and not self._thread.is_alive():
+            self._stream.close()
+
+    def _run(self) -> None:
+        """The writer thread: it writes all waiting lines at once."""
+        while lines := self._next():
+            try:
+                self._stream.write("".join(f"{line}\n" for line in lines))
+                self._stream.flush()
+                self._bound()
+            except (OSError, ValueError) as problem:  # ValueError: closed standard output
+                self._refused(len(lines), problem)
+            with self._changed:
+                self._writing = False
+                self._changed.notify_all()
+
+    def _next(self) -> list[str]:
+        """The waiting lines; none when the log is closed."""
+        with self._changed:
+            self._changed.wait_for(lambda: bool(self._lines) or self._closed)
+            self._changed.wait_for(lambda: self._hurry or self._closed, timeout=GATHER_S)
+            self._hurry = False
+            lines = list(self._lines)
+            self._lines.clear()
+            self._writing = bool(lines)
+            return lines
+
+    def _bound(self) -> None:
+        """Begin a new file when this one is large enough; keep it when that fails."""
+        if self._path is None or self._stream.tell() <= FILE_BYTES:
+            return
+        temporary = self._path.with_name(f"{self._path.name}.new")
+        with contextlib.suppress(OSError):
+            fresh = temporary.open("w", encoding="utf-8")
+            self._path.replace(files.make_way(self._path, FILES_KEPT))
+            temporary.replace(self._path)
+            old, self._stream = self._stream, fresh
+            old.close()
+
+    def _refused(self, count: int, problem: Exception) -> None:
+        """Count lost lines; log the first loss."""
+        if not self.dropped:
+            _log.warning("the activity log can't be written", extra=logs.fields(error=problem))
+        self.dropped += count

@@ -1,0 +1,232 @@
+"""Metrics of one process: its counters and times, and the numbers and flags of its status.
+
+The numbers and flags of the status are metrics by themselves (`emporium_epoch`,
+`emporium_commit_index`, ...), read at each scrape.
+"""
+
+from __future__ import annotations
+
+import resource
+import sys
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from prometheus_client import (
+    CollectorRegistry,
+    Counter,
+    Gauge,
+    Histogram,
+    ProcessCollector,
+    disable_created_metrics,
+)
+from prometheus_client.exposition import generate_latest
+from prometheus_client.metrics_core import CounterMetricFamily, GaugeMetricFamily, Metric
+from prometheus_client.registry import Collector
+
+from emporium.ops.telemetry import logs
+from emporium.ops.telemetry.meanings import VERSION, meaning
+from emporium.ops.telemetry.request_load import REQUEST_LOAD, RequestLoad
+
+SECONDS: Final = (0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10)
+SIZES: Final = (1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024)
+LEADERSHIP_OPEN: Final = "leadership_open"
+"""The event that has a counter of its own."""
+RECORDED, REPEATED, REFUSED = "recorded", "repeated", "refused"
+FAILED, UNKNOWN = "failed", "unknown"
+OUTCOMES: Final = (
+    *((RECORDED, ""), (REPEATED, "")),
+    *((REFUSED, reason) for reason in ("out_of_stock", "unknown_item", "stock_limit", "conflict")),
+    *((FAILED, reason) for reason in ("not-serving", "overloaded", "unreachable")),
+    *((UNKNOWN, reason) for reason in ("outcome-unknown", "timed-out", "abandoned")),
+)
+"""Outcomes of a purchase and their usual reasons. They are counted from 0 on, because an increase
+isn't visible in a counter that appears with its first event."""
+_log = logs.logger("health")
+# A series for each counter, with a time that nothing asks for.
+disable_created_metrics()  # type: ignore[no-untyped-call]
+
+Status = Mapping[str, Any]
+
+
+def peak_bytes(maxrss: int) -> int:
+    """The most memory that a process has had, in bytes, from `ru_maxrss` of its usage."""
+    return maxrss if sys.platform == "darwin" else maxrss * 1024
+
+
+class StatusCollector(Collector):
+    """Every number and flag of the status at the time of the scrape, as a counter or a gauge."""
+
+    def __init__(self, status: Callable[[], Status], labels: dict[str, str]) -> None:
+        """`status` may be called from any thread."""
+        self._status = status
+        self._labels = labels
+
+    def describe(self) -> list[Metric]:
+        """No metric: the names are known only when the replica runs."""
+        return []
+
+    def collect(self) -> Iterator[Metric]:
+        """The metrics; a number without a meaning in `meanings.py` is none."""
+        for name, value in self._status().items():
+            found = meaning(name) if isinstance(value, bool | int | float) else None
+            if found is not None:
+                text, grows = found
+                family = CounterMetricFamily if grows else GaugeMetricFamily
+                metric = family(f"emporium_{name}", text, labels=list(self._labels))
+                metric.add_metric(list(self._labels.values()), float(value))
+                yield metric
+
+
+class RequestLoadCollector(Collector):
+    """The load on the public port, at the time of the scrape."""
+
+    def __init__(self, load: RequestLoad, labels: dict[str, str]) -> None:
+        """`load` is that of this process."""
+        self._traffic = load
+        self._labels = labels
+
+    def collect(self) -> Iterator[Metric]:
+        """Gauges for waiting requests, a counter for requests that were refused before a route
+        answered."""
+        names, values = list(self._labels), list(self._labels.values())
+        for name, (number, text) in self._traffic.numbers().items():
+            gauge = GaugeMetricFamily(f"emporium_{name}", text, labels=names)
+            gauge.add_metric(values, float(number))
+            yield gauge
+        refused = CounterMetricFamily(
+            "emporium_requests_refused",
+            "Requests and connections ended without their answer, by reason",
+            labels=[*names, "reason"],
+        )
+        for reason, count in self._traffic.refused().items():
+            refused.add_metric([*values, reason], float(count))
+        yield refused
+
+
+class Metrics:
+    """The metrics that every process has, in a registry of its own. Safe for several threads."""
+
+    def __init__(self, role: str, replica: int) -> None:
+        """Every metric has the labels `role` and `id`."""
+        self.registry = CollectorRegistry()
+        ProcessCollector(registry=self.registry)
+        build = Gauge(
+            "emporium_build_info",
+            "1, with the version of the program",
+            ("version",),
+            registry=self.registry,
+        )
+        build.labels(version=VERSION).set(1)
+        peak = Gauge(
+            "emporium_peak_memory_bytes",
+            "The most memory that the process has had",
+            registry=self.registry,
+        )
+        peak.set_function(lambda: peak_bytes(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss))
+        self._labels = {"role": role, "id": str(replica)}
+        self._by_route: dict[tuple[str, int], tuple[Counter, Histogram]] = {}
+        self._requests = self._counter("requests", "Requests answered", "route", "status")
+        self._seconds = self._histogram(
+            "request_seconds", "From the first byte of a request to its answer", SECONDS, "route"
+        )
+
+    def _counter(self, name: str, text: str, *labels: str) -> Counter:
+        names = (*self._labels, *labels)
+        return Counter(f"emporium_{name}", text, names, registry=self.registry)
+
+    def _histogram(self, name: str, text: str, buckets: Sequence[float], *labels: str) -> Histogram:
+        names = (*self._labels, *labels)
+        return Histogram(f"emporium_{name}", text, names, buckets=buckets, registry=self.registry)
+
+    def request(self, route: str, status: int, seconds: float) -> None:
+        """Count an answered request. `route` is the rule, never the path, whose values have no
+        bound."""
+        children = self._by_route.get((route, status))
+        if children is None:  # looking a child up by its labels costs more than counting
+            children = (
+                self._requests.labels(**self._labels, route=route, status=str(status)),
+                self._seconds.labels(**self._labels, route=route),
+            )
+            self._by_route[route, status] = children
+        counter, histogram = children
+        counter.inc()
+        histogram.observe(seconds)
+
+    def show(self, status: Callable[[], Status]) -> None:
+        """Export the numbers of `status`; call it once."""
+        self.registry.register(StatusCollector(status, self._labels))
+        self.registry.register(RequestLoadCollector(REQUEST_LOAD, self._labels))
+
+    def text(self) -> bytes:
+        """All metrics in Prometheus's text format."""
+        return generate_latest(self.registry)
+
+
+class FrontendMetrics(Metrics):
+    """Those of a frontend, which also counts purchases."""
+
+    def __init__(self, replica: int) -> None:
+        """Nothing has been sold."""
+        super().__init__("frontend", replica)
+        self._purchases = self._counter(
+            "purchases", "Purchases answered, by outcome and its reason", "outcome", "reason"
+        )
+        self._by_outcome = {each: self._outcome(*each) for each in OUTCOMES}
+        self._purchase = self._histogram(
+            "purchase_seconds", "From the start of a purchase to its decision", SECONDS
+        ).labels(**self._labels)
+
+    def _outcome(self, outcome: str, reason: str) -> Counter:
+        return self._purchases.labels(**self._labels, outcome=outcome, reason=reason)
+
+    def purchase(self, outcome: str, reason: str, seconds: float) -> None:
+        """Count an answered purchase, and time it if it was decided."""
+        counter = self._by_outcome.get((outcome, reason)) or self._outcome(outcome, reason)
+        counter.inc()
+        if outcome not in {FAILED, UNKNOWN}:
+            self._purchase.observe(seconds)
+
+
+class ReplicaMetrics(Metrics):
+    """Those of a replica of a group, which also counts events and times steps and syncs."""
+
+    def __init__(self, role: str, replica: int, mode: str = "") -> None:
+        """`mode` is that of the replica's group."""
+        super().__init__(role, replica)
+        if mode:
+            names = (*self._labels, "mode")
+            shown = Gauge("emporium_mode_info", "1, with the mode", names, registry=self.registry)
+            shown.labels(**self._labels, mode=mode).set(1)
+        self._events = self._counter("events", "What happened, by name", "event")
+        self._leaderships = self._counter(
+            "leadership_changes", "Changes of the leadership to this replica"
+        ).labels(**self._labels)
+        self._step = self._histogram(
+            "step_seconds", "One step of the driver with all its effects", SECONDS
+        ).labels(**self._labels)
+        self._processor = self._histogram(
+            "step_processor_seconds", "Processor time of one step, without any waiting", SECONDS
+        ).labels(**self._labels)
+        self._step_events = self._histogram(
+            "step_events", "Events that one step took from the queue", SIZES
+        ).labels(**self._labels)
+        self._sync = self._histogram(
+            "journal_sync_seconds", "One durable write of the journal", SECONDS
+        ).labels(**self._labels)
+
+    def report(self, event: str, count: int = 1) -> None:
+        """Count an event; it has one of a few fixed names."""
+        if event == LEADERSHIP_OPEN:
+            self._leaderships.inc(count)
+        else:
+            self._events.labels(**self._labels, event=event).inc(count)
+
+    def step(self, seconds: float, processor_seconds: float, events: int) -> None:
+        """Time one step of the driver."""
+        self._step.observe(seconds)
+        self._processor.observe(processor_seconds)
+        self._step_events.observe(events)
+
+    def sync(self, seconds: float) -> None:
+        """Time one durable write."""
+        self._sync.observe(seconds)

@@ -1,0 +1,50 @@
+"""Reads the status and metrics of another process from its health port."""
+
+from __future__ import annotations
+
+import http.client
+import json
+import re
+from typing import Any
+
+STATUS_TIMEOUT_S = 1.0
+"""A paused process accepts connections and never answers."""
+_EVENT = re.compile(r'^emporium_events_total\{.*event="([^"]*)".*\} ([0-9.e+]+)$', re.MULTILINE)
+_METRIC = re.compile(
+    r'^([a-z_]+)(?:\{id="[0-9]+",(?:le="([^"]+)",)?role="[a-z]+"\})? ([0-9.e+]+)$', re.MULTILINE
+)
+
+
+def read_status(health: str, timeout_s: float = STATUS_TIMEOUT_S) -> dict[str, Any] | None:
+    """The status that a process reports at its health port; None without a JSON object."""
+    try:
+        status = json.loads(_get_text(health, "/status", timeout_s))
+    except ValueError:
+        return None
+    return status if isinstance(status, dict) else None
+
+
+def read_event_counts(health: str, timeout_s: float = STATUS_TIMEOUT_S) -> dict[str, int]:
+    """The number of events of each kind, from the metrics of a process."""
+    found = _EVENT.findall(_get_text(health, "/metrics", timeout_s))
+    return {event: int(float(count)) for event, count in found}
+
+
+def read_metrics(health: str, timeout_s: float = STATUS_TIMEOUT_S) -> dict[str, float]:
+    """The metrics of a process that belong to no event or route, by name; the buckets of a
+    histogram by name and bound."""
+    found = _METRIC.findall(_get_text(health, "/metrics", timeout_s))
+    return {f"{name} {bound}".strip(): float(value) for name, bound, value in found}
+
+
+def _get_text(health: str, path: str, timeout_s: float) -> str:
+    """The body of a page at a health port; empty without an answer."""
+    host, _, port = health.rpartition(":")
+    connection = http.client.HTTPConnection(host.strip("[]"), int(port), timeout=timeout_s)
+    try:  # polled while waiting: http.client costs a tenth of what requests does
+        connection.request("GET", path)
+        return connection.getresponse().read().decode("utf-8", "replace")
+    except (OSError, http.client.HTTPException):
+        return ""
+    finally:
+        connection.close()

@@ -1,0 +1,45 @@
+"""One Chromium for all tests of the page."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from tests.browser.browsing import CHROMIUM, Browser
+from tests.browser.running_store import RunningStore, running_store
+from tests.support.fake_frontend import serve
+from tests.support.fake_ui_store import FakeStore
+
+
+@pytest.fixture(scope="session")
+def browser() -> Iterator[Browser]:
+    """Chromium without a window. `make test-page` installs what drives it."""
+    sync_api = pytest.importorskip("playwright.sync_api", reason="`make test-page` installs it")
+    if CHROMIUM is None:
+        pytest.skip("there is no chromium on the PATH")
+    with sync_api.sync_playwright() as driver:
+        started = Browser(driver)
+        yield started
+        started.chromium.close()
+
+
+@pytest.fixture
+def fake() -> FakeStore:
+    """What a fake frontend shows."""
+    return FakeStore()
+
+
+@pytest.fixture
+def address(fake: FakeStore) -> Iterator[str]:
+    """Where that frontend answers."""
+    with serve(fake) as served:
+        yield served
+
+
+@pytest.fixture(scope="module")
+def store(browser: Browser, tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningStore]:
+    """One real store for all tests of a module. Each leaves it whole."""
+    assert browser.chromium.is_connected()  # else there is nothing to test the store with
+    with running_store(tmp_path_factory.mktemp("store")) as started:
+        yield started

@@ -1,0 +1,156 @@
+"""The page's connection over fake frontends: they die, come back, refuse, and answer late."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from tests.browser.browsing import BUY, Browser, says
+from tests.support.fake_frontend import serve
+from tests.support.fake_ui_store import FakeStore
+from tests.support.waiting import eventually, never
+
+SAID = ".items .said"
+
+
+def test_the_page_moves_to_another_frontend_with_its_open_purchase(
+    browser: Browser, fake: FakeStore
+) -> None:
+    """The purchase is repeated there under its key."""
+    other = FakeStore()
+    other.frontends = [FakeStore.frontend(1, "127.0.0.1:1", own=True)]
+    with serve(other) as second, serve(fake) as first:
+        port = second.rstrip("/").rpartition(":")[2]
+        fake.frontends.append(FakeStore.frontend(1, f"127.0.0.1:{port}"))
+        with browser.visit(first) as page:
+            fake.unknown = 10_000
+            page.locator(BUY).first.click()
+            says(page, SAID, "Still open after")
+            fake.dead = True
+            page.wait_for_url(second)
+            says(page, "#link", "Live from frontend-1")
+            eventually(lambda: len(other.orders) == 1, "the order")
+    key = next(key for _, path, key in fake.requests if path == "/v1/orders")
+    assert other.orders[0]["request_id"] == key
+
+
+def test_the_page_stays_at_a_forwarded_port(browser: Browser, fake: FakeStore) -> None:
+    """The addresses that the store knows are another machine's: here another store may answer."""
+    with serve(FakeStore()) as second, serve(fake) as first:
+        port = second.rstrip("/").rpartition(":")[2]
+        fake.frontends[0]["address"] = "10.0.0.7:8000"
+        fake.frontends.append(FakeStore.frontend(1, f"10.0.0.8:{port}"))
+        with browser.visit(first) as page:
+            fake.dead = True
+            says(page, "#old", "hasn't answered for 4.")  # it moves after 3.5 s
+            never(lambda: page.evaluate("location.href") != first, "another store", for_s=1.0)
+
+
+def test_a_frontend_that_comes_back_while_the_page_moves_may_die_again(
+    browser: Browser, fake: FakeStore
+) -> None:
+    """The page stays at first, and moves the second time."""
+    held: list[Any] = []
+    with serve(FakeStore()) as second, serve(fake) as first:
+        port = second.rstrip("/").rpartition(":")[2]
+        fake.frontends.append(FakeStore.frontend(1, f"127.0.0.1:{port}"))
+        with browser.visit(first) as page:
+            page.evaluate("AbortSignal.timeout = () => new AbortController().signal")
+            page.route(f"{second}v1/cluster", lambda route: held.append(route), times=1)  # noqa: PLW0108
+            fake.dead = True
+            eventually(lambda: page.evaluate("1") and held, "a question to the other one")
+            fake.dead = False
+            says(page, "#link", "Live")
+            held[0].continue_()
+            says(page, "#link", "Live")
+            assert page.url == first
+            fake.dead = True
+            page.wait_for_url(second)
+
+
+def test_a_refused_history_is_asked_for_again(browser: Browser, address: str) -> None:
+    """Until it is there the page doesn't know whether sales have stopped."""
+    refused: list[Any] = []
+    with browser.visit(address) as page:
+
+        def refuse(route: Any) -> None:
+            refused.append(route)
+            route.fulfill(status=503, json={})
+
+        page.route("**/v1/cluster/history", refuse, times=1)
+        page.reload()
+        eventually(lambda: page.evaluate("1") and refused, "the question")
+        page.wait_for_selector("#lanes .alive", state="attached")
+        assert page.locator("#longest").text_content() == ""
+        says(page, "#lanes .stop", "472 ms")
+        says(page, "#longest", "1 stop of sales")
+
+
+def test_what_comes_while_the_history_is_on_its_way_is_kept(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """A second that is left out would look like one in which nobody could buy."""
+    held: list[Any] = []
+    seconds = """async () => (await import("/page/model.js")).model.seconds.map(({at}) => at)"""
+    with browser.visit(address) as page:
+        page.route("**/v1/cluster/history", lambda route: held.append((route, route.fetch())))
+        page.reload()
+        eventually(lambda: len(page.evaluate(seconds)) > 1, "seconds from the stream")
+        past = {second["at"] for second in fake.seconds[:-1]}
+        route, answer = held[0]
+        route.fulfill(response=answer)
+        eventually(lambda: len(page.evaluate(seconds)) > 60, "the history")
+        assert past - set(page.evaluate(seconds)) == set()
+
+
+def test_a_viewer_that_comes_back_is_told_what_it_missed(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """Its stream was broken, as that of a viewer who was too slow."""
+    with browser.visit(address) as page:
+        page.locator("#events summary").click()
+        fake.lead("catalog", 0)
+        says(page, "#events li", "catalog-0 is the primary, epoch 5")
+        fake.dead = True
+        says(page, "#link", "No answer")
+        fake.lead("catalog", 2)
+        fake.dead = False
+        says(page, "#events li", "catalog-2 is the primary, epoch 6")
+        says(page, "#link", "Live")
+
+
+def test_the_page_reconnects_over_a_slow_link(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """After a long outage, each response takes 300 ms."""
+    link = {"offline": False, "latency": 300, "downloadThroughput": -1, "uploadThroughput": -1}
+    with browser.visit(address) as page:
+        session = page.context.new_cdp_session(page)
+        session.send("Network.enable")
+        session.send("Network.emulateNetworkConditions", link)
+        fake.dead = True
+        page.locator("#old", has_text=re.compile(r"for ([5-9]|\d\d)\.")).wait_for()
+        fake.dead = False
+        says(page, "#link", "Live")
+
+
+def test_the_page_stays_at_a_live_frontend_whose_stream_stalls(
+    browser: Browser, fake: FakeStore
+) -> None:
+    """It polls instead."""
+    other = FakeStore()
+    fake.stream_lasts_s = 0.3
+    with serve(other), serve(fake) as first:
+        fake.frontends.append(FakeStore.frontend(1, other.frontends[0]["address"]))
+        with browser.visit(first) as page:
+            page.route(f"{first}v1/cluster/events", lambda _: None)
+            page.wait_for_selector('#link[data-state="polling"]')
+            assert page.url == first
+
+
+def test_a_foreign_page_is_not_an_event_stream(browser: Browser, address: str) -> None:
+    """The UI polls instead of requesting the stream in a tight loop."""
+    with browser.visit(address) as page:
+        page.route("**/v1/cluster/events", lambda route: route.fulfill(body="<p>\n\nSign in"))
+        page.reload()
+        page.wait_for_selector('#link[data-state="polling"]')

@@ -1,0 +1,197 @@
+"""What the web UI tells a customer about a purchase is true, and is shown at the item."""
+
+from __future__ import annotations
+
+import json
+import re
+from typing import Any
+
+from tests.browser import browsing
+from tests.browser.browsing import BUY, Browser, says
+from tests.support.fake_frontend import serve
+from tests.support.fake_ui_store import FakeStore, now_ms, problem
+from tests.support.waiting import eventually
+
+CARD = '.items [data-item="1"] .said'
+OTHER_KEY = {"request_id": "0" * 32}
+FOREIGN: list[dict[str, Any]] = [
+    {"status": 404, "json": {"detail": "Not Found"}},
+    {"status": 403, "content_type": "text/html", "body": "<h1>Forbidden</h1>"},
+    {"status": 200, "content_type": "text/html", "body": "<h1>Sign in</h1>"},
+    {"status": 200, "json": {"ok": True, "items": []}},
+    {"status": 200, "body": "null"},
+    {"status": 201, "json": {"number": 77, **OTHER_KEY}},
+    {"status": 302, "headers": {"Location": "/v1/cluster"}},
+    {"status": 422, "json": {"type": "about:blank", "status": 422}},
+    {"status": 404, "json": problem("not-found", "no such path") | {"status": 404}},
+    {"status": 409, "json": problem("out-of-stock", "out of stock") | {"status": 409} | OTHER_KEY},
+]
+
+
+def replace_responses(page: Any, path: str, response: dict[str, Any], times: int | None) -> None:
+    """Act as a gateway that forwards a request, then returns a response of its own."""
+
+    def replace(route: Any) -> None:
+        route.fetch()
+        route.fulfill(**response)
+
+    page.route(f"**/v1/{path}", replace, times=times)
+
+
+def test_no_foreign_response_settles_a_purchase(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """The order exists each time, and the UI finds it."""
+    with browser.visit(address) as page:
+        for number, response in enumerate(FOREIGN, 1):
+            replace_responses(page, "orders", response, 1)
+            page.locator(BUY).first.press("Enter")
+            says(page, CARD, f"Order {number}")
+    assert len(fake.orders) == len(FOREIGN)
+
+
+def test_no_foreign_response_settles_a_restock(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """Every further click retries the same key."""
+    with browser.visit(address) as page:
+        button = page.locator('[aria-label^="Restock"]').first
+        for response in FOREIGN:
+            replace_responses(page, "items/1", response, 1)
+            button.click()
+            says(page, CARD, "not confirmed")
+        button.click()
+        says(page, CARD, "10 more")
+    assert fake.stock["1"] == 998 + 10
+
+
+def test_a_request_that_the_store_forbids_is_retried_only_by_hand(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """The card keeps showing the cause, and the retry uses the same key."""
+    forbidden = problem("forbidden", "this Host is not allowed") | {"status": 403}
+    with browser.visit(address) as page:
+        page.route("**/v1/orders", lambda route: route.fulfill(status=403, json=forbidden), times=1)
+        page.locator(BUY).first.click()
+        eventually(lambda: page.evaluate("1") and len(fake.requests) > 1, "two lookups")
+        says(page, CARD, forbidden["detail"])
+        assert fake.orders == []
+        page.locator("#tab-mine").click()
+        page.get_by_role("button", name="Buy it now").click()
+        says(page, "#view-mine", "Order 1")
+    assert len({key for *_, key in fake.requests}) == 1
+
+
+def test_a_foreign_response_to_a_read_is_an_error(browser: Browser, address: str) -> None:
+    """It is not shown as an empty shop, ledger or audit."""
+    views = {"orders": "ledger*", "audit": "audit", "scenarios": "scenarios", "shop": "items"}
+    empty: dict[str, Any] = {"items": [], "orders": []}
+    with browser.visit(address) as page:
+        for view, path in views.items():
+            page.route(f"**/v1/{path}", lambda route: route.fulfill(json=empty))
+            page.locator(f"#tab-{view}").click()
+            says(page, f"#view-{view}", "HTTP 200")
+        assert page.locator(BUY).count() == 7
+
+
+def test_a_resumed_purchase_is_shown_until_it_is_acknowledged(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """Until then, Buy asks instead of buying, even after another reload."""
+    fake.unknown = 10_000
+    with browser.visit(address) as page:
+        page.locator(BUY).first.click()
+        page.reload()
+        says(page, CARD, "Still open")
+        fake.unknown = 0
+        says(page, CARD, "Order 1")
+        page.reload()
+        says(page, CARD, "Order 1")
+        page.locator(BUY).first.click()
+        says(page, ".question", "order 1")
+        browsing.picture(page, "resumed")
+        assert browsing.violations(page, "#panel") == []
+        page.keyboard.press("Escape")
+        assert (len(fake.orders), page.locator(".resumed li").count()) == (1, 0)
+        page.keyboard.press("Enter")
+        says(page, CARD, "Order 2")
+
+
+def test_a_resumed_purchase_is_shown_without_its_card(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """Its item is on a page of the catalog that is not loaded."""
+    fake.unknown = 10_000
+    with browser.visit(address) as page:
+        page.locator(BUY).last.click()
+        fake.longest_page = 2
+        page.reload()
+        fake.unknown = 0
+        says(page, ".resumed", "Order 1")
+        page.locator(".resumed button").click()
+        assert page.locator("#tab-mine .badge").is_hidden()
+
+
+def test_all_purchases_move_to_another_frontend(browser: Browser, fake: FakeStore) -> None:
+    """Finished ones stay listed, an open one resumes, and one from a foreign link stays unsent."""
+    other = FakeStore()
+    linked = {"key": "a" * 32, "item": "3", "quantity": 1, "side": "buy", "at": now_ms()}
+    with serve(other) as second, serve(fake) as first:
+        fake.frontends.append(FakeStore.frontend(1, other.frontends[0]["address"]))
+        with browser.visit(f"{first}#moved={json.dumps({'open': [linked]})}") as page:
+            page.locator(BUY).nth(1).click()
+            says(page, ".items .said", "Order 1")
+            fake.dead = True
+            page.locator(BUY).first.click()
+            page.wait_for_url(second)
+            says(page, CARD, "Order 1")
+            page.locator(BUY).first.click()
+            says(page, ".question", "order 1")
+            assert page.locator("#view-mine .state.order").count() == 2
+    assert [order["item"] for order in other.orders] == ["1"]
+
+
+def test_a_new_purchase_replaces_an_old_rejection(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """Before its first response arrives."""
+    fake.stock["1"] = 1
+    with browser.visit(address) as page:
+        page.locator("#pieces").fill("2")
+        page.locator(BUY).first.press("Enter")
+        says(page, CARD, "Not bought")
+        page.route("**/v1/orders", lambda _: None)
+        page.locator(BUY).first.press("Enter")
+        assert page.locator(CARD).text_content() == "Buying …"
+
+
+def test_the_elapsed_time_covers_all_attempts(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """The clock advances by three minutes between the first attempt and the last."""
+    fake.unknown = 10_000
+    with browser.visit(address) as page:
+        page.locator(BUY).first.click()
+        says(page, CARD, "Still open")
+        page.evaluate("() => { const now = Date.now; Date.now = () => now() + 180000; }")
+        fake.unknown = 0
+        says(page, CARD, "after 3 min")
+
+
+def test_requests_wait_as_long_as_the_store_may_take(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """A response after a minute is accepted from a store whose deadline is longer."""
+    fake.request_timeout_ms = 125_000
+    held: list[Any] = []
+    with browser.visit(address) as page:
+        page.clock.install()
+        page.route(re.compile("/v1/(orders|items)$"), lambda route: held.append(route))  # noqa: PLW0108
+        page.locator(BUY).first.click()
+        eventually(lambda: page.evaluate("1") and len(held) == 2, "a purchase and a read")
+        page.clock.fast_forward(60_000)
+        fake.stock["2"] = 12
+        for route in held[:2]:
+            route.continue_()
+        says(page, CARD, "Order 1")
+        says(page, ".items", "12 left")

@@ -1,0 +1,254 @@
+"""The page over one small store of real processes: its views, kills, many viewers."""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import os
+from typing import Any
+
+from tests.browser import browsing
+from tests.browser.browsing import BUY, PHONE, PROJECTOR, Browser, is_focused, says
+from tests.browser.running_store import RunningStore
+from tests.support.waiting import eventually
+
+SAID = ".items .said"
+VIEWERS = 40
+PAGE_BYTES = 150_000
+FIRST_PICTURE_MS = 3000
+CHARTS = ("#chart-sales .curve", "#chart-latency .curve")
+
+
+def number_in(page: Any, selector: str) -> float:
+    """The number that an element begins with."""
+    text = str(page.locator(selector).text_content()).replace(",", "")
+    digits = text.partition(" ")[0]
+    return float(digits) if digits.replace(".", "").isdigit() else 0.0
+
+
+def test_the_first_picture_is_small_and_soon(browser: Browser, store: RunningStore) -> None:
+    """All files together, and the time until the cluster is drawn, in a browser without a cache."""
+    drawn = """async () => {
+      const drawn = () => document.querySelector("#picture .leader .name");
+      while (!drawn()) await new Promise(requestAnimationFrame);
+      return performance.now();
+    }"""
+    loaded = """() => performance.getEntriesByType("resource")
+      .filter(({name}) => name.includes("/page/")).map(each => each.decodedBodySize)"""
+    times = []
+    for _ in range(3):
+        context = browser.chromium.new_context()
+        page = context.new_page()
+        page.goto(store.address, wait_until="commit")
+        times.append(page.evaluate(drawn))
+        sizes = page.evaluate(loaded)
+        context.close()
+    assert len(sizes) > 10
+    assert sum(sizes) <= PAGE_BYTES
+    busy = max(1.0, os.getloadavg()[0] / (os.cpu_count() or 1))
+    assert min(times) <= FIRST_PICTURE_MS * busy, times
+
+
+def test_the_ten_views(browser: Browser, store: RunningStore) -> None:
+    """Each shows what this store does: with customers from the page's own button."""
+    with browser.visit(store.address) as page:
+        browsing.start_customers(page)
+        eventually(lambda: number_in(page, "#sales dd") > 0, "purchases a second", timeout_s=30)
+        says(page, "#promises dd", "lost 0 · double 0 · oversold 0")
+        for role in ("order", "catalog"):
+            says(page, f"#leader-{role}", store.leader(role))
+        assert page.locator("#picture .box").count() == 1 + 2 + 3 + 3 + 1
+        assert page.locator("#picture .cell").count() >= 6
+        assert page.locator("#lanes .lane").count() == 9
+        for chart in CHARTS:
+            page.wait_for_selector(chart, state="attached")
+        page.locator(BUY).first.click()
+        says(page, SAID, "Order")
+        page.wait_for_selector("#picture .way.lit", state="attached")
+        for size, name in ((browsing.SCREEN, "desk"), (PROJECTOR, "projector")):
+            page.set_viewport_size(size)
+            bottom = "document.querySelector('main').getBoundingClientRect().bottom"
+            assert page.evaluate(bottom) <= size["height"]  # nothing to scroll
+            browsing.picture(page, name)
+        page.set_viewport_size(browsing.SCREEN)
+        page.emulate_media(color_scheme="dark")
+        browsing.picture(page, "dark")
+        page.emulate_media(color_scheme="light")
+        page.locator("#tab-mine").click()
+        says(page, "#view-mine .state", "bought")
+        key = str(page.locator("#view-mine code").text_content()).removeprefix("key ")
+        browsing.picture(page, "mine")
+        page.locator("#tab-orders").click()
+        page.wait_for_selector("#view-orders tbody tr:nth-child(25)")
+        browsing.picture(page, "orders")
+        page.get_by_role("button", name="Older orders").click()
+        page.wait_for_selector("#view-orders button:text('Newest orders')")
+        assert number_in(page, "#view-orders td >> nth=0") <= store.orders() - 25
+        for wanted in ("1", key):
+            page.locator("#order").fill(wanted)
+            page.keyboard.press("Enter")
+            page.wait_for_selector("#view-orders tbody tr:first-child:last-child")
+            page.locator("#order").fill("")
+            page.keyboard.press("Enter")
+            page.wait_for_selector("#view-orders tbody tr:nth-child(25)")
+        page.locator("#tab-audit").click()
+        says(page, "#view-audit .verdict", "Everything adds up")
+        browsing.picture(page, "audit")
+        page.locator("#tab-scenarios").click()
+        page.wait_for_selector("#view-scenarios button")
+        browsing.picture(page, "scenarios")
+        page.locator("#load").get_by_text("0", exact=True).click()
+
+
+def test_a_scenario_is_played(browser: Browser, store: RunningStore) -> None:
+    """Its captions are on the map, the last one with the verdict and the seed."""
+    eventually(store.whole, "a whole store", timeout_s=60)
+    with browser.visit(store.address) as page:
+        at_once = "**/v1/scenarios/*"
+        page.route(at_once, lambda route: route.continue_(url=f"{route.request.url}?reading_ms=0"))
+        page.locator("#tab-scenarios").click()
+        page.locator("#view-scenarios button").first.click()
+        page.locator(browsing.CONFIRM).click()
+        says(page, "#caption b", "1 of")
+        says(page, "#caption.passed", "; seed 1.", timeout_ms=90_000)
+        browsing.picture(page, "scenario")
+
+
+def test_a_purchase_by_keyboard_alone(browser: Browser, store: RunningStore) -> None:
+    """From the top of the page: the skip link, the tab, the fields, the first button."""
+    before = store.orders()
+    with browser.visit(store.address) as page:
+        page.keyboard.press("Tab")
+        page.keyboard.press("Enter")
+        for _ in range(8):
+            page.keyboard.press("Tab")
+            if is_focused(page, BUY):
+                break
+        page.keyboard.press("Enter")
+        says(page, SAID, f"Order {before + 1}")
+        assert is_focused(page, BUY)
+
+
+def test_the_leader_is_killed_from_the_page(browser: Browser, store: RunningStore) -> None:
+    """By keyboard: another one leads, the map strikes the old one out, the timeline marks it."""
+    eventually(store.whole, "a whole store", timeout_s=60)
+    old = store.leader("catalog")
+    with browser.visit(store.address) as page:
+        browsing.start_customers(page)
+        eventually(lambda: number_in(page, "#sales dd") > 0, "purchases a second", timeout_s=30)
+        page.locator(f'[data-name="{old}"]').focus()
+        page.keyboard.press("Enter")
+        assert is_focused(page, "#break .kill")
+        browsing.picture(page, "break-it")
+        page.keyboard.press("Enter")
+        page.wait_for_selector(f'.dead[data-name="{old}"]')
+        assert is_focused(page, f'[data-name="{old}"]')
+        eventually(lambda: store.leader("catalog") not in {old, ""}, "a new leader")
+        says(page, "#leader-catalog", store.leader("catalog"))
+        page.wait_for_selector("#lanes .mark.kill")
+        browsing.picture(page, "leader-killed")
+        page.keyboard.press("Enter")
+        page.locator("#break .start").click()
+        eventually(store.whole, "a whole store", timeout_s=60)
+        page.wait_for_selector(f'.box:not(.dead)[data-name="{old}"]')
+        page.locator("#load").get_by_text("0", exact=True).click()
+
+
+def test_everything_that_can_be_broken(browser: Browser, store: RunningStore) -> None:
+    """From the panel of a process, and mended there: the map shows each fault."""
+    eventually(store.whole, "a whole store", timeout_s=60)
+    with browser.visit(store.address) as page:
+
+        def do(name: str, action: str, choice: str = "") -> None:
+            page.locator(f'[data-name="{name}"]').click()
+            if choice:
+                page.locator("#break select", has_text=choice).select_option(label=choice)
+            page.locator(f"#break .{action}").click()
+            page.wait_for_selector("#break", state="hidden")
+
+        do("order-1", "cut", "order-2")
+        says(page, '[data-name="order-1"]', "cut from order-2")
+        says(page, '[data-name="order-2"]', "cut from order-1")
+        do("order-1", "heal")
+        do("order-2", "delay", "200 ms")
+        says(page, '[data-name="order-2"]', "200 ms late")
+        assert page.locator("#picture .fact.bad").count() == 1  # not at the other ends
+        do("order-2", "heal")
+        page.wait_for_function("() => !document.querySelector('#picture .fact.bad')")
+        do("order-2", "pause")
+        page.wait_for_selector('.paused[data-name="order-2"]')
+        do("order-2", "resume")
+        page.wait_for_selector('.follower[data-name="order-2"]')
+        do("order-1", "lead")
+        says(page, "#leader-order", "order-1")
+        says(page, "#lanes .mark.cut", "/")
+        store.run("switchover", "order", "--to", "0")
+
+
+def test_a_purchase_without_a_majority_is_one_order(browser: Browser, store: RunningStore) -> None:
+    """Two of three catalogs are paused during a purchase, and the page is loaded again."""
+    eventually(store.whole, "a whole store", timeout_s=60)
+    before = store.orders()
+    paused = ("catalog-1", "catalog-2")
+    with browser.visit(store.address) as page:
+        store.run("pause", *paused)
+        page.locator(BUY).first.click()
+        says(page, "#tab-mine .badge", "1")
+        page.reload()
+        store.run("resume", *paused)
+        page.locator("#tab-mine").click()
+        says(page, "#view-mine .state", "bought")
+    assert store.orders() == before + 1
+
+
+def test_all_catalogs_are_killed(browser: Browser, store: RunningStore) -> None:
+    """The page says that nobody can buy, for how long, and that they can again."""
+    eventually(store.whole, "a whole store", timeout_s=60)
+    catalogs = [f"catalog-{number}" for number in range(3)]
+    with browser.visit(store.address) as page:
+        page.locator(BUY).first.click()
+        says(page, SAID, "Order")
+        store.run("kill", *catalogs)
+        page.locator(BUY).first.click()
+        says(page, "#sales.stopped", "Nobody can buy")
+        says(page, "#leader-catalog", "nobody leads")
+        assert page.locator("#picture .dead").count() == 3
+        browsing.picture(page, "all-catalogs-killed")
+        store.run("start", *catalogs)
+        says(page, "#sales dt", "Back after", timeout_ms=60_000)
+        says(page, SAID, "Order")
+
+
+def sees_the_pause(stream: http.client.HTTPResponse) -> bool:
+    """Whether the stream says that a replica has fallen silent, before it ends."""
+    return any(b'"healthy":false' in line for line in stream)
+
+
+def test_forty_viewers_of_one_frontend(browser: Browser, store: RunningStore) -> None:
+    """Two pages, and 38 streams as a page reads them: each sees a change of the cluster."""
+    eventually(store.whole, "a whole store", timeout_s=60)
+    with contextlib.ExitStack() as viewers:
+        pages = [viewers.enter_context(browser.visit(store.address, PHONE)) for _ in range(2)]
+        streams = [viewers.enter_context(store.stream()) for _ in range(VIEWERS - len(pages))]
+        for page in pages:
+            says(page, "#link", "Live from frontend-0")
+        viewers.callback(store.run, "resume", "order-2")
+        store.run("pause", "order-2")
+        for page in pages:
+            page.wait_for_selector('.box:is(.paused, .dead)[data-name="order-2"]')
+        assert all(sees_the_pause(stream) for stream in streams)
+        assert store.get("v1/cluster")["frontends"][0]["viewers"] >= VIEWERS
+
+
+def test_the_frontend_that_one_looks_at_is_killed(browser: Browser, store: RunningStore) -> None:
+    """The page says so, and goes on at the other one."""
+    eventually(store.whole, "a whole store", timeout_s=60)
+    with browser.visit(store.address) as page:
+        store.run("kill", "frontend-0")
+        says(page, "#old", "frontend-0 hasn't answered")
+        page.wait_for_url(store.addresses[1])
+        says(page, "#link", "Live from frontend-1")
+        page.wait_for_selector('.dead[data-name="frontend-0"]')
+        browsing.picture(page, "frontend-killed")
+        store.run("start", "frontend-0")
+        page.wait_for_selector('.box:not(.dead)[data-name="frontend-0"]')

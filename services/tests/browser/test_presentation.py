@@ -1,0 +1,100 @@
+"""The web UI's texts fit, its prices look like prices, and it asks before it simulates orders."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.browser import browsing
+from tests.browser.browsing import BUY, PHONE, SCREEN, Browser, says
+from tests.support.fake_ui_store import FakeStore, now_ms
+from tests.support.waiting import eventually
+
+LONG_ID = "ORGANIC_COTTON_OXFORD_SHIRT_WITH_BUTTON_DOWN_COLLAR_NAVY_XL_0042"
+LONG_TITLE = "Organic Cotton Oxford Shirt with Button-Down Collar - Midnight Navy / Extra Large"
+CLIPPED = """() => [...document.querySelectorAll("html, #views, #views :is(p, h3, input)")]
+  .filter(node => node.scrollWidth > node.clientWidth + 1)
+  .map(node => node.outerHTML.slice(0, 80))"""
+
+
+@pytest.mark.parametrize("size", [SCREEN, PHONE], ids=["screen", "phone"])
+def test_long_titles_and_ids_fit_in_every_view(
+    browser: Browser, fake: FakeStore, address: str, size: dict[str, int]
+) -> None:
+    """Beside the widest buttons, too."""
+    fake.sides, fake.stock[LONG_ID] = ["buy", "sell"], 5
+    fake.purchase("customer-00000001", {"item": "1", "quantity": 1, "side": "buy"})
+    fake.orders[0] |= {"item": LONG_ID, "price": 129_950}
+    common = {"topic": "Apparel & Accessories > Clothing > Shirts", "stock": 100_000}
+    items = [
+        {"item": "1", "title": LONG_ID, "price": 9_900, **common},
+        {"item": LONG_ID, "title": LONG_TITLE, "price": 129_950, **common},
+    ]
+    catalog = {"items": items, "next": None, "commit_index": 1}
+    with browser.visit(address, size) as page:
+        page.route("**/v1/items", lambda route: route.fulfill(json=catalog))
+        page.locator(BUY).first.click()
+        says(page, ".items", LONG_TITLE)
+        page.locator("#pieces").fill("1000")
+        assert page.locator(".price").all_text_contents() == ["$99.00", "$1,299.50"]
+        for view in ("orders", "audit", "shop"):
+            page.locator(f"#tab-{view}").click()
+            says(page, f"#view-{view}", LONG_ID)
+            browsing.picture(page, f"long-{view}-{size['width']}")
+            assert page.evaluate(CLIPPED) == [], view
+
+
+def test_a_search_without_a_match_says_how_far_it_looked(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """The item is on the next page."""
+    fake.longest_page = 4
+    with browser.visit(address) as page:
+        page.locator("#find").fill("Pioneer")
+        says(page, "#nothing", "4 items")
+        page.get_by_role("button", name="More items").click()
+        says(page, ".items", "Pioneer")
+        assert page.locator("#nothing").is_hidden()
+        page.locator("#find").fill("zebra")
+        says(page, "#nothing", "zebra")
+
+
+def test_the_longer_of_two_close_gaps_is_labelled(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """There is room for one label."""
+    at = now_ms() - 30_000
+    fake.gaps = [{"from": at, "to": at + 203}, {"from": at + 1_000, "to": at + 1_643}]
+    with browser.visit(address, PHONE) as page:
+        page.wait_for_selector("#lanes .stop")
+        assert page.locator("#lanes .stop").all_text_contents() == ["643 ms"]
+
+
+def test_axis_labels_and_focus_rings_are_not_clipped(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """A focus ring reaches five pixels beyond its field."""
+    fake.seconds[-5]["p99_ms"] = 9_000
+    leftmost = "svg => Math.min(...[...svg.querySelectorAll('.axis')].map(n => n.getBBox().x))"
+    with browser.visit(address) as page:
+        says(page, "#chart-latency", "10000")
+        assert page.locator("#chart-latency").evaluate(leftmost) >= 0
+        field, frame = (page.locator(each).bounding_box() for each in ("#find", "#views"))
+        assert field["y"] - frame["y"] >= 5
+
+
+def test_simulated_customers_need_a_confirmation(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """Both the load and the scenarios place permanent orders. Enter and Escape cancel."""
+    fake.clients = 0
+    with browser.visit(address) as page:
+        page.locator("#tab-scenarios").click()
+        for button, key in (("#load button", "Enter"), ("#view-scenarios button", "Escape")):
+            page.locator(button).last.click()
+            page.wait_for_selector("dialog")
+            browsing.picture(page, "confirmation")
+            page.keyboard.press(key)
+            page.wait_for_selector("dialog", state="detached")
+        browsing.start_customers(page)
+        eventually(lambda: fake.clients == 4, "the load")
+    assert fake.requests == [("POST", "/v1/cluster/load", "")]

@@ -1,0 +1,185 @@
+"""Purchases of the page over a fake frontend: never twice without the visitor's word."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from tests.browser import browsing
+from tests.browser.browsing import BUY, Browser, is_focused, says
+from tests.support.fake_ui_store import FakeStore, now_ms
+from tests.support.waiting import eventually
+
+SAID = ".items .said"
+
+
+def test_a_lost_answer_is_asked_again_under_the_same_key(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """The store has the order; the page finds it without a second purchase."""
+    fake.lost_answers = 2
+    with browser.visit(address) as page:
+        page.locator(BUY).first.click()
+        says(page, SAID, "Order 1")
+    posted = [key for method, path, key in fake.requests if path == "/v1/orders"]
+    assert len(posted) == 3
+    assert len(set(posted)) == 1
+    assert len(fake.orders) == 1
+
+
+def test_only_an_answer_about_its_key_closes_an_open_purchase(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """The first try has bought, unheard. What is wrong with a later request says nothing of it."""
+    fake.lost_answers = fake.forbidden = 1
+    with browser.visit(address) as page:
+        page.locator(BUY).first.click()
+        says(page, SAID, "Order 1")
+
+
+def test_an_open_purchase_outlives_a_reload(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """The new page asks by itself, under the key of the old one."""
+    fake.unknown = 10_000
+    with browser.visit(address) as page:
+        page.locator(BUY).first.click()
+        says(page, SAID, "Still open after")
+        page.reload()
+        says(page, "#tab-mine .badge", "1")
+        fake.unknown = 0
+        page.locator("#tab-mine").click()
+        says(page, "#view-mine .state", "bought")
+        says(page, "#view-mine .soft", "price $10")
+    assert len({key for _, path, key in fake.requests if path == "/v1/orders"}) == 1
+    assert len(fake.orders) == 1
+
+
+def test_a_second_purchase_needs_the_visitors_word(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """While one is open, Buy asks. Only "Buy another" makes a second order."""
+    fake.unknown = 10_000
+    with browser.visit(address) as page:
+        page.locator(BUY).first.click()
+        says(page, SAID, "Still open after")
+        page.locator(BUY).first.click()
+        says(page, ".question", "Wait for this one, or buy another?")
+        browsing.picture(page, "open-purchase")
+        assert is_focused(page, ".question button")
+        page.keyboard.press("Enter")
+        assert is_focused(page, BUY)
+        page.keyboard.press("Enter")
+        page.get_by_role("button", name="Buy another").click()
+        fake.unknown = 0
+        eventually(lambda: len(fake.orders) == 2, "two orders")
+        says(page, SAID, "Order")
+    assert len({key for _, path, key in fake.requests if path == "/v1/orders"}) == 2
+
+
+def test_a_double_click_or_a_held_key_buys_once(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """Though the first purchase is done before the second click comes."""
+    tap = "new MouseEvent('click', {bubbles: true, detail: 1})"  # a phone counts no taps
+    with browser.visit(address) as page:
+        mouse, held = page.locator(BUY).nth(0), page.locator(BUY).nth(1)
+        box = mouse.bounding_box()
+        page.mouse.move(box["x"] + 9, box["y"] + 9)
+        for count in (1, 2):
+            page.mouse.down(click_count=count)
+            page.mouse.up(click_count=count)
+            says(page, SAID, "Order 1")
+        held.focus()
+        for _ in range(2):
+            page.keyboard.down("Enter")
+            says(page, SAID, "Order 2")
+        page.keyboard.up("Enter")
+        taps = f"button => {{ button.dispatchEvent({tap}); button.dispatchEvent({tap}); }}"
+        page.locator(BUY).nth(2).evaluate(taps)
+        says(page, SAID, "Order 3")
+        page.locator(BUY).nth(3).click()
+        says(page, SAID, "Order 4")
+    assert [order["item"] for order in fake.orders] == ["1", "2", "3", "4"]
+
+
+def test_the_focus_goes_to_the_answer_that_ends_a_question(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """Not to the body, and not to Buy: the next Enter would buy."""
+    fake.unknown = 10_000
+    with browser.visit(address) as page:
+        page.locator(BUY).first.press("Enter")
+        says(page, SAID, "Still open after")
+        page.locator(BUY).first.press("Enter")
+        assert is_focused(page, ".question button")
+        fake.unknown = 0
+        says(page, SAID, "Order 1")
+        assert is_focused(page, SAID)
+
+
+def another_tab(page: Any, address: str) -> Any:
+    """The same shop in a second tab of this browser."""
+    other = page.context.new_page()
+    other.goto(address)
+    browsing.ready(other)
+    return other
+
+
+def test_another_tab_goes_on_with_the_purchase_of_a_closed_one(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """Once nothing has been heard of it for a while."""
+    fake.unknown = 10_000
+    with browser.visit(address) as page:
+        other = another_tab(page, address)
+        other.locator(BUY).first.click()
+        says(page, "#tab-mine .badge", "1")
+        page.clock.install()
+        says(other, SAID, "Still open after 3 tries")
+        other.close()
+        fake.unknown = 0
+        assert fake.orders == []
+        page.clock.fast_forward(20_000)
+        eventually(lambda: len(fake.orders) == 1, "the order")
+
+
+def test_two_tabs_keep_each_others_purchases(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """No tab overwrites what the other one has stored."""
+    fake.unknown = 10_000
+    with browser.visit(address) as page:
+        other = another_tab(page, address)
+        page.locator(BUY).nth(0).click()
+        other.locator(BUY).nth(1).click()
+        says(page, "#tab-mine .badge", "2")
+        says(other, "#tab-mine .badge", "2")
+        fake.unknown = 0
+        page.reload()
+        eventually(lambda: len(fake.orders) == 2, "both orders")
+
+
+def test_a_browser_that_stores_nothing_buys_once(
+    browser: Browser, fake: FakeStore, address: str
+) -> None:
+    """The key is kept in memory."""
+    fake.lost_answers = 1
+    refuses = "() => { Storage.prototype.setItem = () => { throw new DOMException('full') } }"
+    with browser.visit(address) as page:
+        page.evaluate(refuses)
+        page.locator(BUY).first.click()
+        says(page, SAID, "Order 1")
+    assert len(fake.orders) == 1
+
+
+def test_a_foreign_link_buys_nothing(browser: Browser, fake: FakeStore, address: str) -> None:
+    """Purchases in the fragment of a link that this page didn't write are only looked up."""
+    key = "0123456789abcdef" * 2
+    wanted = f'{{"key":"{key}","item":"1","title":"x","quantity":9,"side":"buy","at":{now_ms()}}}'
+    with browser.visit(f'{address}#moved={{"proof":"x","open":[{wanted}]}}') as page:
+        eventually(lambda: ("GET", f"/v1/purchases/{key}", key) in fake.requests, "a look")
+        page.locator("#tab-mine").click()
+        says(page, "#view-mine", "the store doesn't know it")
+        says(page, "#view-mine h3", " item 1")  # whatever the link calls it
+        says(page, "#view-mine button", "Buy it now")
+    assert fake.orders == []

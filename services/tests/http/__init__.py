@@ -1,1 +1,0 @@
-"""Each role over HTTP, without a group."""

@@ -1,0 +1,241 @@
+"""The chart's backup job, with journals from a folder in place of pods, and a bucket in memory."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from emporium.admin import backup_job
+from emporium.admin.backup_job import (
+    keep_newest,
+    make_backup,
+    make_backup_soon,
+    move_to_bucket,
+)
+from emporium.admin.store_backup import read_store_backup
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.ops.files import JOURNAL
+from emporium.storage.data_folder import FolderLock
+from tests.support import chart
+from tests.support.certificates import Authority, needs_openssl
+from tests.support.fake_api_server import TOKEN, serving
+from tests.support.store_journals import logs_with, write_store
+
+STORE = "bookstore-emporium"
+
+
+class Volumes:
+    """The pods of a store whose journals are in a folder."""
+
+    namespace = "shop"
+    store = STORE
+
+    def __init__(self, folder: Path) -> None:
+        """Make journals with three sales."""
+        write_store(StoreFolder(folder), logs_with(3))
+        self.replicas = folder / "replicas"
+
+    def statefulset(self, role: str) -> dict[str, Any]:
+        """That of the chart's example."""
+        sets = chart.of_kind(chart.example("bookstore"), "StatefulSet")
+        return next(each for each in sets if each["metadata"]["name"] == f"{STORE}-{role}")
+
+    def journal(self, pod: str, folder: Path) -> None:
+        """A link to it."""
+        source = self.replicas / pod.removeprefix(f"{STORE}-")
+        if not source.is_dir():
+            raise LocalError(f"{pod} gives no answer")
+        folder.mkdir(parents=True)
+        for path in source.iterdir():
+            os.link(path, folder / path.name)
+
+    def claim(self, pod: str) -> str:
+        """There is one."""
+        return f"data-{pod}"
+
+
+class FakeBucket:
+    """The part of S3 that is used, with pages of two objects."""
+
+    def __init__(self, *keys: str) -> None:
+        """With these objects."""
+        self.keys = set(keys)
+
+    def upload_file(self, path: str, bucket: str, key: str) -> None:
+        """Remember the key of a file."""
+        assert Path(path).is_file()
+        assert bucket == "books"
+        self.keys.add(key)
+
+    def list_objects_v2(self, **named: str) -> dict[str, Any]:
+        """One page."""
+        found = sorted(
+            key
+            for key in self.keys
+            if key.startswith(named["Prefix"]) and key > named["StartAfter"]
+        )
+        return {"Contents": [{"Key": key} for key in found[:2]], "IsTruncated": len(found) > 2}
+
+    def delete_object(self, **named: str) -> None:
+        """Forget a key."""
+        self.keys.remove(named["Key"])
+
+
+def test_a_backup_holds_every_order_and_leaves_nothing_else(tmp_path: Path) -> None:
+    """One replica of each group may be out of reach."""
+    pods = Volumes(tmp_path / "made")
+    (pods.replicas / "order-1").rename(tmp_path / "away")
+    folder = tmp_path / "backups"
+    folder.mkdir()
+    lines: list[str] = []
+    made = make_backup(pods, folder, lines.append)
+    assert read_store_backup(made, lambda _: None).order.ledger_length == 3
+    assert list(folder.iterdir()) == [made]
+    assert "3 orders" in lines[-1]
+    assert any("order-1: NOT pulled" in line for line in lines)
+
+
+def test_what_a_killed_pod_left_goes_with_the_next_backup(tmp_path: Path) -> None:
+    """It may be most of the volume. What another backup uses stays."""
+    folder = tmp_path / "backups"
+    for name in (".pulled-killed", ".pulled-used"):
+        (folder / name / "data").mkdir(parents=True)
+    used = FolderLock(folder / ".pulled-used")
+    used.acquire(0.0)
+    try:
+        make_backup(Volumes(tmp_path / "store"), folder, lambda _: None)
+        assert [path.name for path in folder.glob(".pulled-*")] == [".pulled-used"]
+    finally:
+        used.release()
+
+
+def test_a_backup_that_cant_be_read_back_doesnt_stay(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """As the newest one it would be taken for a restore, and push out a good one."""
+
+    def broken(path: Path, _progress: object) -> None:
+        assert path.stat().st_size > 0
+        raise LocalError("it can't be read")
+
+    monkeypatch.setattr(backup_job, "read_store_backup", broken)
+    folder = tmp_path / "backups"
+    folder.mkdir()
+    with pytest.raises(LocalError, match="can't be read"):
+        make_backup(Volumes(tmp_path / "store"), folder, lambda _: None)
+    assert not list(folder.iterdir())
+
+
+def test_without_a_majority_there_is_no_backup_and_the_old_ones_stay(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """The last line says why, for the pod's termination message."""
+    pods = Volumes(tmp_path / "made")
+    for number in (1, 2):
+        (pods.replicas / f"order-{number}").rename(tmp_path / f"away-{number}")
+    monkeypatch.setattr(backup_job, "InClusterPods", lambda _store: pods)
+    folder = tmp_path / "backups"
+    folder.mkdir()
+    old = folder / f"{STORE}-20260101T000000Z.backup"
+    old.touch()
+    words = [str(folder), "--store", STORE, "--keep", "1", "--patience", "0"]
+    assert backup_job.main(words) == 1
+    assert "NO BACKUP: less than a majority" in capsys.readouterr().out.splitlines()[-1]
+    assert list(folder.iterdir()) == [old]
+
+
+def test_a_store_that_has_just_been_installed_is_tried_again(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Its first backup begins before its pods, and before they have journals."""
+    pods = Volumes(tmp_path / "made")
+    pods.replicas.rename(tmp_path / "pending")
+    for path in (tmp_path / "pending").iterdir():
+        (pods.replicas / path.name).mkdir(parents=True)
+    monkeypatch.setattr(backup_job, "PAUSE_S", 0.0)
+    lines: list[str] = []
+
+    def say(line: str) -> None:
+        lines.append(line)
+        if line == "no backup yet: no replica has a journal yet":
+            shutil.rmtree(pods.replicas)
+        elif line.startswith("no backup yet: "):
+            (tmp_path / "pending").rename(pods.replicas)
+
+    made = make_backup_soon(pods, tmp_path, say, 60.0)
+    assert made.exists()
+    assert lines[-1].endswith("read back")
+
+
+def test_only_the_newest_backups_of_a_store_stay(tmp_path: Path) -> None:
+    """Other files stay, too."""
+    names = [f"{STORE}-2026010{day}T000000Z.backup" for day in range(1, 5)]
+    others = ["notes", f"{STORE}-two-20250101T000000Z.backup"]
+    for name in (*names, *others):
+        (tmp_path / name).touch()
+    assert keep_newest(tmp_path, STORE, 2) == names[:2]
+    assert {path.name for path in tmp_path.iterdir()} == {*names[2:], *others}
+
+
+def test_a_bucket_keeps_the_newest_backups(tmp_path: Path) -> None:
+    """The new one leaves the folder; other stores and prefixes are left alone."""
+    old = [f"shop/{STORE}-2026010{day}T000000Z.backup" for day in range(1, 5)]
+    others = [f"shop/{STORE}-two-20250101T000000Z.backup", f"{STORE}-20250101T000000Z.backup"]
+    s3 = FakeBucket(*old, *others)
+    made = tmp_path / f"{STORE}-20260109T000000Z.backup"
+    made.touch()
+    assert move_to_bucket(s3, made, "books", "shop/", 3) == old[:2]
+    assert s3.keys == {*old[2:], *others, f"shop/{made.name}"}
+    assert not made.exists()
+
+
+def test_outside_of_a_pod_it_says_so(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+    """There is no ServiceAccount."""
+    assert backup_job.main([str(tmp_path), "--store", STORE]) == 1
+    assert "NO BACKUP: this is no pod with a ServiceAccount" in capsys.readouterr().out
+
+
+@needs_openssl
+def test_in_a_pod_the_journals_come_by_the_api_server(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """With the token and the authority of its account. A pod that is gone, and one whose program
+    fails, are named."""
+    pods = Volumes(tmp_path / "made")
+    volumes = tmp_path / "volumes"
+    volumes.mkdir()
+    for path in pods.replicas.iterdir():
+        path.rename(volumes / f"{STORE}-{path.name}")
+    (volumes / f"{STORE}-order-1").rename(tmp_path / "away")
+    broken = volumes / f"{STORE}-catalog-2" / JOURNAL
+    broken.write_bytes(b"no database" * 100)
+    account, folder = tmp_path / "account", tmp_path / "backups"
+    account.mkdir()
+    folder.mkdir()
+    authority = Authority(tmp_path / "authority")
+    for name, text in (
+        ("token", TOKEN),
+        ("namespace", "shop"),
+        ("ca.crt", authority.ca.read_text()),
+    ):
+        (account / name).write_text(text)
+    monkeypatch.setattr(backup_job, "ACCOUNT", account)
+    sets = {
+        f"/apis/apps/v1/namespaces/shop/statefulsets/{STORE}-{role}": pods.statefulset(role)
+        for role in ("catalog", "order")
+    }
+    with serving(sets, volumes, *authority.certificate("server")) as (host, port):
+        monkeypatch.setenv("KUBERNETES_SERVICE_HOST", host)
+        monkeypatch.setenv("KUBERNETES_SERVICE_PORT", str(port))
+        code = backup_job.main([str(folder), "--store", STORE])
+    output = capsys.readouterr().out
+    assert code == 0, output
+    (made,) = folder.iterdir()
+    assert read_store_backup(made, lambda _: None).order.ledger_length == 3
+    assert "order-1: NOT pulled" in output
+    assert f"catalog-2: NOT pulled: {STORE}-catalog-2: DatabaseError" in output

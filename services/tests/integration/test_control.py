@@ -1,0 +1,177 @@
+"""The supervisor's control route and the frontend's end of it, over a real connection."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import cast
+
+import pytest
+
+from emporium.cli.options import chosen_names
+from emporium.frontend.monitor.fault_watch import FaultWatch
+from emporium.frontend.monitor.history import ObservedChange
+from emporium.frontend.monitor.supervisor import SupervisorClient
+from emporium.lab.control import Control, ControlServer
+from emporium.lab.workload.load_process import LoadProcess
+from emporium.local.errors import LocalError
+from emporium.local.event_file import add_event
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.layout import DEFAULT_COUNTS, Endpoint, Plan, default_endpoints
+from emporium.ops.config.setting_kinds import Address
+from emporium.ops.errors import FaultRefused, NotServing
+from tests.support.waiting import eventually
+
+TOKEN = "an-operators-token"
+
+
+class FakeLauncher:
+    """Processes that are only names."""
+
+    def __init__(self, root: Path) -> None:
+        self.folder = StoreFolder(root)
+        self.plan = Plan("bookstore", "off", default_endpoints(DEFAULT_COUNTS))
+        self.states = {each.name: "up" for each in self.plan.endpoints}
+
+    def endpoint(self, name: str) -> Endpoint:
+        """Raise LocalError for an unknown one."""
+        return self.plan.endpoint(name)
+
+    def key(self, name: str) -> None:
+        """Raise LocalError for a dead one."""
+        if self.states[name] == "dead":
+            raise LocalError(f"{name} doesn't run")
+
+    def state(self, name: str) -> str:
+        """Up, paused or dead."""
+        return self.states[name]
+
+    def _become(self, name: str, state: str, what: str) -> None:
+        self.states[name] = state
+        add_event(self.folder.events_file, what, name)
+
+    def kill(self, name: str) -> None:
+        """It is dead."""
+        self.key(name)
+        self._become(name, "dead", "kill")
+
+    def start(self, name: str) -> None:
+        """It runs."""
+        self._become(name, "up", "start")
+
+    def pause(self, name: str) -> None:
+        """It is paused."""
+        self._become(name, "paused", "pause")
+
+    resume = start
+
+
+class Ends:
+    """Both ends."""
+
+    def __init__(self, root: Path) -> None:
+        self.launcher = FakeLauncher(root)
+        self.launcher.start("order-1")  # before the frontend looks: no news
+        self.control = Control(cast("Launcher", self.launcher))
+        self.control.update(self.launcher.states)
+        self.server = ControlServer(self.control, TOKEN)
+        self.server.start()
+        self.seen: list[ObservedChange] = []
+        self.faults = FaultWatch(self.seen.extend, 1_000.0)
+        self.supervisor = self.client(TOKEN)
+        self.supervisor.ticker.start()
+
+    def client(self, token: str) -> SupervisorClient:
+        """A frontend's end."""
+        host, _, port = self.server.address.rpartition(":")
+        return SupervisorClient(Address(host, int(port)), token, self.faults, self.seen.extend)
+
+
+@pytest.fixture
+def ends(tmp_path: Path) -> Iterator[Ends]:
+    """A control route that a frontend follows."""
+    made = Ends(tmp_path)
+    yield made
+    made.supervisor.ticker.stop()
+    made.server.stop()
+
+
+def test_a_kill_is_done_and_is_in_the_history(ends: Ends) -> None:
+    """With the time at which it was done."""
+    eventually(lambda: ends.supervisor.connected, "the frontend has the state")
+    ends.supervisor.act("/processes", {"action": "kill", "target": "order-2"})
+    eventually(lambda: ends.faults.of("order", 2), "the fault is known")
+    assert ends.faults.of("order", 2) == [{"kind": "dead", "from": None, "ms": None}]
+    assert [(each.what, each.role, each.replica) for each in ends.seen] == [("kill", "order", 2)]
+    ends.launcher.start("order-2")  # by a command in another terminal
+    ends.control.update(ends.launcher.states)
+    eventually(lambda: len(ends.seen) > 1, "the start is known")
+    assert ends.seen[-1].what == "start"
+    assert ends.faults.of("order", 2) == []
+
+
+def test_a_role_names_those_that_a_command_is_for(tmp_path: Path) -> None:
+    """`emporium start order` starts the dead ones, and fails where none is dead."""
+    fake = FakeLauncher(tmp_path)
+    fake.states |= {"order-0": "dead", "order-2": "dead"}
+    launcher = cast("Launcher", fake)
+    assert chosen_names(launcher, ["order"], ("dead",)) == ["order-0", "order-2"]
+    assert chosen_names(launcher, ["order", "order-0"], ("up",)) == ["order-1", "order-0"]
+    assert chosen_names(launcher, ["order"], ("paused",)) == ["order-0", "order-1", "order-2"]
+    with pytest.raises(LocalError, match="there is no 'ordre-0' in this store; did you mean"):
+        chosen_names(launcher, ["ordre-0"])
+
+
+def test_a_load_that_is_there_isnt_started_again(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Its customers go on buying."""
+    started: list[subprocess.Popen[bytes]] = []
+
+    def start(_load: LoadProcess, _clients: int) -> subprocess.Popen[bytes]:
+        started.append(subprocess.Popen([sys.executable, "-c", "input()"], stdin=subprocess.PIPE))
+        return started[-1]
+
+    monkeypatch.setattr(LoadProcess, "_start", start)
+    load = LoadProcess(cast("Launcher", FakeLauncher(tmp_path)))
+    for clients in (4, 4, 16, 0, 0):
+        load.run(clients)
+        assert load.clients == clients
+    assert [each.poll() is None for each in started] == [False, False]
+    for each in started:
+        each.communicate()
+
+
+def test_what_cant_be_done_is_refused_with_the_reason(ends: Ends) -> None:
+    """In the words of the command line."""
+    for wanted, reason in (
+        ({"action": "kill", "target": "order-9"}, "there is no 'order-9'"),
+        ({"action": "burn", "target": "order-1"}, "allowed: kill, start, pause, resume"),
+        ({"target": "order-1"}, "action"),
+    ):
+        with pytest.raises(FaultRefused, match=reason):
+            ends.supervisor.act("/processes", wanted)
+    with pytest.raises(FaultRefused, match="0 to 64"):
+        ends.supervisor.act("/load", {"clients": 65})
+
+
+def test_a_stranger_may_neither_look_nor_act(ends: Ends) -> None:
+    """The port is open to every program of this machine."""
+    stranger = ends.client("a-guess")
+    with pytest.raises(FaultRefused, match="token"):
+        stranger.act("/processes", {"action": "kill", "target": "order-2"})
+    assert ends.launcher.states["order-2"] == "up"
+    stranger.ticker.start()
+    stranger.ticker.stop()
+    assert stranger.ticker.join(5.0)
+    assert not stranger.connected
+
+
+def test_without_a_supervisor_the_frontend_says_so(ends: Ends) -> None:
+    """`up` was killed, and the store runs on."""
+    ends.server.stop()
+    with pytest.raises(NotServing, match="doesn't answer"):
+        ends.supervisor.act("/load", {"clients": 4})

@@ -1,0 +1,101 @@
+"""`emporium export`: its columns, its encoding and its failures, on journals without processes."""
+
+import codecs
+import csv
+import errno
+import shutil
+
+import pytest
+
+from emporium.admin import tables
+from emporium.catalog.state_machine import data_set
+from emporium.cli.main import main
+from emporium.contracts.activity import InitialItem
+from emporium.local.folder import StoreFolder, write_json
+from emporium.ops.files import JOURNAL
+from tests.support import store_journals as journals
+
+
+@pytest.fixture
+def folder(tmp_path):
+    """An empty data directory."""
+    return StoreFolder(tmp_path / "data")
+
+
+def export(folder):
+    """The exit code, and every file in the target directory."""
+    target = folder.root.parent / "out"
+    code = main(["export", str(target), "--data", str(folder.root)])
+    files = [path for path in target.rglob("*") if path.is_file()]
+    return code, {str(path.relative_to(target)): path.read_bytes() for path in files}
+
+
+def export_items(folder, items, **store):
+    """The exported item file of a toy store with these items."""
+    journals.write_journal(
+        folder, "catalog-0", journals.first_entry("catalog", 400.0, data_set(items))
+    )
+    journals.write_journal(folder, "order-0", journals.first_entry("order", 0.0, ""))
+    write_json(folder.store_file, {"edition": "toys", "catalog": 1, "order": 1, **store})
+    code, files = export(folder)
+    assert code == 0
+    return files["catalog0/toys_db.csv"]
+
+
+@pytest.mark.parametrize(
+    ("like", "title", "topic", "columns"),
+    [
+        ("", "Tux", "toys", 5),
+        ("003", "Tux", "toys", 3),
+        ("003", 'Tux, "the" penguin', "toys", 5),
+        ("004", "Tux", "birds", 5),
+        ("", "Pingüino", "toys", 5),
+    ],
+)
+def test_titles_and_topics_are_never_lost(folder, like, title, topic, columns):
+    """A design's three columns are kept only where they imply title and topic."""
+    content = export_items(folder, [InitialItem("Tux", 4, 950, topic, title)], like=like)
+    assert list(csv.reader(content.decode("utf-8-sig").splitlines())) == [
+        ["name", "price", "stock", "title", "topic"][:columns],
+        ["Tux", "9.50", "4", title, topic][:columns],
+    ]
+    assert content.startswith(codecs.BOM_UTF8) != title.isascii()
+
+
+def test_an_export_of_nothing_fails(folder):
+    """Every journal is corrupt."""
+    journals.write_store(folder, journals.logs_with(1))
+    for path in folder.root.rglob(JOURNAL):
+        path.write_bytes(b"not a database" * 100)
+    assert export(folder) == (1, {})
+
+
+def test_a_partial_export_fails_and_writes_the_other_replicas(folder, capsys):
+    """One journal is missing, and another has a corrupt row that is found while writing."""
+    journals.write_store(folder, journals.logs_with(5))
+    shutil.rmtree(folder.replica("catalog-1"))
+    journals.bring_to_disk(folder, "order-0")
+    journals.damage_row(folder, "order-0", 2)
+    code, files = export(folder)
+    assert code == 1
+    assert {name.partition("/")[0] for name in files} == {
+        "catalog0",
+        "catalog2",
+        "order1",
+        "order2",
+    }
+    errors = capsys.readouterr().err
+    assert "catalog-1" in errors
+    assert "order-0" in errors
+
+
+def test_a_failed_write_keeps_the_previous_export(folder, monkeypatch):
+    """No truncated or temporary file remains."""
+    journals.write_store(folder, journals.logs_with(2))
+    _, before = export(folder)
+
+    def disk_full(*_):
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    monkeypatch.setattr(tables, "order_lines", disk_full)
+    assert export(folder) == (1, before)

@@ -1,0 +1,193 @@
+"""`group force-new`: a new group after a majority has lost its disks."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from emporium.catalog.state_machine import CatalogState
+from emporium.cli import main as cli
+from emporium.cli.group import ACCEPT
+from emporium.local.folder import StoreFolder
+from emporium.ops.files import JOURNAL
+from emporium.replication.messages import COMMAND
+from emporium.storage.data_folder import FolderLock
+from emporium.storage.journal import Journal
+from tests.support.store_journals import (
+    VOTERS,
+    Logs,
+    extend,
+    logs_with,
+    state_at_start,
+    write_journal,
+    write_store,
+)
+
+
+@pytest.fixture
+def folder(tmp_path: Path) -> StoreFolder:
+    """A data folder."""
+    return StoreFolder(tmp_path / "data")
+
+
+def run(capsys: pytest.CaptureFixture[str], folder: StoreFolder, *words: str) -> str:
+    """Run the command. Returns its output with its exit code."""
+    code = cli.main(["group", "force-new", *words, "--data", str(folder.root)])
+    captured = capsys.readouterr()
+    return f"{captured.out}{captured.err}exit {code}"
+
+
+def lose(folder: StoreFolder, *names: str) -> None:
+    """Delete the folders of these replicas."""
+    for name in names:
+        shutil.rmtree(folder.replica(name))
+
+
+def store_that_lost(folder: StoreFolder, role: str, *, sales: int = 3) -> Logs:
+    """A store that has only replica 1 of the role left."""
+    logs = logs_with(sales)
+    write_store(folder, logs)
+    lose(folder, f"{role}-0", f"{role}-2")
+    return logs
+
+
+def test_without_the_confirmation_it_only_explains(
+    folder: StoreFolder, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """It names the journal, its last entry and the missing replicas, changes nothing, and exits
+    with code 2."""
+    store_that_lost(folder, "order")
+    output = run(capsys, folder, "order")
+    assert "order-0: there is no journal" in output
+    assert "order-2: there is no journal" in output
+    assert "would start from order-1: entry 5 of epoch 1, 3 orders" in output
+    assert "Nothing is done yet" in output
+    assert f"group force-new order {ACCEPT}" in output
+    assert "exit 2" in output
+    assert not folder.replica("order-0").exists()
+    assert not list(folder.root.rglob("set-aside-*"))
+    assert not list(folder.root.rglob("restore"))
+
+
+def test_a_majority_needs_no_force(folder: StoreFolder, capsys: pytest.CaptureFixture[str]) -> None:
+    """A group with a majority recovers by itself and is refused."""
+    write_store(folder, logs_with(3))
+    assert "a majority of the order group is left" in run(capsys, folder, "order", ACCEPT)
+    lose(folder, "order-0")
+    output = run(capsys, folder, "order", ACCEPT)
+    assert "(order-1, order-2)" in output
+    assert "exit 1" in output
+    assert (folder.replica("order-1") / JOURNAL).exists()
+
+
+def test_a_replica_that_came_back_empty_counts_as_lost(
+    folder: StoreFolder, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """A replica that was started after the loss has a new journal without entries."""
+    store_that_lost(folder, "order")
+    path = folder.replica("order-0")
+    path.mkdir()
+    journal = Journal(path)
+    journal.open()
+    journal.close()
+    output = run(capsys, folder, "order", ACCEPT)
+    assert "order-0: its journal is new and holds nothing" in output
+    assert "exit 0" in output
+
+
+def test_the_ledger_stays_the_same(folder: StoreFolder, capsys: pytest.CaptureFixture[str]) -> None:
+    """All replicas get the same starting state with the ledger's chain, and the old journal is set
+    aside."""
+    logs = store_that_lost(folder, "catalog")
+    output = run(capsys, folder, "catalog", ACCEPT)
+    assert "exit 0" in output
+    assert (folder.replica("catalog-1") / "set-aside-1" / JOURNAL).exists()
+    for number in VOTERS:
+        machine = state_at_start(folder.replica(f"catalog-{number}"), "catalog")
+        assert isinstance(machine, CatalogState)
+        assert (machine.ledger.length, machine.ledger.chain) == (3, logs.sales[-1].chain)
+        assert not (folder.replica(f"catalog-{number}") / JOURNAL).exists()
+    assert not (folder.replica("order-0") / "restore").exists()
+    assert "has its new starting state already" in run(capsys, folder, "catalog", ACCEPT)
+
+
+def test_the_newest_epoch_wins_over_the_longest_log(
+    folder: StoreFolder, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Of two remaining journals the shorter one has the newer epoch and is chosen (PROTOCOL
+    1.4)."""
+    logs = logs_with(3)
+    write_store(folder, logs)
+    store = folder.store_file.read_text().replace('"order": 3', '"order": 5')
+    folder.store_file.write_text(store)
+    lose(folder, "order-0", "order-1", "order-2")
+    newer = logs.order[:4]
+    extend(newer, COMMAND, "{}", epoch=2)
+    write_journal(folder, "order-3", newer)
+    write_journal(folder, "order-4", logs.order)
+    output = run(capsys, folder, "order")
+    assert "would start from order-3: entry 5 of epoch 2, 2 orders" in output
+
+
+def test_a_catalog_that_lost_sales_has_a_warning(
+    folder: StoreFolder, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """The explanation warns that order will refuse purchases."""
+    logs = logs_with(3)
+    write_store(folder, logs)
+    lose(folder, *(f"catalog-{number}" for number in VOTERS))
+    write_journal(folder, "catalog-2", logs.catalog[:5])
+    output = run(capsys, folder, "catalog")
+    assert "WARNING: the orders include sales that the catalog's ledger lacks" in output
+    assert "Restore both groups from one backup" in output
+    assert "exit 2" in output
+
+
+def test_a_damaged_journal_is_named_and_not_used(
+    folder: StoreFolder, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """A damaged journal counts as missing; without a usable one the command fails."""
+    store_that_lost(folder, "order")
+    (folder.replica("order-1") / "poisoned").write_text("a failed fsync\n")
+    output = run(capsys, folder, "order", ACCEPT)
+    assert "no usable journal is left of the order group" in output
+    assert "poisoned" in output
+    assert "exit 1" in output
+
+
+def test_journals_of_different_groups_are_refused(
+    folder: StoreFolder, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Journals of different groups can't be compared, so none is chosen."""
+    logs = store_that_lost(folder, "order")
+    write_journal(folder, "order-0", logs.catalog)
+    output = run(capsys, folder, "order", ACCEPT)
+    assert "belong to different groups" in output
+    assert (folder.replica("order-1") / JOURNAL).exists()
+
+
+def test_a_running_replica_prevents_it(
+    folder: StoreFolder, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """The command fails while a replica holds its folder's lock. It can be run again, since the
+    chosen journal is replaced last."""
+    store_that_lost(folder, "order")
+    lock = FolderLock(folder.replica("order-1"))
+    lock.acquire(0.0)
+    try:
+        output = run(capsys, folder, "order", ACCEPT)
+    finally:
+        lock.release()
+    assert "not finished" in output
+    assert "exit 1" in output
+    assert "exit 0" in run(capsys, folder, "order", ACCEPT)
+    assert (folder.replica("order-1") / "set-aside-1" / JOURNAL).exists()
+
+
+def test_a_role_without_a_group(folder: StoreFolder) -> None:
+    """Only catalog and order have groups."""
+    with pytest.raises(SystemExit) as caught:
+        cli.main(["group", "force-new", "cache", "--data", str(folder.root)])
+    assert caught.value.code == 2

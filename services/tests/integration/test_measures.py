@@ -1,0 +1,141 @@
+"""`bench` and `evaluate` run with real processes, with too few requests to measure anything. No
+time is checked."""
+
+from __future__ import annotations
+
+import io
+import json
+from contextlib import nullcontext
+from pathlib import Path
+
+import pytest
+
+from emporium.cli import bench, evaluate
+from emporium.cli.console import Console
+from emporium.cli.main import build_parser
+from emporium.lab.bench import (
+    failover,
+    one_request,
+    overload,
+    process_costs,
+    scale,
+    systems_under_test,
+    throughput,
+    viewers,
+)
+from emporium.lab.bench.throughput import Effort
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture
+def console() -> Console:
+    """A console that keeps its output."""
+    return Console(io.StringIO(), colour=False)
+
+
+@pytest.fixture
+def _small(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Use stores with one replica in each group, which start faster."""
+    whole = systems_under_test.store
+    monkeypatch.setattr(systems_under_test, "store", lambda _replicas, mode: whole(1, mode))
+
+
+def printed(console: Console) -> str:
+    """The output so far."""
+    assert isinstance(console.stream, io.StringIO)
+    return console.stream.getvalue()
+
+
+@pytest.mark.usefixtures("_small")
+def test_bench_compares_a_store_with_a_bare_endpoint(
+    console: Console, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """In one short round of the uncached lookup both systems answer every request."""
+    monkeypatch.setattr(throughput, "QUICK", Effort(1, 0.3))
+    path = tmp_path / "bench.json"
+    arguments = build_parser().parse_args(["bench", "uncached", "--quick", "--json", str(path)])
+    assert bench.run_bench(arguments, console) == 0
+    found = json.loads(path.read_text("utf-8"))
+    assert [each["clients"] for each in found["rates"]] == list(throughput.CLIENTS)
+    assert all(each["failed"] == 0 and each["ratio"]["median"] > 0 for each in found["rates"])
+    assert "uncached lookup: store, cache mode off" in printed(console)
+
+
+def test_bench_measures_costs_overload_and_viewers(
+    console: Console, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Of one store: a buy takes a sync of each leader, up to eight clients buy, and nine look."""
+    monkeypatch.setattr(bench, "QUICK_COST_BUYS", 20)
+    monkeypatch.setattr(process_costs, "IDLE_S", 1.0)
+    monkeypatch.setattr(overload, "CLIENTS", (1, 8))
+    monkeypatch.setattr(overload, "WARM_S", 0.1)
+    monkeypatch.setattr(overload, "POINT_S", 1.0)
+    monkeypatch.setattr(viewers, "IDLE", 3)
+    monkeypatch.setattr(viewers, "MOST", 9)
+    monkeypatch.setattr(viewers, "IDLE_S", 0.5)
+    monkeypatch.setattr(throughput, "QUICK", Effort(1, 0.3))
+    path = tmp_path / "bench.json"
+    words = ["bench", "cost", "overload", "viewers", "--quick", "--json", str(path)]
+    with systems_under_test.store(1, "off") as cluster:
+        monkeypatch.setattr(systems_under_test, "store", lambda *_: nullcontext(cluster))
+        assert bench.run_bench(build_parser().parse_args(words), console) == 0
+    found = json.loads(path.read_text("utf-8"))
+    costs = {(each["process"], each["clients"]): each for each in found["cost"]}
+    assert costs["catalog-0", 1]["syncs"] >= 1
+    assert costs["frontend-0", 9]["cpu_ms"] > 0
+    assert [(each["clients"], each["failed"]) for each in found["overload"]] == [(1, 0), (8, 0)]
+    assert "CPU of 3 idle viewers" in [each["name"][:21] for each in found["viewers"]]
+    assert "ms of CPU" in printed(console)
+
+
+def test_bench_measures_what_watching_costs(
+    console: Console, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Metrics, and traces that are off, as parts of one request."""
+    monkeypatch.setattr(one_request, "ROUNDS", 1)
+    assert bench.run_bench(build_parser().parse_args(["bench", "request"]), console) == 0
+    assert "of it, traces that are off" in printed(console)
+
+
+def test_bench_measures_the_gap_that_a_kill_leaves() -> None:
+    """A kill -9 of the catalog's primary gives a gap within the deadline."""
+    (result,) = failover.run(failover.FAULTS[:1], 1, print)
+    (injection,) = result.injections
+    assert injection.name.startswith("catalog-")
+    assert 0 < injection.gap_s < failover.TAKEOVER_S
+
+
+@pytest.mark.long
+def test_bench_measures_a_store_that_has_sold_a_lot(console: Console, tmp_path: Path) -> None:
+    """Enough that a replica without its disk copies the table. What isn't a time must be met."""
+    path = tmp_path / "bench.json"
+    words = ["bench", "scale", "--quick", "--sales", "300000", "--json", str(path)]
+    words += ["--plots", str(tmp_path)]
+    assert bench.run_bench(build_parser().parse_args(words), console) == 0
+    found = {each["name"]: each for each in json.loads(path.read_text("utf-8"))["scale"]}
+    for name in ("disk for a sale and replica", scale.MEMORY, "emporium backup, memory"):
+        assert found[name]["aim"].endswith(": met"), found[name]
+    assert found["sales that it fetches"]["sales"] == 300_000
+    assert (tmp_path / scale.PLOT).exists()
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("_small")
+def test_evaluate_writes_its_document(console: Console, tmp_path: Path) -> None:
+    """With eight requests of each kind, from one and two clients, all tables are written."""
+    path = tmp_path / "docs" / "EVALUATION.md"
+    words = ["--clients", "1,2", "--requests", "8", "--output", str(path), "--no-plots"]
+    words += ["--json", str(tmp_path / "figures.json")]
+    arguments = build_parser().parse_args(["evaluate", *words])
+    assert evaluate.run_evaluate(arguments, console) == 0
+    figures = json.loads((tmp_path / "figures.json").read_text("utf-8"))
+    assert {cell["mode"] for cell in figures["cells"]} == {"off", "server", "frontend"}
+    assert all(cell["failed"] == 0 for cell in figures["cells"])
+    tiers = {cell["operation"]: set(cell["tiers_ms"]) for cell in figures["cells"][:9]}
+    assert {"frontend", "order"} <= tiers["buy"] <= {"frontend", "order", "catalog"}
+    lifetimes = {lifetime["mode"]: lifetime for lifetime in figures["lifetimes"]}
+    assert lifetimes["off"]["before_copies"] == 0
+    assert lifetimes["server"]["after_copies"] == lifetimes["frontend"]["after_copies"] == 0
+    assert "## Where the time goes" in path.read_text("utf-8")
+    assert "the lifetime of a copy" in printed(console)

@@ -1,0 +1,63 @@
+"""The package: built from its own files alone, and run in an empty environment."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+import venv
+from pathlib import Path
+
+import pytest
+import release
+
+from tests.support.repository import ROOT, links
+from tests.support.terminal import Terminal, blocks, skip_without_namespaces
+
+pytestmark = pytest.mark.long
+
+INSTALL_S = 300
+
+
+def build(folder: Path) -> list[Path]:
+    """The source package and its wheel, from a copy of the files that they are made of."""
+    sources, target = folder / "sources", folder / "target"
+    target.mkdir(parents=True)
+    ignored = shutil.ignore_patterns("__pycache__")
+    shutil.copytree(ROOT / "services/emporium", sources / "services/emporium", ignore=ignored)
+    for name in ("pyproject.toml", "LICENSE", "docs/PACKAGE.md"):
+        (sources / name).parent.mkdir(exist_ok=True)
+        shutil.copy(ROOT / name, sources / name)
+    release.build_package(sources, target, 1_700_000_000)
+    return sorted(target.iterdir())
+
+
+def test_the_package_sells_where_there_is_no_checkout(tmp_path: Path) -> None:
+    """It has the same bytes each time. In a new environment its commands run a store, and
+    the Python of the README buys in it."""
+    skip_without_namespaces()
+    packages = build(tmp_path / "one")
+    again = [path.read_bytes() for path in build(tmp_path / "two")]
+    assert [path.read_bytes() for path in packages] == again
+    (wheel,) = (path for path in packages if path.suffix == ".whl")
+    environment, home = tmp_path / "environment", tmp_path / "home"
+    venv.create(environment, with_pip=True)
+    pip = [str(environment / "bin" / "python"), "-m", "pip", "install", "--quiet", str(wheel)]
+    subprocess.run(pip, check=True, timeout=INSTALL_S, cwd=tmp_path)
+    home.mkdir()
+    terminal = Terminal(home, environment / "bin")
+    try:
+        terminal.up("emporium up")
+        assert "<title>" in terminal.run("curl --silent --fail http://127.0.0.1:8000/")
+        programs = dict(blocks((ROOT / "README.md").read_text("utf-8")))
+        (home / "buy.py").write_text(programs["python"], encoding="utf-8")
+        assert terminal.run("python buy.py").startswith("Recorded(")
+        assert "noticed: no" in terminal.run("emporium client --clients 2 --iterations 5")
+        terminal.run("emporium down")
+        assert "PASSED: 2 of 2" in terminal.run("emporium scenarios search buy", 300)
+    finally:
+        terminal.close()
+
+
+def test_the_page_of_the_package_has_no_link_into_the_repository() -> None:
+    """Where packages are listed it would lead nowhere."""
+    assert links((ROOT / "docs" / "PACKAGE.md").read_text("utf-8")) == []

@@ -1,0 +1,345 @@
+"""`pods pull` and `pods place` with a fake kubectl: each volume is a folder."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import sqlite3
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+from typing import IO, Any, Final
+
+import pytest
+
+from emporium.admin import pods as admin_pods
+from emporium.admin.pods import waiting_pod
+from emporium.cli import main as cli
+from emporium.local.folder import StoreFolder
+from emporium.ops.files import JOURNAL
+from emporium.storage.data_folder import FolderLock
+from emporium.storage.restore import placed_backup
+from tests.support import chart, pod_security
+from tests.support.store_journals import logs_with, write_store
+
+Run = Callable[..., str]
+ACCEPT: Final = "--i-accept-that-the-store-stops"
+KUBECTL: Final = """\
+#!{python} -IS
+import json, os, pathlib, subprocess, sys
+root = pathlib.Path({root!r})
+words = sys.argv[1:]
+assert words[:2] == ["--namespace", "shop"], words
+with (root / "calls").open("a") as calls:
+    calls.write(" ".join(word for word in words[2:] if "\\n" not in word) + "\\n")
+match words[2:]:
+    case ["get", "statefulset", name, "-o", "json"]:
+        print((root / (name + ".json")).read_text())
+    case ["get", "cronjob", name, "-o", "json"]:
+        print((root / "cronjob.json").read_text())
+    case ["exec", *rest]:
+        pod = next(word for word in rest if word != "-i").removesuffix("-volume")
+        volume = root / "volumes" / pod
+        if not volume.is_dir():
+            sys.exit("Error from server (NotFound): pods " + pod + " not found")
+        command = [sys.executable, *rest[rest.index("--") + 2 :]]
+        done = subprocess.run(command, env={{**os.environ, "EMPORIUM_DATA_DIR": str(volume)}})
+        if done.returncode:
+            sys.exit("command terminated with exit code " + str(done.returncode))
+    case ["get", "pvc", name, "--ignore-not-found", "-o", "name"]:
+        if (root / "claims" / name).exists():
+            print("persistentvolumeclaim/" + name)
+    case ["create", "-f", "-"]:
+        pod = json.load(sys.stdin)
+        (root / pod["metadata"]["name"]).write_text(json.dumps(pod))
+    case _:
+        pass
+"""
+
+
+@pytest.fixture
+def root(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """A release with its volumes and their journals, and a fake kubectl that is first in PATH."""
+    root = tmp_path / "cluster"
+    write_store(StoreFolder(tmp_path / "made"), logs_with(3))
+    root.mkdir()
+    volumes = root / "volumes"
+    shutil.copytree(tmp_path / "made" / "replicas", volumes)
+    for volume in volumes.iterdir():
+        volume.rename(volumes / f"bookstore-emporium-{volume.name}")
+    for statefulset in chart.of_kind(chart.example("bookstore"), "StatefulSet"):
+        path = root / f"{statefulset['metadata']['name']}.json"
+        path.write_text(json.dumps(statefulset), encoding="utf-8")
+    tools = tmp_path / "tools"
+    tools.mkdir()
+    kubectl = tools / "kubectl"
+    kubectl.write_text(KUBECTL.format(python=sys.executable, root=str(root)), encoding="utf-8")
+    kubectl.chmod(0o755)
+    monkeypatch.setenv("PATH", str(tools), prepend=os.pathsep)
+    return root
+
+
+@pytest.fixture
+def run(root: Path, capsys: pytest.CaptureFixture[str]) -> Run:
+    """A function that runs one command and returns its output with its exit code."""
+    assert root.is_dir()
+
+    def command(*words: object) -> str:
+        code = cli.main([str(word) for word in words])
+        captured = capsys.readouterr()
+        return f"{captured.out}{captured.err}exit {code}"
+
+    return command
+
+
+def pods(action: str, folder: Path, *more: str) -> list[str]:
+    """The words of a `pods` command."""
+    where = ["--data", str(folder), "-n", "shop", "--store", "bookstore-emporium"]
+    return ["pods", action, *where, *more]
+
+
+def test_a_pulled_folder_can_be_verified_and_backed_up(tmp_path: Path, run: Run) -> None:
+    """A folder of pulled journals is a store's data folder."""
+    folder = tmp_path / "pulled"
+    output = run(*pods("pull", folder))
+    assert "exit 0" in output
+    assert "order-2: whole, up to entry " in output
+    assert "exit 0" in run("verify", "--data", folder)
+    output = run("backup", tmp_path / "file", "--data", folder)
+    assert "3 sales" in output
+    assert "exit 0" in output
+
+
+def test_a_journal_in_use_is_pulled_whole(root: Path, tmp_path: Path, run: Run) -> None:
+    """Rows that only the write-ahead log has are pulled, too."""
+    path = root / "volumes" / "bookstore-emporium-order-0" / JOURNAL
+    writer = sqlite3.connect(path)
+    writer.execute("PRAGMA wal_autocheckpoint = 0")
+    writer.execute("CREATE TABLE beside (one INTEGER)")
+    writer.execute("INSERT INTO beside VALUES (7)")
+    writer.commit()
+    assert "exit 0" in run(*pods("pull", tmp_path / "pulled"))
+    writer.close()
+    pulled = sqlite3.connect(tmp_path / "pulled" / "replicas" / "order-0" / JOURNAL)
+    assert pulled.execute("SELECT one FROM beside").fetchall() == [(7,)]
+    pulled.close()
+
+
+def test_a_pod_that_cannot_be_reached_is_left_out(root: Path, tmp_path: Path, run: Run) -> None:
+    """The output and the exit code show it; a majority is enough for a backup."""
+    shutil.rmtree(root / "volumes" / "bookstore-emporium-catalog-1")
+    folder = tmp_path / "pulled"
+    output = run(*pods("pull", folder))
+    assert "catalog-1: NOT pulled: kubectl exec bookstore-emporium-catalog-1 --: Error" in output
+    assert "exit 1" in output
+    assert "exit 0" in run("backup", tmp_path / "file", "--data", folder)
+
+
+def test_an_unreachable_replica_with_a_volume_isnt_lost(
+    root: Path, tmp_path: Path, run: Run
+) -> None:
+    """While its volume claim exists, no new group starts without its journal."""
+    shutil.rmtree(root / "volumes" / "bookstore-emporium-order-1")
+    (root / "volumes" / "bookstore-emporium-order-2").rename(root / "away")
+    claim = root / "claims" / "data-bookstore-emporium-order-2"
+    claim.parent.mkdir()
+    claim.touch()
+    words = ("group", "force-new", "order", "--i-accept-losing-acknowledged-purchases", "--data")
+    output = run(*pods("pull", tmp_path / "pulled"))
+    assert re.search("order-1: NOT pulled: .*; its volume claim is gone, so it counts as", output)
+    assert re.search("order-2: NOT pulled: .*; it may be whole in its volume", output)
+    output = run(*words, tmp_path / "pulled")
+    assert "order-2: kubectl exec bookstore-emporium-order-2 --: Error" in output
+    assert "order-1" not in output
+    assert "exit 1" in output
+    assert not list(tmp_path.glob("pulled/replicas/*/restore"))
+    assert not list(tmp_path.glob("pulled/replicas/*/set-aside-*"))
+    claim.unlink()
+    run(*pods("pull", tmp_path / "again"))
+    assert "exit 0" in run(*words, tmp_path / "again")
+
+
+def test_a_folder_with_data_is_refused(tmp_path: Path, run: Run) -> None:
+    """The journals of two stores must not mix."""
+    run(*pods("pull", tmp_path / "pulled"))
+    output = run(*pods("pull", tmp_path / "pulled"))
+    assert "holds data already" in output
+    assert "exit 1" in output
+
+
+def test_a_backup_is_placed_while_the_store_is_stopped(
+    root: Path, tmp_path: Path, run: Run
+) -> None:
+    """The groups stop, every volume gets its part, then they start; the old journals are set
+    aside."""
+    run(*pods("pull", tmp_path / "pulled"))
+    run("backup", tmp_path / "file", "--data", tmp_path / "pulled")
+    folder = tmp_path / "restored"
+    run("restore", tmp_path / "file", "--data", folder, "--mode", "order=raft")
+    output = run(*pods("place", folder))
+    assert "exit 2" in output
+    assert "scale" not in (root / "calls").read_text("utf-8")
+    output = run(*pods("place", folder, ACCEPT))
+    assert "exit 0" in output
+    for role in ("catalog", "order"):
+        for number in range(3):
+            volume = root / "volumes" / f"bookstore-emporium-{role}-{number}"
+            assert placed_backup(volume, role)
+            assert (volume / "set-aside-1" / JOURNAL).exists()
+    calls = (root / "calls").read_text("utf-8").splitlines()
+    scaled = [(index, call) for index, call in enumerate(calls) if call.startswith("scale")]
+    stopped = [index for index, call in scaled if call.endswith("=0")]
+    started = [index for index, call in scaled if call.endswith("=3")]
+    placed = [index for index, call in enumerate(calls) if call.startswith("exec -i")]
+    assert (len(stopped), len(placed), len(started)) == (2, 6, 2)
+    assert max(stopped) < min(placed)
+    assert max(placed) < min(started)
+    waits = [call for call in calls if call.startswith("get pod ")]
+    assert len(waits) == 2
+    output = run(*pods("place", folder, ACCEPT))
+    assert "holds no starting state" in output  # a second placement would undo later purchases
+    assert (root / "calls").read_text("utf-8").count("scale") == len(scaled)
+
+
+def test_a_running_replica_keeps_the_store_stopped(root: Path, tmp_path: Path, run: Run) -> None:
+    """Its journal isn't touched, and the command can be run again."""
+    run(*pods("pull", tmp_path / "pulled"))
+    run("backup", tmp_path / "file", "--data", tmp_path / "pulled")
+    run("restore", tmp_path / "file", "--data", tmp_path / "restored")
+    lock = FolderLock(root / "volumes" / "bookstore-emporium-order-1")
+    lock.acquire(0.0)
+    output = run(*pods("place", tmp_path / "restored", ACCEPT))
+    assert "DataFolderInUse" in output
+    assert "run it again" in output
+    assert "exit 1" in output
+    assert "=3" not in (root / "calls").read_text("utf-8")
+    lock.release()
+    assert "exit 0" in run(*pods("place", tmp_path / "restored", ACCEPT))
+
+
+def test_one_group_starts_from_its_last_journal(root: Path, tmp_path: Path, run: Run) -> None:
+    """After the loss of two disks, `force-new` on the pulled folder replaces that group, and only
+    it stops."""
+    for number in (1, 2):
+        shutil.rmtree(root / "volumes" / f"bookstore-emporium-order-{number}")
+    folder = tmp_path / "pulled"
+    run(*pods("pull", folder))
+    output = run(
+        *("group", "force-new", "order", "--data", folder),
+        "--i-accept-losing-acknowledged-purchases",
+    )
+    assert "exit 0" in output
+    for number in (1, 2):
+        (root / "volumes" / f"bookstore-emporium-order-{number}").mkdir()
+    assert "exit 0" in run(*pods("place", folder, ACCEPT))
+    assert "scale statefulset bookstore-emporium-catalog" not in (root / "calls").read_text("utf-8")
+
+
+def test_a_folder_without_a_starting_state_stops_nothing(
+    root: Path, tmp_path: Path, run: Run
+) -> None:
+    """Journals aren't placed, since they hold old votes."""
+    run(*pods("pull", tmp_path / "pulled"))
+    output = run(*pods("place", tmp_path / "pulled", ACCEPT))
+    assert "holds no starting state" in output
+    assert "scale" not in (root / "calls").read_text("utf-8")
+
+
+def test_a_release_of_another_size_is_refused(root: Path, tmp_path: Path, run: Run) -> None:
+    """It is refused before any pod stops."""
+    run(*pods("pull", tmp_path / "pulled"))
+    run("backup", tmp_path / "file", "--data", tmp_path / "pulled")
+    run("restore", tmp_path / "file", "--data", tmp_path / "restored")
+    path = root / "bookstore-emporium-order.json"
+    text = path.read_text("utf-8")
+    path.write_text(text.replace("EMPORIUM_ORDER", "EMPORIUM_NONE"), encoding="utf-8")
+    output = run(*pods("place", tmp_path / "restored", ACCEPT))
+    assert "no setting EMPORIUM_ORDER" in output
+    assert "scale" not in (root / "calls").read_text("utf-8")
+
+
+def test_the_waiting_pod_has_the_rights_of_a_replica_and_runs_no_role() -> None:
+    """It has the same image, user and rights, and no probe or label that a Service or a policy
+    selects."""
+    (statefulset,) = (
+        each
+        for each in chart.of_kind(chart.example("bookstore"), "StatefulSet")
+        if each["metadata"]["name"] == "bookstore-emporium-order"
+    )
+    sidecar = {"name": "logs", "image": "registry.example/logs:1"}
+    statefulset["spec"]["template"]["spec"]["containers"].append(sidecar)
+    pod: dict[str, Any] = waiting_pod(statefulset, 2)
+    assert len(pod["spec"]["containers"]) == 1
+    container = pod["spec"]["containers"][0]
+    own = statefulset["spec"]["template"]["spec"]["containers"][0]
+    assert pod_security.violations(pod["spec"]) == []
+    assert container["image"] == own["image"]
+    assert container["command"][-1] == "wait"
+    assert not [key for key in container if key.endswith("Probe")]
+    assert {
+        "name": "data",
+        "persistentVolumeClaim": {"claimName": "data-bookstore-emporium-order-2"},
+    } in (pod["spec"]["volumes"])
+    assert chart.COMPONENT not in pod["metadata"]["labels"]
+
+
+def test_the_newest_backup_is_fetched_out_of_its_volume(
+    root: Path, tmp_path: Path, run: Run
+) -> None:
+    """By a pod with the rights of the CronJob's, that only waits."""
+    (cronjob,) = chart.of_kind(chart.example("toys"), "CronJob")
+    (root / "cronjob.json").write_text(json.dumps(cronjob), encoding="utf-8")
+    made = tmp_path / "made.backup"
+    run("backup", made, "--data", tmp_path / "made")
+    volume = root / "volumes" / "bookstore-emporium-backup"
+    volume.mkdir()
+    (volume / "shop-20260101T000000Z.backup").write_text("an old one")
+    shutil.copy(made, volume / "shop-20260102T000000Z.backup")
+    where = ["-n", "shop", "--store", "bookstore-emporium"]
+    fetched = tmp_path / "fetched"
+    assert "exit 0" in run("pods", "fetch", fetched, *where)
+    assert fetched.read_bytes() == made.read_bytes()
+    pod = json.loads((root / "bookstore-emporium-backup-volume").read_text("utf-8"))
+    assert pod_security.violations(pod["spec"]) == []
+    assert pod["spec"]["containers"][0]["command"][-1] == "wait"
+    assert "exists already" in run("pods", "fetch", fetched, *where)
+
+
+class Transfer:
+    """A process that reads one byte of a file between two looks at it, so many times."""
+
+    def __init__(self, data: IO[bytes], size: int) -> None:
+        """It runs."""
+        self.data, self.left, self.killed = data, size, False
+
+    def communicate(self, timeout: float) -> tuple[bytes, bytes]:
+        """End, or read on."""
+        if self.left == 0:
+            return b"done", b""
+        self.left -= 1
+        os.read(self.data.fileno(), 1)
+        raise subprocess.TimeoutExpired("kubectl", timeout)
+
+    def kill(self) -> None:
+        """End it."""
+        self.killed = True
+
+
+def test_a_long_transfer_may_last_while_data_moves(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A full volume takes longer than a command that hangs may."""
+    monkeypatch.setattr(admin_pods, "COMMAND_S", -1.0)  # is over at each look
+    (tmp_path / "state").write_bytes(b"abc")
+    shown: list[int] = []
+    with (tmp_path / "state").open("rb") as data:
+        process: Any = Transfer(data, 3)
+        assert admin_pods.wait_for_end(process, data, shown.append) == (b"done", b"")
+        assert shown == [1, 2, 3]
+        process = Transfer(data, 1)
+        with pytest.raises(subprocess.TimeoutExpired):
+            admin_pods.wait_for_end(process, None, shown.append)
+    assert process.killed

@@ -1,0 +1,55 @@
+"""The seeds' tests, a zombie and a short kill loop against real processes on this machine."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.scenarios import kill_loop, runner
+from emporium.lab.scenarios.context import Options
+from emporium.lab.scenarios.items import scenario_items
+from emporium.local.layout import DEFAULT_COUNTS
+from emporium.local.modes import settings_of
+
+OPTIONS = Options(purchases=200)
+
+
+def test_the_seeds_tests_and_a_zombie_pass(tmp_path: Path) -> None:
+    """Scenarios 1-8 agree with the golden logs, and a paused primary does no harm."""
+    with LocalCluster.fresh(DEFAULT_COUNTS, items=scenario_items()) as cluster:
+        names = ["1-8", "pause"]
+        report = runner.run(cluster, names, tmp_path, lambda _line: None, OPTIONS)
+    assert report.passed, report.to_text()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("mode", ["leader", "raft"])
+def test_the_seeds_tests_pass_in_every_mode(tmp_path: Path, mode: str) -> None:
+    """Scenarios 1 to 16, whichever way a group gets its leader."""
+    settings = settings_of({"catalog": mode, "order": mode})
+    with LocalCluster.fresh(DEFAULT_COUNTS, items=scenario_items(), settings=settings) as cluster:
+        report = runner.run(cluster, ["1-16"], tmp_path, lambda _line: None, OPTIONS)
+    assert report.passed, report.to_text()
+
+
+@pytest.mark.parametrize(
+    ("waiting", "edition", "mode"), [(True, "stocks", "leader"), (False, "toys", "raft")]
+)
+def test_a_short_kill_loop_passes(
+    tmp_path: Path, *, waiting: bool, edition: str, mode: str
+) -> None:
+    """A few faults of random replicas, in both forms of the loop, lose and duplicate no purchase,
+    and no sale back of stocks. Toys are restocked meanwhile."""
+    with LocalCluster.fresh(
+        DEFAULT_COUNTS,
+        items=scenario_items(),
+        edition=edition,
+        cache_mode="frontend",
+        settings=settings_of({"catalog": mode, "order": mode}),
+    ) as cluster:
+        report = kill_loop.run(
+            cluster, 6, 11, waiting, tmp_path, progress=lambda _line: None, options=OPTIONS
+        )
+    assert report.passed, report.to_text()

@@ -1,0 +1,55 @@
+"""A store of real processes with TLS between them."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from emporium.client.http_client import Recorded
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.workload.store import Store
+from emporium.local.launcher import SERVE
+from tests.support.certificates import Authority, needs_openssl
+from tests.support.waiting import eventually
+
+FILES = ("TLS_CERT_FILE", "TLS_KEY_FILE", "TLS_CA_FILE")
+EVERY_ROLE = ("emporium:frontend", "emporium:catalog", "emporium:order")
+BOOK = "4"
+SERVES_S = 30.0
+
+pytestmark = [pytest.mark.slow, needs_openssl]
+
+
+def test_certificates_are_replaced_under_a_running_store_and_bind_roles(tmp_path: Path) -> None:
+    """After a change of authority, old processes and a new one know each other. A catalog replica
+    with a frontend's certificate is kept out, and the others sell."""
+    used = [tmp_path / name for name in FILES]
+
+    def write(authority: Authority) -> None:
+        for path, source in zip(used, authority.files("all", *EVERY_ROLE), strict=True):
+            shutil.copy(source, path)
+
+    write(Authority(tmp_path / "first"))
+    settings = tuple((name, str(path)) for name, path in zip(FILES, used, strict=True))
+    counts = {"frontend": 1, "catalog": 3, "order": 1}
+    with LocalCluster.fresh(counts, cache_mode="off", settings=settings) as cluster:
+        store = Store(cluster.frontends())
+        assert isinstance(store.buy(BOOK), Recorded)
+        second = Authority(tmp_path / "second")
+        write(second)
+        cluster.kill("catalog-1")
+        cluster.start("catalog-1")
+        cluster.wait_until(lambda: cluster.replicas("catalog")[1].healthy, SERVES_S, "it is back")
+        cluster.kill("catalog-2")
+        stolen = second.files("frontend", "emporium:frontend")
+        shown = (f"EMPORIUM_{name}={path}" for name, path in zip(FILES, stolen, strict=True))
+        cluster.launcher.command = ("env", *shown, *SERVE)
+        cluster.start("catalog-2")
+        line = "the certificate is for emporium:frontend, not for emporium:catalog-2"
+        log = cluster.folder.log("catalog-2")
+        eventually(lambda: line in log.read_text(), line, timeout_s=SERVES_S)
+        assert not cluster.replicas("catalog")[2].serving
+        assert isinstance(store.buy(BOOK), Recorded)
+        store.close()

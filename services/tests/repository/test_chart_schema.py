@@ -1,0 +1,101 @@
+"""The chart's schema is made from its values; values that say too little are refused by name."""
+
+from __future__ import annotations
+
+import importlib.util
+import json
+import re
+import sys
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+import pytest
+
+from emporium.editions import OURS, find_edition
+from tests.support.chart import CHART
+
+MARK = "# @schema.root\n"
+ROOT = f"{MARK}# title: Some\n# definitions:\n#   few: {{type: [array, 'null']}}\n{MARK}"
+
+
+def generator() -> ModuleType:
+    """The module beside the chart."""
+    spec = importlib.util.spec_from_file_location("chart_schema", CHART.parent / "schema.py")
+    assert spec is not None
+    assert spec.loader is not None
+    module = importlib.util.module_from_spec(spec)
+    sys.modules[spec.name] = module
+    spec.loader.exec_module(module)
+    return module
+
+
+SCHEMA = generator()
+
+
+def made(folder: Path, values: str, root: str = ROOT) -> dict[str, Any]:
+    """The schema of these values."""
+    path = folder / "values.yaml"
+    path.write_text(f"{root}\n{values}", "utf-8")
+    return dict(json.loads(SCHEMA.generate(path)))
+
+
+@pytest.mark.parametrize(
+    ("values", "schema"),
+    [
+        ("on: false", {"type": "boolean"}),
+        ("name: a", {"type": "string"}),
+        ('name: ""', {"type": ["string", "null"]}),
+        ("labels: {}", {"type": ["object", "null"], "additionalProperties": {"type": "string"}}),
+        ("names: []", {"type": ["array", "null"], "items": {"type": "string"}}),
+        (
+            "# @schema {minimum: 1, maximum: 3}\n# -- How many\n# there are\nmany: 2",
+            {"type": "integer", "minimum": 1, "maximum": 3, "description": "How many there are"},
+        ),
+        ("# @schema {enum: [a, b]}\nkind: a", {"enum": ["a", "b"]}),
+        ('# @schema {$ref: "#/definitions/few"}\nmany: [1]', {"$ref": "#/definitions/few"}),
+        (
+            "# @schema {items: {type: object}}\nmore: [{}]",
+            {"type": "array", "items": {"type": "object"}},
+        ),
+    ],
+)
+def test_a_default_and_its_comment_say_what_is_allowed(
+    tmp_path: Path, values: str, schema: dict[str, Any]
+) -> None:
+    """A value is required unless it may be null."""
+    whole = made(tmp_path, values)
+    assert list(whole["properties"].values()) == [schema]
+    assert whole["additionalProperties"] is False
+    nullable = "null" in schema.get("type", ()) or "$ref" in schema
+    assert whole.get("required", []) == ([] if nullable else list(whole["properties"]))
+
+
+@pytest.mark.parametrize(
+    ("values", "text"),
+    [
+        ("a:\n  many: 2", "a.many is an integer without a minimum and a maximum"),
+        ("# @schema {minimum: 1}\nmany: 2", "many is an integer without"),
+        ("a: null", "a is null, and no type says what else"),
+        ("# @schema {minimum: 1\nmany: 2", "many: `{minimum: 1` isn't YAML"),
+        ("# @schema minimum\nmany: 2", "many: `minimum` isn't a mapping"),
+    ],
+)
+def test_values_that_say_too_little_are_refused(tmp_path: Path, values: str, text: str) -> None:
+    """The error names the value."""
+    with pytest.raises(SCHEMA.ValuesError, match=f"^{re.escape(text)}"):
+        made(tmp_path, values)
+
+
+def test_the_block_for_the_whole_has_to_be_there(tmp_path: Path) -> None:
+    """Its beginning and end are marked."""
+    with pytest.raises(SCHEMA.ValuesError, match=r"has 0 lines `# @schema.root`, not 2"):
+        made(tmp_path, "on: true", root="")
+
+
+def test_the_chart_knows_the_dialects_of_each_edition() -> None:
+    """It refuses what the processes would refuse at their start."""
+    text = (CHART / "templates" / "validate.yaml").read_text("utf-8")
+    for name in OURS:
+        dialects = " ".join(f'"{each}"' for each in find_edition(name).dialects)
+        assert f'"{name}" (list {dialects})' in text

@@ -1,0 +1,31 @@
+"""The versions that `make test-lowest` installs are the lowest that the package declares."""
+
+from __future__ import annotations
+
+import re
+import tomllib
+from itertools import chain
+
+import pytest
+from packaging.requirements import Requirement
+from packaging.version import Version
+
+from tests.support.repository import ROOT
+
+PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
+DECLARED = list(chain(PROJECT["dependencies"], *PROJECT["optional-dependencies"].values()))
+
+
+def pins(name):
+    """The versions that a lock file pins with hashes, by package."""
+    text = (ROOT / "requirements" / f"{name}.txt").read_text("utf-8")
+    found = re.findall(r"(?m)^([a-z0-9.-]+)==(\S+) .*\n +--hash=sha256:", text)
+    return {package: Version(version) for package, version in found}
+
+
+@pytest.mark.parametrize("requirement", [Requirement(each) for each in DECLARED], ids=str)
+def test_locks_follow_the_declared_range(requirement):
+    """The lowest set has the lower bound, and the usual sets are within the range."""
+    bounds = [Version(each.version) for each in requirement.specifier if each.operator == ">="]
+    assert bounds == [pins("lowest").get(requirement.name)], "run `make lock-lowest`"
+    assert (pins("client") | pins("dev"))[requirement.name] in requirement.specifier

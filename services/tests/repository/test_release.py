@@ -1,0 +1,99 @@
+"""The chart of a release: it is installed without a checkout."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import sys
+import tarfile
+from pathlib import Path
+
+import pytest
+import release
+import yaml  # type: ignore[import-untyped]
+from emporium_images.source import Source
+
+from emporium_tools.programs import run
+from tests.support import chart
+from tests.support.repository import ROOT
+
+SOURCES = "https://shop.example/emporium"
+COMMAND_S = 250
+
+
+def released(place: Path, url: str, registry: str) -> Path:
+    """A copy of the chart that is prepared for a release."""
+    made = place / "emporium"
+    shutil.copytree(chart.CHART, made)
+    release.prepare_chart(made, Source("0.1.0", url=url), registry)
+    return made
+
+
+def test_a_released_chart_finds_its_images_and_runbooks(tmp_path: Path) -> None:
+    """Its values name them, and so does its page."""
+    made = released(tmp_path, SOURCES, "registry.example/books/shop")
+    values = yaml.safe_load((made / "values.yaml").read_text("utf-8"))
+    assert values["image"]["registry"] == "registry.example/books"
+    assert values["image"]["repository"] == "shop"
+    runbooks = f"{SOURCES}/blob/v0.1.0/docs/ALERTS.md"
+    assert values["monitoring"]["prometheusRule"]["runbooks"] == runbooks
+    page = (made / "README.md").read_text("utf-8")
+    for default in ("registry.example/books", "shop", runbooks):
+        assert f'| string | `"{default}"` |' in page
+    command = "helm install bookstore oci://registry.example/books/shop/emporium --namespace"
+    assert command in page
+    assert "registry.example " not in page
+
+
+def test_a_released_chart_has_no_link_into_a_checkout(tmp_path: Path) -> None:
+    """Its pages are read where the other files aren't."""
+    made = released(tmp_path, SOURCES, "")
+    for path in made.glob("*.md"):
+        text = path.read_text("utf-8")
+        assert release.LINK.findall(text) == []
+        assert f"]({SOURCES}/blob/v0.1.0/docs/CHANGELOG.md" in text or path.name != "UPGRADING.md"
+
+
+def test_a_released_chart_lists_its_images(tmp_path: Path) -> None:
+    """Artifact Hub scans them."""
+    made = released(tmp_path, SOURCES, "registry.example/emporium")
+    about = yaml.safe_load((made / "Chart.yaml").read_text("utf-8"))
+    assert about["sources"] == [SOURCES]
+    images = json.loads(about["annotations"]["artifacthub.io/images"])
+    assert {"name": "order", "image": "registry.example/emporium/order:0.1.0"} in images
+
+
+def test_without_addresses_the_chart_is_that_of_the_checkout(tmp_path: Path) -> None:
+    """Nothing is made up."""
+    made = released(tmp_path, "", "")
+    for name in ("values.yaml", "README.md", "UPGRADING.md"):
+        assert (made / name).read_bytes() == (chart.CHART / name).read_bytes()
+
+
+@pytest.mark.long
+@pytest.mark.skipif(not shutil.which("go"), reason="Helm is built with Go")
+def test_a_release_is_a_tagged_commit_and_its_files(tmp_path: Path) -> None:
+    """Both commands run in a clone of the last commit, and leave nothing to commit there."""
+    clone, version = tmp_path / "clone", "100.0.0"
+    program = (sys.executable, clone / "images" / "release.py")
+
+    def git(*arguments: str) -> str:
+        return run(["git", "-C", clone, *arguments], COMMAND_S).decode().strip()
+
+    run(["git", "clone", "--quiet", ROOT, clone], COMMAND_S)
+    git("config", "user.name", "Tester")
+    git("config", "user.email", "tester@shop.example")
+    # Right after a release there is no change to release yet.
+    changes = clone / release.CHANGES
+    heading = release.UNRELEASED
+    text = changes.read_text("utf-8").replace(heading, f"{heading}\nA change.\n", 1)
+    changes.write_text(text, "utf-8")
+    git("commit", "--all", "--message", "A change")
+    run([*program, "version", version, "--url", SOURCES], COMMAND_S)
+    run([*program, "files", "--registry", "registry.example/emporium"], COMMAND_S)
+    assert git("describe") == f"v{version}"
+    assert git("status", "--porcelain") == ""
+    with tarfile.open(clone / f"output/release/chart/emporium-{version}.tgz") as files:
+        about = yaml.safe_load(files.extractfile("emporium/Chart.yaml") or b"")
+    assert (about["version"], about["appVersion"]) == (version, version)
+    assert about["sources"] == [SOURCES]

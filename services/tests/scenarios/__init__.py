@@ -1,1 +1,0 @@
-"""The scenarios themselves, tested on a fake store."""

@@ -1,0 +1,116 @@
+"""Frontends over a store in memory."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import pytest
+from flask.testing import FlaskClient
+
+from emporium.contracts.edition import COURSE
+from emporium.editions import find_edition
+from emporium.frontend.api.live import Live
+from emporium.frontend.api.response_cache import ResponseCache
+from emporium.frontend.app import create_app
+from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.monitor.audit import Auditor
+from emporium.frontend.monitor.checks import Checks
+from emporium.frontend.monitor.controls import Controls
+from emporium.frontend.monitor.fault_watch import FaultWatch
+from emporium.frontend.monitor.observer import HEARING_MS, ClusterObserver, NoPeers
+from emporium.frontend.monitor.peers import Peers
+from emporium.frontend.monitor.sales_meter import SalesMeter
+from emporium.frontend.routing.cluster_client import ClusterClient
+from emporium.frontend.routing.copies import Copies, NoCopies
+from emporium.frontend.routing.purchasing import Writer
+from emporium.frontend.routing.reading import Reader
+from emporium.frontend.routing.view import ClusterView
+from emporium.http import web
+from emporium.http.feeds import Feed
+from emporium.http.rates import PurchaseRate
+from emporium.http.request_queue import RequestPermits
+from emporium.ops.clock import ManualClock
+from tests.support.contract import CheckedClient
+from tests.support.fakes import FakeConnections, FakeStore, FakeSupervisor
+
+TOKEN = "an-operators-token"
+ADDRESSES = {
+    "catalog": ("h:8001", "h:8002", "h:8003"),
+    "order": ("h:8011", "h:8012", "h:8013"),
+}
+PATIENT_MS = 30_000.0  # no test that gets its answer waits so long
+in_vain = pytest.mark.parametrize("shop", [500.0], indirect=True, ids=["in vain"])
+"""For tests in which nothing comes before the deadline: a near one."""
+OPERATOR = {"Authorization": f"Bearer {TOKEN}"}
+
+
+@dataclass
+class Frontend:
+    """A frontend's app over a fake connection manager."""
+
+    client: FlaskClient
+    connections: FakeConnections
+    store: FakeStore
+    cluster: ClusterClient
+    live: Live
+    writer: Writer
+    checks: Checks
+    clock: ManualClock  # of the history and the checks
+
+
+def make_frontend(
+    copies: Copies | None = None,
+    *,
+    timeout_ms: float = PATIENT_MS,
+    faults: bool = False,
+    private: bool = False,
+    waiters: int = 4,
+    purchases: int = 0,
+    hosts: frozenset[str] | None = None,
+    response_cache: ResponseCache | None = None,
+    edition: str = "bookstore",
+    dialect: str = COURSE,
+    supervised: bool = False,
+    leader_only: frozenset[str] = frozenset(),
+) -> Frontend:
+    """A frontend that has heard everybody once."""
+    store = FakeStore()
+    connections = FakeConnections(store)
+    cluster = ClusterClient(ClusterView(ADDRESSES, 60_000.0, leader_only=leader_only), connections)
+    permits = RequestPermits(waiters).line()
+    feed = Feed(1)
+    clock = ManualClock()
+    peers = Peers(0, ("h:8000",), 1e9)
+    reader = Reader(cluster, copies or NoCopies(), permits, timeout_ms, 100.0)
+    checks = Checks(reader, Auditor(cluster, clock), clock)
+    observer = ClusterObserver(
+        *(cluster, SalesMeter(clock), peers, NoPeers(), lambda: checks.verdict, clock), caches=1
+    )
+    faults_in_force = FaultWatch(observer.observe, 1e9)
+    connections.on_message(faults_in_force.received)
+    parts = FrontendDependencies(
+        limits=web.Limits(2_048, TOKEN, faults, PurchaseRate(purchases), hosts, private),
+        edition=find_edition(edition, dialect=dialect),
+        cluster=cluster,
+        reader=reader,
+        writer=Writer(cluster, permits, timeout_ms, observer.meter, checks.acknowledged),
+        feed=feed,
+        observer=observer,
+        faults=faults_in_force,
+        controls=Controls(cluster, FakeSupervisor() if supervised else None),
+        checks=checks,
+        about=lambda: {"role": "frontend", "id": 0},
+        caches=("h:8031",),
+        response_cache=response_cache or ResponseCache(),
+    )
+    connections.heartbeat_all()
+    clock.advance(HEARING_MS)
+    live = Live(parts)
+    live.gather()
+    app = create_app(parts)
+    app.config["EDITION"] = edition
+    if dialect == COURSE:  # the others have no document
+        app.test_client_class = CheckedClient
+    return Frontend(
+        *(app.test_client(), connections, store, cluster, live, parts.writer, checks, clock)
+    )

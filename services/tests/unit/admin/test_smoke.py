@@ -1,0 +1,103 @@
+"""The smoke test of an installed store, with documents as a frontend returns them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from emporium.admin import smoke
+
+
+def cluster(**changes: Any) -> dict[str, Any]:
+    """The document of a healthy store of three and three replicas, with changes at catalog-1."""
+    replicas = [
+        {"role": role, "id": number, "healthy": True, "voter": True, "caught_up": True}
+        for role in ("catalog", "order")
+        for number in range(3)
+    ]
+    replicas[1].update(changes)
+    replicas.append({"role": "cache", "id": 0, "healthy": True})
+    return {"replicas": replicas, "leaders": {"catalog": {"id": 0}, "order": {"id": 0}}}
+
+
+def answers(
+    document: dict[str, Any], items: list[dict[str, Any]], shown: str = "/v1/items/7"
+) -> smoke.Get:
+    """The answers of a frontend, which shows its item at the path `shown`."""
+
+    def get(path: str) -> Any:
+        if path == "/v1/cluster":
+            return document
+        if path == "/v1/items":
+            return {"items": items}
+        if path == "/v1/items/7?read=linearizable":
+            return items[0]
+        return {"data": items[0]} if path == shown else {"error": {"code": 404}}
+
+    return get
+
+
+def test_a_healthy_store_has_no_problem() -> None:
+    """Its replicas are voters, caught up and send heartbeats, and an item can be read; a cache has
+    no vote."""
+    assert smoke.find_problems(answers(cluster(), [{"item": "7"}])) == []
+
+
+@pytest.mark.parametrize(
+    ("edition", "path"),
+    [("bookstore", "/lookup/7"), ("stocks", "/stocks/7"), ("toys", "/products/7")],
+)
+def test_the_editions_own_route_has_to_show_the_item(edition: str, path: str) -> None:
+    """An error inside an answer 200 counts, too."""
+    document = cluster() | {"edition": edition}
+    assert smoke.find_problems(answers(document, [{"item": "7"}], path)) == []
+    problems = smoke.find_problems(answers(document, [{"item": "7"}], "/another/7"))
+    assert problems == [f"{path} doesn't show the item"]
+
+
+@pytest.mark.parametrize(
+    ("changes", "problem"),
+    [
+        ({"healthy": False}, "catalog-1 sends no heartbeats"),
+        ({"voter": False}, "catalog-1 isn't a voter"),
+        ({"caught_up": False}, "catalog-1 isn't caught up"),
+    ],
+)
+def test_an_unhealthy_replica_is_named(changes: dict[str, Any], problem: str) -> None:
+    """Each problem is one sentence."""
+    assert smoke.find_problems(answers(cluster(**changes), [{"item": "7"}])) == [problem]
+
+
+def test_a_learner_outside_of_the_voter_set_has_to_be_caught_up() -> None:
+    """After `replicas` was raised its id isn't in the set. A replica that lost its disk has to
+    become a voter again."""
+
+    def outside(role: str, replica: int) -> bool:
+        return (role, replica) == ("catalog", 1)
+
+    items = [{"item": "7"}]
+    assert smoke.find_problems(answers(cluster(voter=False), items), outside) == []
+    problems = smoke.find_problems(answers(cluster(voter=False, caught_up=False), items), outside)
+    assert problems == ["catalog-1 isn't caught up"]
+
+
+def test_a_group_without_a_leader_is_named() -> None:
+    """The group of the orders has no primary."""
+    document = cluster()
+    document["leaders"]["order"] = None
+    assert smoke.find_problems(answers(document, [{"item": "7"}])) == ["order has no primary"]
+
+
+def test_a_store_without_items_isnt_healthy() -> None:
+    """At least one item must be there."""
+    assert smoke.find_problems(answers(cluster(), [])) == ["the store has no item"]
+
+
+def test_a_frontend_that_fails_is_a_problem() -> None:
+    """Refused connections and invalid answers give a sentence, not a traceback."""
+
+    def get(path: str) -> Any:
+        raise ConnectionRefusedError(path)
+
+    assert smoke.wait_until_healthy(get, 0.0) == ["a frontend gives no valid answer: /v1/cluster"]

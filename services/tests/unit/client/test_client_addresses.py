@@ -1,0 +1,109 @@
+"""Forms of a store's address, and which of them use the environment's proxy and .netrc."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from werkzeug import Request, Response
+
+from emporium import Client, Recorded
+from emporium.admin import smoke
+from emporium.client.addresses import direct_request, is_local
+from emporium.ops.config import arguments
+from tests.support.frontend import OPERATOR, TOKEN, Frontend
+from tests.support.gateway import Step, forward, gateway
+from tests.support.repository import package_modules
+
+
+@pytest.fixture(params=["http_proxy", "all_proxy"])
+def proxied(
+    request: pytest.FixtureRequest, shop: Frontend, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> Iterator[list[str]]:
+    """Set a proxy and a .netrc. Yields the Authorization header of each request at the proxy."""
+    seen: list[str] = []
+
+    def proxy(received: Request) -> Response:
+        seen.append(received.headers.get("Authorization", ""))
+        return forward(shop)(received)
+
+    (tmp_path / "netrc").write_text("default login a password b\n")
+    monkeypatch.setenv("NETRC", str(tmp_path / "netrc"))
+    for name in ("no_proxy", "NO_PROXY", "http_proxy", "HTTP_PROXY"):
+        monkeypatch.delenv(name, raising=False)
+    with gateway(proxy) as address:
+        monkeypatch.setenv(request.param, f"http://{address}")
+        yield seen
+
+
+def test_a_local_store_is_reached_directly(shop: Frontend, proxied: list[str]) -> None:
+    """The token arrives, and the proxy sees nothing."""
+    with gateway(forward(shop)) as address, Client(address, token=TOKEN) as client:
+        assert client.orders() == []
+        assert smoke.getter(f"http://{address}")("/v1/items")["items"]
+        assert direct_request("GET", f"http://{address}/v1/orders", headers=OPERATOR, timeout=30).ok
+    assert proxied == []
+
+
+def test_a_remote_store_is_reached_through_the_proxy(proxied: list[str]) -> None:
+    """The login in .netrc applies only without a token."""
+    for token in (TOKEN, ""):
+        with Client("http://shop.invalid", token=token) as client:
+            client.lookup("1")
+    assert proxied == [f"Bearer {TOKEN}", "Basic YTpi"]
+
+
+def test_redirects_keep_the_token_on_the_same_host(shop: Frontend, proxied: list[str]) -> None:
+    """Neither .netrc nor the proxy comes back in, and another host does not get the token."""
+
+    def moved(status: int, base: str = "") -> Step:
+        return lambda request: Response("", status, {"Location": base + request.full_path})
+
+    steps = (moved(308), forward(shop), moved(301), forward(shop), moved(302, "http://a.invalid"))
+    with gateway(*steps) as address, Client(address, token=TOKEN, deadline_s=0) as client:
+        assert isinstance(client.buy("1"), Recorded)
+        assert client.get("/v1/orders")["watermark"] == 1
+        assert client.get("/v1/orders")["status"] == 401
+    assert proxied == ["Basic YTpi"]
+
+
+def test_local_addresses(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A custom cluster domain is recognized inside a pod only."""
+    monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
+    local = ["LOCALHOST.", "a.localhost", "127.1.2.3", "[::1]", "[::ffff:127.0.0.1]", "a.b.svc"]
+    remote = ["localhost.example", "127.0.0.1.example", "192.0.2.1", "a.b.svc.example"]
+    assert [host for host in local + remote if is_local(f"http://{host}:8000")] == local
+    monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "set")
+    assert is_local("http://a.b.svc.example")
+
+
+def test_no_module_sends_requests_with_the_default_environment() -> None:
+    """Use `addresses.direct_request` or `Client`."""
+    verbs = ("get", "head", "post", "put", "patch", "delete", "request", "Session")
+    names = {"urllib.request.urlopen", *(f"requests.{verb}" for verb in verbs)}
+    users = {each.name for each in package_modules() for call in each.calls() if call.name in names}
+    assert users == {"emporium.client.addresses", "emporium.client.http_session"}
+
+
+@pytest.mark.parametrize("host", ["127.0.0.1", "[::1]"])
+def test_a_store_under_a_sub_path(shop: Frontend, host: str) -> None:
+    """The command line takes the same addresses as the client."""
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError:
+        if ":" in host:
+            pytest.skip("this machine has no IPv6 loopback")
+    with (
+        gateway(forward(shop, "/shop"), host=host) as address,
+        Client(arguments.frontends(f"{address}/shop/")) as client,
+    ):
+        assert isinstance(client.purchase(client.buy("1").request_id), Recorded)
+
+
+@pytest.mark.parametrize("address", ["", "a b", "::1:8000", "[::1", "a:99999", "ftp://a", "a/?b"])
+def test_an_invalid_address_is_rejected_at_once(address: str) -> None:
+    """Otherwise each call would fail only at its deadline."""
+    with pytest.raises(ValueError, match="HOST:PORT"):
+        Client(address)

@@ -1,0 +1,96 @@
+"""`deadline_s` bounds a whole call. Without it, these servers would hold a call indefinitely."""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+import socket
+import threading
+
+import pytest
+from werkzeug import Request, Response
+
+from emporium import Client, NoAnswerError, Recorded, Unknown
+from emporium.client import frontends
+from tests.support.frontend import Frontend
+from tests.support.gateway import forward, gateway, respond
+from tests.support.waiting import eventually
+
+HOUR_S = 3600
+pytestmark = pytest.mark.timeout(60)
+
+
+def test_a_silent_frontend_costs_one_deadline(shop: Frontend) -> None:
+    """The next call starts at the next frontend."""
+    with socket.create_server(("127.0.0.1", 0)) as silent, gateway(forward(shop)) as good:
+        addresses = [f"127.0.0.1:{silent.getsockname()[1]}", good]
+        with Client(addresses, answer_timeout_s=HOUR_S) as client:
+            assert isinstance(client.buy("1", deadline_s=0.2), Unknown)
+            assert isinstance(client.buy("1"), Recorded)
+
+
+@pytest.mark.parametrize("start", [b"X-Slow: ", b"Content-Length: 99999\r\n\r\n", b"\r\n"])
+def test_a_trickling_response_is_abandoned(start: bytes) -> None:
+    """In the headers or in the body; its connection is closed."""
+
+    def trickle() -> None:
+        with server.accept()[0] as connection, contextlib.suppress(OSError):
+            connection.sendall(b"HTTP/1.1 200 OK\r\n" + start)
+            while not threading.Event().wait(0.02):
+                connection.sendall(b"x")
+
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        thread = threading.Thread(target=trickle, daemon=True)
+        thread.start()
+        with Client(f"127.0.0.1:{server.getsockname()[1]}", answer_timeout_s=HOUR_S) as client:
+            with pytest.raises(NoAnswerError):
+                client.lookup("1", deadline_s=0.2)
+            eventually(lambda: not thread.is_alive(), "the connection is closed")
+
+
+def test_a_hanging_name_lookup_is_abandoned(monkeypatch: pytest.MonkeyPatch) -> None:
+    """No socket timeout covers it."""
+    released = threading.Event()
+    with gateway(respond(502)) as address, Client(address, answer_timeout_s=HOUR_S) as client:
+        monkeypatch.setattr(socket, "getaddrinfo", lambda *_: released.wait() and [])
+        assert isinstance(client.buy("1", deadline_s=0.2), Unknown)
+        released.set()
+
+
+def test_the_deadline_ends_a_back_off(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Whatever Retry-After asks for."""
+    monkeypatch.setattr(frontends, "MAX_RETRY_AFTER_S", HOUR_S)
+    busy = Response("", 503, {"Retry-After": str(HOUR_S)})
+    with gateway(lambda _: busy) as address, Client(address) as client:
+        assert isinstance(client.buy("1", deadline_s=0.2), Unknown)
+
+
+def test_all_pages_share_the_deadline() -> None:
+    """Each page of this endless list is quick."""
+    numbers = itertools.count(1)
+
+    def page(request: Request) -> Response:
+        return respond(200, {"items": [], "next": str(next(numbers))})(request)
+
+    with (
+        gateway(page) as address,
+        Client(address, deadline_s=0.2) as client,
+        pytest.raises(NoAnswerError),
+    ):
+        client.items()
+
+
+def test_default_limits_grow_for_a_slow_store(
+    shop: Frontend, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The purchase takes longer than both the attempt timeout and the retry period."""
+    monkeypatch.setattr(frontends, "ANSWER_TIMEOUT_S", 3.0)
+
+    def slow(request: Request) -> Response:
+        if request.path == "/v1/cluster":
+            return respond(200, {"request_timeout_ms": 50_000})(request)
+        threading.Event().wait(3.2)
+        return forward(shop)(request)
+
+    with gateway(slow) as address, Client(address, retry_s=3.0) as client:
+        assert isinstance(client.buy("1"), Recorded)

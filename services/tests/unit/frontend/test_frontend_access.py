@@ -1,0 +1,37 @@
+"""Whom a frontend serves: private orders, the purchase rate, and while it is being stopped."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.support.frontend import OPERATOR, Frontend, make_frontend
+
+
+def buy(shop: Frontend, key: str) -> int:
+    """The status of a purchase."""
+    body, headers = {"item": "1", "quantity": 1}, {"Idempotency-Key": key * 16}
+    return shop.client.post("/v1/orders", json=body, headers=headers).status_code
+
+
+@pytest.mark.parametrize("path", ["/v1/audit", "/v1/ledger"])
+def test_private_orders_hide_the_sales(path: str) -> None:
+    """Only an operator sees them."""
+    client = make_frontend(private=True).client
+    assert client.get(path).status_code == 401
+    assert client.get(path, headers=OPERATOR).status_code == 200
+
+
+def test_a_frontend_sells_nothing_after_it_acknowledges_its_own_pause() -> None:
+    """The signal follows the response; when that call returns, the frontend has been resumed."""
+    shop = make_frontend(supervised=True)
+    fault = {"action": "pause", "target": "frontend-0"}
+    with shop.client.post("/v1/cluster/faults", json=fault, headers=OPERATOR) as response:
+        assert response.get_json()["done"] is False
+        assert buy(shop, "a") == 503
+    assert buy(shop, "a") == 201
+
+
+def test_retries_do_not_use_up_the_purchase_rate() -> None:
+    """They are served above the rate, too; a rejected key earns no free retry."""
+    shop = make_frontend(purchases=2)
+    assert [buy(shop, key) for key in "aaabcca"] == [201, 200, 200, 201, 429, 429, 200]

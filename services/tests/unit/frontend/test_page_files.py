@@ -1,0 +1,42 @@
+"""The page and its files as the frontend serves them; `tests/page` runs them in a browser."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from emporium.frontend.ui import page_files
+from tests.support.frontend import Frontend
+
+
+def test_the_page_needs_nothing_from_elsewhere(shop: Frontend) -> None:
+    """Every script and style is a file of this frontend; the policy allows nothing else."""
+    answer = shop.client.get("/")
+    text = answer.get_data(as_text=True)
+    assert answer.content_type == "text/html; charset=utf-8"
+    assert not re.search(r"https?://|<style|<script>|<[^>]*\s(?:on\w+|style)=", text)
+    policy = answer.headers["Content-Security-Policy"]
+    assert "default-src 'none'; script-src 'self'; style-src 'self'" in policy
+    assert "unsafe" not in policy
+    files = re.findall(r'(?:src|href)="(page/[^"]+)"', text)
+    kinds = {shop.client.get(file).content_type.partition(";")[0] for file in files}
+    assert {"text/javascript", "text/css"} <= kinds
+    scripts = {f"page/{name}" for name in page_files.read_files() if name.endswith(".js")}
+    assert scripts <= {*files}  # the browser asks for all of them at once
+
+
+def test_a_file_of_the_page_comes_once(shop: Frontend) -> None:
+    """Its strong tag saves the second answer."""
+    first = shop.client.get("/page/main.js")
+    tag = first.headers["ETag"]
+    again = shop.client.get("/page/main.js", headers={"If-None-Match": tag})
+    assert (again.status_code, again.data) == (304, b"")
+    assert not tag.startswith("W/")
+    assert shop.client.get("/page/main.js", headers={"If-None-Match": '"x"'}).data == first.data
+
+
+@pytest.mark.parametrize("file", ["", "none.js", "../app.py", "%2e%2e/app.py", "/etc/passwd"])
+def test_only_files_of_the_page_are_served(shop: Frontend, file: str) -> None:
+    """Others are unknown."""
+    assert shop.client.get(f"/page/{file}").status_code == 404

@@ -1,0 +1,189 @@
+"""What one frontend measures, and what all of them together know of the store's sales."""
+
+from __future__ import annotations
+
+import contextlib
+
+import pytest
+
+from emporium.contracts.frontend_reports import SalesSecond
+from emporium.frontend.monitor.latencies import bucket_of, percentile
+from emporium.frontend.monitor.sales_meter import DENSE_MS, FAILED_MS, KEPT_SECONDS, SalesMeter
+from emporium.frontend.monitor.sales_record import Gap, SalesRecord
+from emporium.ops.clock import ManualClock
+from emporium.ops.errors import BadRequest, NotServing, OutcomeUnknown
+
+T = 1_700_000_000_000  # the manual clock's first time: the beginning of a second
+
+
+def buy(
+    meter: SalesMeter, clock: ManualClock, took_ms: float, error: Exception | None = None
+) -> None:
+    """A purchase that takes so long, and perhaps fails."""
+    with contextlib.suppress(NotServing, BadRequest), meter.purchase():
+        clock.advance(took_ms)
+        if error is not None:
+            raise error
+
+
+def test_a_second_has_its_purchases_and_their_latencies() -> None:
+    """Counted once it is over."""
+    clock = ManualClock()
+    meter = SalesMeter(clock)
+    for took in (10, 10, 80):
+        buy(meter, clock, took)
+    with meter.purchase() as timer:
+        timer.refused = "out_of_stock"
+    buy(meter, clock, 1, NotServing("down"))
+    buy(meter, clock, 1, BadRequest("item", "no item"))
+    meter.read()
+    assert meter.seconds() == ()
+    clock.advance(1_000)
+    (second,) = meter.seconds()
+    assert (second.at, second.purchases, second.refused, second.unknown) == (T, 3, 1, 1)
+    assert second.reads == 1
+    assert percentile(dict(second.latencies), 0.99) == pytest.approx(80, rel=0.1)
+
+
+def test_every_outcome_of_a_purchase_is_counted_with_its_reason() -> None:
+    """A request that was malformed says nothing about the store."""
+    clock, found = ManualClock(), list[tuple[str, str, float]]()
+    meter = SalesMeter(clock, lambda *each: found.append(each))
+    buy(meter, clock, 20)
+    buy(meter, clock, 2_000, NotServing("down"))
+    buy(meter, clock, 1, BadRequest("item", "no item"))
+    with pytest.raises(OutcomeUnknown):
+        buy(meter, clock, 5_000, OutcomeUnknown("id"))
+    with meter.purchase() as timer:
+        timer.refused = "out_of_stock"
+    with meter.purchase() as timer:
+        timer.repeated = True
+    assert found == [
+        *(("recorded", "", 0.02), ("failed", "not-serving", 2.0)),
+        *(("unknown", "outcome-unknown", 5.0), ("refused", "out_of_stock", 0.0)),
+        ("repeated", "", 0.0),
+    ]
+
+
+def test_reports_repeat_a_few_seconds_and_no_more() -> None:
+    """So a lost report loses nothing, and memory is bounded."""
+    clock = ManualClock()
+    meter = SalesMeter(clock)
+    for _ in range(100):
+        buy(meter, clock, 500)
+    assert len(meter.seconds()) <= KEPT_SECONDS
+
+
+def store(*meters: SalesMeter) -> SalesRecord:
+    """A record that has closed every second of these frontends."""
+    record = SalesRecord()
+    for number, meter in enumerate(meters):
+        record.add(number, meter.seconds())
+    record.close(T + 1_000)
+    record.close(T + 10_000)
+    return record
+
+
+def test_a_gap_is_exact_though_few_decisions_are_reported() -> None:
+    """Ten thousand decisions a second would be too many to send."""
+    clock = ManualClock()
+    meter = SalesMeter(clock)
+    for _ in range(100):
+        buy(meter, clock, 3)
+    buy(meter, clock, 472)
+    for _ in range(20):
+        buy(meter, clock, 3)
+    clock.advance(1_000)
+    decided = [moment for second in meter.seconds() for moment in second.decided]
+    assert len(decided) < 2 * 1_000 / DENSE_MS
+    assert list(store(meter).gaps) == [Gap(T + 300, T + 772)]
+
+
+def test_nobody_asks_is_no_gap() -> None:
+    """A shop without customers isn't broken."""
+    clock = ManualClock()
+    meter = SalesMeter(clock)
+    buy(meter, clock, 3)
+    clock.advance(900)
+    buy(meter, clock, 3)
+    clock.advance(1_000)
+    assert list(store(meter).gaps) == []
+
+
+def test_who_can_buy_at_another_frontend_ends_the_gap() -> None:
+    """The store sells as long as one frontend does."""
+    first, second = ManualClock(), ManualClock()
+    stuck, sells = SalesMeter(first), SalesMeter(second)
+    buy(stuck, first, 3)
+    buy(stuck, first, 600)
+    for _ in range(10):
+        buy(sells, second, 70)
+    first.advance(1_000)
+    second.advance(1_000)
+    assert len(store(stuck).gaps) == 1
+    assert list(store(stuck, sells).gaps) == []
+
+
+def test_failed_purchases_belong_to_the_gap_that_they_suffer() -> None:
+    """The customer has tried since the first of them."""
+    clock = ManualClock()
+    meter = SalesMeter(clock)
+    buy(meter, clock, 3)
+    clock.advance(97)
+    for _ in range(3):
+        buy(meter, clock, 100, NotServing("down"))
+    assert meter.waiting_since() == T + 100
+    buy(meter, clock, 10)
+    assert meter.waiting_since() == 0
+    clock.advance(1_000)
+    assert list(store(meter).gaps) == [Gap(T + 100, T + 410)]
+
+
+def test_an_old_failure_says_nothing_about_now() -> None:
+    """Nobody has tried since. While somebody tries again and again, it counts."""
+    clock = ManualClock()
+    meter = SalesMeter(clock)
+    for _ in range(3):
+        buy(meter, clock, 6_000, NotServing("down"))
+        clock.advance(FAILED_MS)
+    assert meter.waiting_since() == T
+    clock.advance(1)
+    assert meter.waiting_since() == 0
+    began = clock.stamp_ms()
+    buy(meter, clock, 20)
+    clock.advance(1_000)
+    assert meter.seconds()[-1].decided == ((began + 20, began),)
+
+
+def test_every_second_is_closed_once_and_late_reports_change_none() -> None:
+    """All frontends close the same figures."""
+    record = SalesRecord()
+    record.close(T + 10_000)
+    late = SalesSecond(T + 7_000, 5, 0, 0, 0, (), ())
+    record.add(1, [late])
+    assert [second.at for second in record.seconds] == [T + 7_000]
+    closed, _ = record.close(T + 12_000)
+    assert [(second.at, second.purchases) for second in closed] == [(T + 8_000, 0), (T + 9_000, 0)]
+
+
+@pytest.mark.parametrize("took", [0.0, 0.1, 1.0, 250.0, 1e9])
+def test_buckets_are_a_tenth_wide(took: float) -> None:
+    """And bounded at both ends."""
+    shown = percentile({bucket_of(took): 1}, 0.5)
+    assert shown is not None
+    assert took <= 0.1 or took > 1e5 or took <= shown <= 1.11 * took
+    assert percentile({}, 0.5) is None
+
+
+def test_a_long_gap_is_one_though_its_purchases_were_slow() -> None:
+    """They waited for its end."""
+    clock = ManualClock()
+    meter, record = SalesMeter(clock), SalesRecord()
+    record.close(T)
+    buy(meter, clock, 3)
+    for took in (2_500, 1_900):
+        buy(meter, clock, took)
+        clock.advance(1_000)
+        record.add(0, meter.seconds())
+        record.close(clock.stamp_ms() + 1_500)
+    assert [gap.end - gap.start for gap in record.gaps] == [2_500, 1_900]

@@ -1,0 +1,65 @@
+"""The span of a request to the public port has the names that viewers of traces know."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from opentelemetry.sdk.trace import ReadableSpan, TracerProvider
+from opentelemetry.sdk.trace.export import SimpleSpanProcessor
+from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
+from opentelemetry.trace import StatusCode
+from werkzeug.test import EnvironBuilder, run_wsgi_app
+
+from emporium.http.request_spans import ROUTE, RequestSpans
+from emporium.ops.telemetry.tracing import Tracer
+
+
+def span_of(method: str, path: str, status: str, route: str = "") -> ReadableSpan:
+    """The span of a request that an app answers so."""
+    ended, provider = InMemorySpanExporter(), TracerProvider()
+    provider.add_span_processor(SimpleSpanProcessor(ended))
+
+    def app(environ: dict[str, Any], start_response: Any) -> list[bytes]:
+        if route:
+            environ[ROUTE] = route
+        start_response(status, [])
+        return []
+
+    environ = EnvironBuilder(path, method=method).get_environ()
+    run_wsgi_app(RequestSpans(app, Tracer(provider)), environ)
+    (span,) = ended.get_finished_spans()
+    return span
+
+
+def test_a_request_has_its_route_in_the_name_and_its_path_beside() -> None:
+    """A few names for all items; an answer that refuses isn't an error of the server."""
+    span = span_of("GET", "/v1/items/caf%C3%A9+1", "404 Not Found", "/v1/items/<item>")
+    assert span.name == "GET /v1/items/<item>"
+    assert span.attributes == {
+        "http.request.method": "GET",
+        "http.response.status_code": 404,
+        "http.route": "/v1/items/<item>",
+        "url.path": "/v1/items/caf%C3%A9+1",
+        "url.scheme": "http",
+    }
+    assert span.status.status_code is StatusCode.UNSET
+
+
+@pytest.mark.parametrize(("method", "name"), [("GET", "GET"), ("BREW", "HTTP")])
+def test_a_stranger_request_makes_no_name(method: str, name: str) -> None:
+    """Neither a path without a route nor an unknown method."""
+    span = span_of(method, "/nowhere", "404 Not Found")
+    assert span.name == name
+    assert span.attributes is not None
+    assert "http.route" not in span.attributes
+    original = span.attributes.get("http.request.method_original", method)
+    assert (original, "http.request.method_original" in span.attributes) == (method, name == "HTTP")
+
+
+def test_a_server_error_is_marked() -> None:
+    """So that viewers show the trace in red."""
+    span = span_of("POST", "/v1/orders", "503 Service Unavailable", "/v1/orders")
+    assert span.status.status_code is StatusCode.ERROR
+    assert span.attributes is not None
+    assert span.attributes["error.type"] == "503"

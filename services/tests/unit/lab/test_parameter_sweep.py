@@ -1,0 +1,156 @@
+"""The texts and plots of `emporium sweep`, from invented figures."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from emporium.admin.findings import Finding
+from emporium.cli.console import Console
+from emporium.cli.main import build_parser
+from emporium.cli.parameter_sweep import run_parameter_sweep
+from emporium.lab.bench.parameter_sweep import (
+    MeasuredPoint,
+    ParameterSweep,
+    ParameterSweepResult,
+    ReplicaKill,
+    measure,
+)
+from emporium.lab.report.customers import LOOKUP, PURCHASE, CustomerReport, CustomerRequest
+from emporium.lab.report.parameter_sweep import answers, csv_rows, document, draw
+from emporium.lab.workload import customers
+from emporium.lab.workload.customers import CustomerSettings
+from emporium.local.errors import CommandLineError
+
+NOTICED, SAME = 1, 2
+
+
+def report(lookup_ms: float, *noticed: str) -> CustomerReport:
+    """A lookup and a purchase; the latter failed when something was noticed."""
+    lookup = CustomerRequest(0, LOOKUP, 0.0, lookup_ms, 200, (), cached=lookup_ms < 3)
+    status = 0 if noticed else 200
+    purchase = CustomerRequest(0, PURCHASE, 1.5, 40.0, status, noticed)
+    orders = 0 if noticed else 1
+    return CustomerReport([lookup, purchase], orders, orders, seconds=2.0)
+
+
+@pytest.fixture
+def result() -> ParameterSweepResult:
+    """Two probabilities with and without a cache, and one kill."""
+    points = [
+        MeasuredPoint(cache, p, report(ms))
+        for p, times in ((0.0, (1.0, 4.0)), (0.8, (3.0, 4.0)))
+        for cache, ms in zip(("frontend", "off"), times, strict=True)
+    ]
+    equal = Finding("replicas equal", passed=True, detail="3 replicas with 7 orders each")
+    return ParameterSweepResult(
+        ParameterSweep("toys", "", CustomerSettings(clients=5, tries=1)),
+        {"cores": "2"},
+        points,
+        [ReplicaKill("order-2", led=True, killed_s=0.5, healthy_s=1.0)],
+        report(2.0),
+        {"frontend": equal},
+    )
+
+
+def test_the_seeds_questions_are_answered_from_the_figures(result: ParameterSweepResult) -> None:
+    """Yes and no come from the results, with their numbers."""
+    caching, noticed, same = answers(result).values()
+    assert caching.startswith(
+        "It helps: with cache mode frontend lookups take 50% less time, 2.0 ms in place of 4.0 ms."
+        " By the probability of a trade, with the share of lookups that a copy answered: 75% less"
+        " at p = 0% (100%), 25% less at p = 80% (0%). A copy answered in 1.0 ms, the catalog in 3.0"
+        " ms."
+    )
+    assert noticed.startswith("No. 1 kill of order replicas, 1 of them of the leader; 2 requests")
+    assert same == "Yes: 3 replicas with 7 orders each (cache frontend)."
+    assert result.good
+
+
+def test_a_cache_may_cost_more_than_it_saves(result: ParameterSweepResult) -> None:
+    """The answer says so, and that a small difference is none."""
+    plain = [point for point in result.points if point.cache == "off"]
+    for own_ms, words in ((6.0, "It doesn't help"), (4.1, "Hardly")):
+        own = [MeasuredPoint("frontend", point.p, report(own_ms)) for point in plain]
+        caching = answers(replace(result, points=[*own, *plain]))["How much does caching help?"]
+        assert caching.startswith(f"{words}: with cache mode frontend")
+
+
+def test_few_lookups_with_mixed_times_tell_nothing(result: ParameterSweepResult) -> None:
+    """A mean that one slow lookup makes is no answer about caches."""
+    times = {"frontend": (4.0, 20.0), "off": (5.0, 7.0)}
+    points = [
+        MeasuredPoint(cache, p, report(ms))
+        for cache, column in times.items()
+        for p, ms in zip((0.0, 0.8), column, strict=True)
+    ]
+    caching = answers(replace(result, points=points))["How much does caching help?"]
+    assert caching.startswith("Too few lookups to tell: with cache mode frontend")
+
+
+def test_a_noticed_failure_and_unequal_replicas_are_no_good_result(
+    result: ParameterSweepResult,
+) -> None:
+    """Each of them alone spoils it."""
+    different = replace(result.replicas["frontend"], passed=False, detail="digest: a, b")
+    unequal = replace(result, replicas={"frontend": different})
+    assert list(answers(unequal).values())[SAME] == "NO: digest: a, b (cache frontend)."
+    noticing = replace(result, during_kills=report(2.0, "503"))
+    assert list(answers(noticing).values())[NOTICED].startswith("Yes: 1 x 503. 1 kill")
+    assert not unequal.good and not noticing.good
+
+
+def test_the_files_have_every_setting(result: ParameterSweepResult, tmp_path: Path) -> None:
+    """The text is narrow outside of tables, and names plots that exist."""
+    text = document(result)
+    assert "| lookup, cache off | 4.0 | 4.0 |" in text
+    assert all(len(line) <= 100 for line in text.splitlines() if not line.startswith("|"))
+    assert ["off", "0.8", "lookup", "1", "0", *["4.00"] * 5] in list(csv_rows(result))
+    pytest.importorskip("matplotlib")
+    first = {path.name: path.read_bytes() for path in draw(result, tmp_path / "a")}
+    assert first == {path.name: path.read_bytes() for path in draw(result, tmp_path / "b")}
+    assert {name for name in first if name.endswith(".svg")} == {
+        *("toys-latency.svg", "toys-kills.svg"),
+    }
+    assert all(f"(images/{name})" in text for name in first if name.endswith(".svg"))
+
+
+def test_without_plots_the_text_names_none(result: ParameterSweepResult) -> None:
+    """Neither a file nor its dots."""
+    text = document(result, plots=False)
+    assert "images/" not in text and "A dot" not in text
+    assert "\n\n\n" not in text
+
+
+@pytest.mark.parametrize("iterations", [1, 5, 15, 200])
+def test_each_client_looks_up_as_often_as_asked(
+    iterations: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """In all turns together; a turn of none would never end."""
+    turns: list[int] = []
+
+    def run(_urls: object, visits: CustomerSettings) -> CustomerReport:
+        turns.append(visits.iterations)
+        return report(1.0)
+
+    monkeypatch.setattr(customers, "run", run)
+    visits = CustomerSettings(iterations=iterations)
+    measure(
+        ParameterSweep("toys", "", visits, (0.5,), frontends=("a",), kill="none"),
+        lambda _text: None,
+    )
+    assert sum(turns) == iterations
+    assert min(turns) > 0
+
+
+@pytest.mark.parametrize(
+    "words",
+    [["--kill", "leader"], ["--cache", "off"], ["--mode", "order=raft"], ["--store-delay-ms", "9"]],
+)
+def test_a_running_store_keeps_its_processes_and_its_cache(words: list[str]) -> None:
+    """The command refuses what it can't do there."""
+    arguments = build_parser().parse_args(["sweep", "--frontends", "127.0.0.1:9", *words])
+    with pytest.raises(CommandLineError, match="need fresh stores"):
+        run_parameter_sweep(arguments, Console())

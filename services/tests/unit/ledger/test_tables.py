@@ -1,0 +1,155 @@
+"""The files that people compare: what is in them, and when they are written."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from emporium.catalog.service import CatalogService
+from emporium.contracts.catalog_requests import Sale
+from emporium.contracts.csv_table import Table
+from emporium.contracts.edition import Edition
+from emporium.contracts.order_requests import OrderPage, OrdersSince
+from emporium.editions import find_edition
+from emporium.ledger.tables import order_lines
+from emporium.node import table_writer
+from emporium.node.table_writer import PAGES, TableWriter
+from emporium.ops.errors import NotServing
+from tests.support.catalog_data import open_catalog, take
+from tests.support.fake_context import Replica
+
+HEADER = "order_no,name,quantity,price\n"
+PAGE = 2
+
+
+class Catalog:
+    """Asks the service of a catalog."""
+
+    def __init__(self) -> None:
+        self.state = open_catalog()
+        self.replica = Replica(self.state, CatalogService(self.state))
+
+    def ask(self, payload: object, _timeout_ms: float) -> tuple[object, dict[str, float]]:
+        """The reply, without an activity."""
+        self.replica.ask(payload)
+        assert not self.replica.context.activity
+        return self.replica.context.take_said()[0].payload, {}
+
+
+class Orders:
+    """Answers as an order replica, two orders a page. It serves when `serving`."""
+
+    def __init__(self, count: int) -> None:
+        self.count = count
+        self.serving = True
+        self.asked: list[int] = []
+
+    def ask(self, payload: object, _timeout_ms: float) -> tuple[object, dict[str, float]]:
+        """One page."""
+        assert isinstance(payload, OrdersSince)
+        if not self.serving:
+            raise NotServing("not yet")
+        self.asked.append(payload.after)
+        last = min(payload.after + PAGE, self.count)
+        return OrderPage(tuple(map(sale, range(payload.after + 1, last + 1))), self.count), {}
+
+
+def sale(number: int) -> Sale:
+    """An order."""
+    return Sale(number, f"r{number}", "Tux", 2, "buy", 2_599, 1, "")
+
+
+def rows(count: int) -> str:
+    """The file with so many orders."""
+    return HEADER + "".join(f"{number},Tux,2,25.99\n" for number in range(1, count + 1))
+
+
+def edition() -> Edition:
+    """Any."""
+    return find_edition("bookstore")
+
+
+def test_the_items_are_written_as_they_are_applied(tmp_path: Path) -> None:
+    """The file changes with the stock."""
+    catalog = Catalog()
+    writer = TableWriter(catalog, "catalog", 1, edition(), tmp_path)
+    writer.tick()
+    file = tmp_path / "catalog1" / "catalog.csv"
+    assert file.read_text() == "name,price,stock\n1,10.00,3\n2,20.50,5\n3,0.05,0\n"
+    before = file.stat().st_ino
+    writer.tick()
+    assert file.stat().st_ino == before  # nothing has changed
+    catalog.state.apply(3, take("r1", "2", 2))
+    writer.tick()
+    assert "2,20.50,3\n" in file.read_text()
+
+
+def test_a_new_store_has_a_header_and_then_all_orders(tmp_path: Path) -> None:
+    """Only new orders are asked for; what an earlier process left isn't read."""
+    orders = Orders(5)
+    orders.serving = False
+    writer = TableWriter(orders, "order", 0, edition(), tmp_path)
+    writer.tick()
+    file = tmp_path / "order0" / "orders.csv"
+    assert file.read_text() == HEADER
+    orders.serving = True
+    writer.tick()
+    assert file.read_text() == rows(5)
+    orders.count, orders.asked = 6, []
+    writer.tick()
+    assert (file.read_text(), orders.asked) == (rows(6), [5, 6])
+    file.write_text("somebody's own")
+    TableWriter(orders, "order", 0, edition(), tmp_path).tick()
+    assert file.read_text() == rows(6)
+
+
+def test_a_long_list_appears_when_it_is_whole(tmp_path: Path) -> None:
+    """A replica with many orders reads them in several goes."""
+    orders = Orders(PAGE * PAGES + 1)
+    writer = TableWriter(orders, "order", 0, edition(), tmp_path)
+    writer.tick()
+    file = tmp_path / "order0" / "orders.csv"
+    assert file.read_text() == HEADER
+    writer.tick()
+    assert file.read_text() == rows(orders.count)
+
+
+def test_of_very_many_orders_the_file_has_the_newest(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It is the same at a replica that was restarted, and at one that wasn't."""
+    monkeypatch.setattr(table_writer, "NEWEST_ORDERS", 4)
+    orders = Orders(11)
+    writer = TableWriter(orders, "order", 0, edition(), tmp_path)
+    for count, first in ((11, 5), (12, 9), (15, 9), (16, 13)):
+        orders.count = count
+        writer.tick()
+        TableWriter(orders, "order", 1, edition(), tmp_path).tick()
+        expected = HEADER + rows(count).removeprefix(rows(first - 1))
+        files = [tmp_path / f"order{number}" / "orders.csv" for number in range(2)]
+        assert [file.read_text() for file in files] == [expected] * 2
+
+
+def test_a_write_that_fails_is_made_good(tmp_path: Path) -> None:
+    """No order is missing or there twice."""
+    orders = Orders(3)
+    writer = TableWriter(orders, "order", 0, edition(), tmp_path)
+    writer.tick()
+    hidden = tmp_path / "order0" / ".orders.csv"
+    hidden.unlink()
+    hidden.mkdir()
+    orders.count = 4
+    writer.tick()
+    file = tmp_path / "order0" / "orders.csv"
+    assert file.read_text() == rows(3)
+    hidden.rmdir()
+    writer.tick()
+    assert file.read_text() == rows(4)
+
+
+def test_a_name_with_a_comma_is_one_field() -> None:
+    """An edition chooses the columns."""
+    table = Table("orders.csv", ("type", "name"))
+    order = Sale(1, "r1", "Lego, red", 1, "sell", 1, 1, "")
+    assert order_lines(table, [order]) == 'sell,"Lego, red"\n'

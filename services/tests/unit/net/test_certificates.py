@@ -1,0 +1,111 @@
+"""TLS of the internal port: who is let in with which certificate, and how it is replaced."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from emporium.net.frames import Peer
+from emporium.net.streams import Credentials, credentials_of
+from emporium.replication.messages import Renew
+from tests.support.certificates import Authority, needs_openssl
+from tests.support.loopback import SECRET, dialling, listening
+from tests.support.waiting import eventually, never
+
+RENEW = Renew("frontend-0-a", "", 1.0)
+
+pytestmark = needs_openssl
+
+
+@pytest.fixture(name="authority")
+def the_authority(tmp_path: Path) -> Authority:
+    """The store's own."""
+    return Authority(tmp_path / "authority")
+
+
+def credentials(authority: Authority, *uris: str) -> Credentials:
+    """The store's secret, and a certificate with these URIs."""
+    return credentials_of([SECRET], authority.files("-".join(uris).replace(":", "-"), *uris))
+
+
+def test_streams_run_over_tls(authority: Authority) -> None:
+    """Both sides show certificates of the one authority; a plain connector gets nowhere."""
+    catalog = credentials(authority, "emporium:catalog-0")
+    frontend = credentials(authority, "emporium:frontend")
+    echo: list[object] = []
+    with listening(catalog, handle=lambda stream, record: stream.send(record)) as listener:
+        with dialling(listener.server.port, frontend) as connections:
+            connections.on_message(lambda _role, _replica, record: echo.append(record))
+            eventually(lambda: connections.send("catalog", 0, RENEW), "a stream")
+            large = Renew("x" * 3_000_000, "", 2.0)  # more than one write takes
+            connections.send("catalog", 0, large)
+            eventually(lambda: echo == [RENEW, large], "both, in order")
+        with dialling(listener.server.port) as plain:
+            never(lambda: plain.connected("catalog", 0), "a plain stream", for_s=0.2)
+
+
+@pytest.mark.parametrize(
+    ("uris", "own"),
+    [
+        (("emporium:frontend",), Peer("catalog", 1)),
+        (("emporium:catalog-2",), Peer("catalog", 1)),
+        ((), Peer("frontend", 0)),
+    ],
+)
+def test_a_peer_is_who_its_certificate_names(
+    authority: Authority, uris: tuple[str, ...], own: Peer, caplog: pytest.LogCaptureFixture
+) -> None:
+    """The secret alone makes nobody a replica of the catalog, and the connector's log says why."""
+    with (
+        listening(credentials(authority, "emporium:catalog")) as listener,
+        dialling(listener.server.port, credentials(authority, *uris), own) as connections,
+    ):
+        reason = f"the certificate is for {', '.join(uris) or 'no role'}, not for emporium:{own}"
+        eventually(lambda: f"rejected: {reason}" in caplog.text, "a line")
+        assert not connections.connected("catalog", 0)
+        assert listener.changes == []
+
+
+def test_a_frontend_cannot_answer_in_place_of_the_catalog(
+    authority: Authority, caplog: pytest.LogCaptureFixture
+) -> None:
+    """The connector checks the acceptor in the same way."""
+    with (
+        listening(credentials(authority, "emporium:frontend")) as listener,
+        dialling(listener.server.port, credentials(authority, "emporium:order")) as connections,
+    ):
+        reason = "the certificate is for emporium:frontend, not for emporium:catalog-0"
+        eventually(lambda: reason in caplog.text, "a line")
+        assert not connections.connected("catalog", 0)
+
+
+def test_replaced_certificates_are_used_without_a_restart(
+    authority: Authority, tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    """While only some of the files are new, the old ones count; then only the new authority's
+    certificates are accepted."""
+    files = [tmp_path / name for name in ("tls.crt", "tls.key", "ca.crt")]
+
+    def write(made: tuple[str, ...]) -> None:
+        for path, source in zip(files, made, strict=False):
+            shutil.copy(source, path)
+
+    write(authority.files("catalog", "emporium:catalog"))
+    catalog = credentials_of([SECRET], (str(files[0]), str(files[1]), str(files[2])))
+    before = credentials(authority, "emporium:frontend")
+    other = Authority(tmp_path / "other")
+    after = credentials(other, "emporium:frontend")
+    renewed = other.files("catalog", "emporium:catalog")
+    with listening(catalog) as listener:
+        write(renewed[:1])  # a certificate without its key
+        with dialling(listener.server.port, before) as connections:
+            eventually(lambda: connections.connected("catalog", 0), "the old ones")
+            assert "the new certificates can't be used" in caplog.text
+            write(renewed)
+            with dialling(listener.server.port, after) as newer:
+                eventually(lambda: newer.connected("catalog", 0), "the new ones")
+            assert connections.connected("catalog", 0)  # a stream that is up stays
+        with dialling(listener.server.port, before) as connections:
+            never(lambda: connections.connected("catalog", 0), "the old ones", for_s=0.2)

@@ -1,0 +1,47 @@
+"""Nominations of frontends reach the core by the transport, not through a service."""
+
+from __future__ import annotations
+
+import pytest
+
+from emporium.net.connection_manager import ConnectionManager
+from emporium.net.faults import FaultTable
+from emporium.net.frames import Peer
+from emporium.net.streams import credentials_of
+from emporium.net.transport import Identity, StreamTransport
+from emporium.ops.clock import SYSTEM
+from emporium.replication.effects import Nominated
+from emporium.replication.messages import Nominate
+from tests.support.loopback import CATALOG, FRONTEND, SECRET, dialling
+from tests.support.waiting import eventually
+
+
+@pytest.mark.parametrize(
+    ("sender", "events", "misplaced"),
+    [(FRONTEND, [Nominated(2, 7)], 0), (Peer("cache", 0), [], 1)],
+    ids=str,
+)
+def test_only_a_frontend_nominates(sender: Peer, events: list[object], misplaced: int) -> None:
+    """The same message from another role is counted and dropped."""
+    delivered: list[object] = []
+
+    def deliver(event: object) -> bool:
+        delivered.append(event)
+        return True
+
+    faults, credentials = FaultTable(str(CATALOG)), credentials_of([SECRET])
+    transport = StreamTransport(
+        Identity(CATALOG, "i0", lambda: "g"),
+        ("127.0.0.1", 0),
+        ConnectionManager(CATALOG, {"catalog": {}}, credentials, faults, 250.0),
+        SYSTEM,
+        deliver,
+    )
+    transport.start()
+    try:
+        with dialling(transport.server.port, own=sender) as connections:
+            eventually(lambda: connections.send("catalog", 0, Nominate(2, 7)), "a stream")
+            eventually(lambda: transport.misplaced + len(delivered), "the message")
+    finally:
+        transport.close()
+    assert (delivered, transport.misplaced) == (events, misplaced)

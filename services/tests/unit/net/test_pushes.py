@@ -1,0 +1,97 @@
+"""Messages between two groups that have no answer: over the stream that the one has opened to the
+other."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import pytest
+
+from emporium.contracts.catalog_requests import FollowLedger, LedgerPart
+from emporium.net.connection_manager import Addresses, ConnectionManager
+from emporium.net.faults import FaultTable
+from emporium.net.frames import Peer, Push
+from emporium.net.memory_transport import MemoryNetwork, MemoryTransport
+from emporium.net.streams import credentials_of
+from emporium.net.transport import Identity, StreamTransport
+from emporium.ops.clock import SYSTEM
+from emporium.replication.effects import Pushed
+from tests.support.loopback import CATALOG, FRONTEND, SECRET, dialling
+from tests.support.waiting import eventually
+
+ORDER = Peer("order", 1)
+WISH, PART = FollowLedger(3), LedgerPart(3, (), 3, 9)
+
+
+def queue(delivered: list[object]) -> Callable[[object], bool]:
+    """Takes every event."""
+
+    def deliver(event: object) -> bool:
+        delivered.append(event)
+        return True
+
+    return deliver
+
+
+def transport(own: Peer, addresses: Addresses, delivered: list[object]) -> StreamTransport:
+    """The transport of a replica."""
+    connections = ConnectionManager(
+        own, addresses, credentials_of([SECRET]), FaultTable(str(own)), 250.0
+    )
+    identity = Identity(own, "i", lambda: "g")
+    return StreamTransport(identity, ("127.0.0.1", 0), connections, SYSTEM, queue(delivered))
+
+
+def test_the_catalog_pushes_over_the_stream_of_the_order_replica() -> None:
+    """It has no address of it. Nothing is there before the other side has pushed; afterwards a
+    stream that has ended is forgotten."""
+    at_catalog: list[object] = []
+    at_order: list[object] = []
+    catalog = transport(CATALOG, {"catalog": {}}, at_catalog)
+    catalog.start()
+    address = ("127.0.0.1", catalog.server.port)
+    order = transport(ORDER, {"order": {}, "catalog": {0: address}}, at_order)
+    try:
+        catalog.push("order", 1, (PART,))
+        order.start()
+        eventually(lambda: order.connections.connected("catalog", 0), "a stream")
+        order.push("catalog", 0, (WISH, WISH))
+        eventually(lambda: at_catalog, "the wish")
+        assert at_catalog == [Pushed("order", 1, (WISH, WISH))]
+        catalog.push("order", 1, (PART,))
+        eventually(lambda: at_order, "the ledger")
+        assert at_order == [Pushed("catalog", 0, (PART,))]
+    finally:
+        order.close()
+        eventually(lambda: not catalog.server.streams(), "the end of the stream")
+        catalog.push("order", 1, (PART,))
+        catalog.close()
+    assert len(at_order) == 1
+
+
+@pytest.mark.parametrize("sender", [FRONTEND, Peer("cache", 0)], ids=str)
+def test_only_replicas_push(sender: Peer) -> None:
+    """The same message from another role is counted and dropped."""
+    delivered: list[object] = []
+    catalog = transport(CATALOG, {"catalog": {}}, delivered)
+    catalog.start()
+    try:
+        with dialling(catalog.server.port, own=sender) as connections:
+            eventually(lambda: connections.send("catalog", 0, Push((WISH,))), "a stream")
+            eventually(lambda: catalog.misplaced, "the message")
+    finally:
+        catalog.close()
+    assert delivered == []
+
+
+def test_the_twin_pushes_too() -> None:
+    """To a replica of another group, if there is one."""
+    network, delivered = MemoryNetwork(SYSTEM), []  # type: tuple[MemoryNetwork, list[object]]
+    catalog, order = (
+        MemoryTransport(network, Identity(own, "i", lambda: "g"), (0, 1), queue(delivered))
+        for own in (CATALOG, ORDER)
+    )
+    catalog.push("order", 1, (PART,))
+    order.start()
+    catalog.push("order", 1, (PART,))
+    assert delivered == [Pushed("catalog", 0, (PART,))]
