@@ -109,7 +109,7 @@ class Refusals:
 
 
 def fingerprint_digest(fingerprint: Sequence[object]) -> bytes:
-    """A short stand-in for what a request id stands for; `mark` is made of texts and numbers."""
+    """An 8-byte digest of a request's fingerprint, which consists of strings and integers."""
     return hashlib.blake2b(json.dumps(list(fingerprint)).encode(), digest_size=8).digest()
 
 

@@ -22,7 +22,6 @@ Invariants
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from math import inf
 
@@ -80,7 +79,15 @@ from emporium.order.ledger_follower import LedgerFollower
 from emporium.order.lookups import OrderLookups
 from emporium.order.recorder import SaleRecorder
 from emporium.order.state_machine import OrderState
-from emporium.replication.effects import Answer, CallReply, Event, Pushed, Request, Seen
+from emporium.replication.effects import (
+    Answer,
+    CallReply,
+    EntriesMissed,
+    Event,
+    Pushed,
+    Request,
+    Seen,
+)
 
 OPEN_LIMIT = 4_096  # requests that wait for the log, the state or another replica
 RETRY_MS = 50.0  # before a take that was not decided is repeated at the same leader of the catalog
@@ -175,10 +182,9 @@ class OrderService:
 
     def reported(self, context: Context, report: Event) -> None:
         """Log that this replica gets from the leader what it missed while it was away."""
-        if report.name == "entries_missed":
-            leader, first, last = re.findall(r"[0-9]+", report.detail)
-            self._missed_entries = int(first), int(last)
-            context.log_activity(ReplicaResynced(leader))
+        if isinstance(report, EntriesMissed):
+            self._missed_entries = report.first, report.last
+            context.log_activity(ReplicaResynced(str(report.leader)))
 
     def status(self) -> dict[str, object]:
         """Return how many orders there are, how many more are sold and not recorded yet, when a

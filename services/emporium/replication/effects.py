@@ -232,6 +232,15 @@ class Event:
     detail: str = ""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class EntriesMissed(Event):
+    """While this replica was away, it missed the entries `first` to `last` of `leader`."""
+
+    leader: int
+    first: int
+    last: int
+
+
 @dataclass(slots=True)
 class Effects:
     """Apply in the order of the fields."""

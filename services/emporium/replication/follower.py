@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from emporium.replication import events as ev
 from emporium.replication import messages as m
+from emporium.replication.effects import EntriesMissed
 from emporium.replication.log import LogBroken
 from emporium.replication.log_writer import LogWriter
 from emporium.replication.outbox import Outbox
@@ -76,7 +77,10 @@ class Follower:
         """Report once which entries this replica missed while it was away."""
         first, last = self._before + 1, max(append.previous_index, append.commit)
         if self._before > 1 and first <= last:
-            self.outbox.report("entries_missed", f"replica {peer.id} has {first} to {last}")
+            detail = f"replica {peer.id} has {first} to {last}"
+            self.outbox.effects.events.append(
+                EntriesMissed("entries_missed", detail, leader=peer.id, first=first, last=last)
+            )
         self._before = 0
 
     def _fits(self, append: m.Append) -> bool:

@@ -166,7 +166,8 @@ def test_a_returning_replica_reports_once_which_entries_it_missed() -> None:
             part.on_append(parts.peer(0), append(leader, 3, commit))
         assert parts.events() == events
         if events:
-            assert parts.outbox.effects.events[0].detail == "replica 0 has 4 to 4"
+            missed = parts.outbox.effects.events[0]
+            assert (missed.leader, missed.first, missed.last) == (0, 4, 4)
 
 
 def test_the_visible_index_follows_the_leaders_and_never_goes_back() -> None:
