@@ -5,10 +5,14 @@ VENV := .venv
 BIN := $(VENV)/bin
 RUN := $(BIN)/python
 READY := $(VENV)/installed
+# The tests of a file stay on one worker, so that they can share a running store.
+PARALLEL = -n $(WORKERS) --dist loadfile --no-loadscope-reorder
+PYTEST = $(RUN) -m pytest $(PARALLEL)
+REGULAR := not long and not acceptance
 
 N ?= 50
 SEEDS ?= 200
-WORKERS ?= 2
+WORKERS ?= 3
 CLIENTS ?= 1,3,5,9
 REQUESTS ?= 1000
 ROOM ?= replication
@@ -33,14 +37,14 @@ help: ## Print this list
 	  /^[a-z][a-z0-9-]*:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: $(READY) ## See the store lose its primary, go on selling, and prove it (under a minute)
+demo: $(READY) ## Kill the leader of a store under load, and verify the orders
 	@$(RUN) -m emporium demo $(ARGS)
 
 .PHONY: up
-up: $(READY) ## Start a store on this machine and stay with it (ARGS="--faults ...")
+up: $(READY) ## Run a local store in the foreground (ARGS="--faults ...")
 	@$(RUN) -m emporium up $(ARGS)
 
-##@ Prove
+##@ Inject faults
 
 .PHONY: scenarios
 scenarios: $(READY) ## Run the scenarios against real processes (NAMES="05 09"; default all)
@@ -52,7 +56,7 @@ kill-loop: $(READY) ## Kill random replicas N times under load (N=50 SEED=1 SAFE
 	  $(if $(SAFETY_ONLY),--without-waiting) $(ARGS)
 
 .PHONY: order-kills
-order-kills: $(READY) ## Kill order replicas KILLS=20 times; customers with one try must notice nothing
+order-kills: $(READY) ## Kill order replicas under clients that do not retry (KILLS=20)
 	@$(RUN) -m emporium sweep --edition stocks --mode order=leader --cache frontend --p 0.5 \
 	  --iterations 10 --kills $(KILLS) --no-plots --output output/order-kills $(ARGS)
 
@@ -64,11 +68,11 @@ simulate: $(READY) ## Simulate the whole store under faults (SEEDS=200 SEED=1: t
 ##@ Measure
 
 .PHONY: bench
-bench: $(READY) ## Print fail-over times and ratios, and draw the curves into output
+bench: $(READY) ## Measure failover and throughput; plots go to output/
 	@$(RUN) -m emporium bench --plots output $(ARGS)
 
 .PHONY: bench-rivals
-bench-rivals: $(READY) build/rivals/installed ## Compare a buy with PostgreSQL and Redis, if installed
+bench-rivals: $(READY) build/rivals/installed ## Compare throughput with PostgreSQL and Redis, if installed
 	@PYTHONPATH=build/rivals $(RUN) -m emporium bench rivals $(ARGS)
 
 build/rivals/installed: requirements/rivals.txt $(READY)
@@ -92,7 +96,7 @@ evaluate: $(READY) ## Latency per tier, with and without cache (CLIENTS=1,3,5,9 
 	@$(RUN) -m emporium evaluate --clients $(CLIENTS) --requests $(REQUESTS) $(ARGS)
 
 .PHONY: sweep
-sweep: $(READY) ## Latency over the share of trades, without a cache, under kills (EDITIONS="stocks toys")
+sweep: $(READY) ## Measure latency by purchase probability (EDITIONS="stocks toys")
 	@for edition in $(EDITIONS); do \
 	  $(RUN) -m emporium sweep --edition $$edition $(ARGS) || exit 1; \
 	done
@@ -100,40 +104,55 @@ sweep: $(READY) ## Latency over the share of trades, without a cache, under kill
 ##@ Develop
 
 .PHONY: venv
-venv: $(READY) ## Make .venv with the locked requirements (the other targets do it themselves)
+venv: $(READY) ## Create .venv from the lock file (other targets do this on demand)
 
 .PHONY: check
-check: $(READY) ## Lint, format, types, dead code, and the repository's own rules; then the verdict
+check: $(READY) ## Check lint, formatting, types, dead code, imports and links
 	@failed=""; \
 	echo "== ruff check"; $(BIN)/ruff check . || failed="$$failed lint"; \
 	echo "== ruff format --check"; $(BIN)/ruff format --check . || failed="$$failed format"; \
 	echo "== mypy"; $(BIN)/mypy || failed="$$failed types"; \
-	echo "== vulture"; $(BIN)/vulture || failed="$$failed dead"; \
-	echo "== tidy"; $(RUN) -m pytest -q services/tests/test_*.py || failed="$$failed tidy"; \
+	echo "== vulture"; $(BIN)/vulture || failed="$$failed dead-code"; \
+	echo "== import-linter"; $(BIN)/lint-imports --no-cache --no-logo || failed="$$failed imports"; \
+	echo "== repository"; $(PYTEST) -q services/tests/repository || failed="$$failed repository"; \
 	if [ -n "$$failed" ]; then echo "make check: failed:$$failed"; exit 1; fi; \
-	echo "make check: all good"
+	echo "make check: passed"
 
 .PHONY: format
 format: $(READY) ## Format the code, and fix what can be fixed safely
 	@$(BIN)/ruff format .
 	@$(BIN)/ruff check --fix --exit-zero --quiet .
 
+.PHONY: test-quick
+test-quick: $(READY) ## Run the unit and HTTP tests and a few simulation seeds
+	@SIMULATION_SEEDS=20 $(PYTEST) -q -m "$(REGULAR)" services/tests/unit \
+	  services/tests/simulation/test_simulation.py $(ARGS)
+
 .PHONY: test
-test: $(READY) ## Run the tests (TESTS=services/tests/unit WORKERS=2)
-	@$(RUN) -m pytest -n $(WORKERS) --dist loadgroup -m "not long" $(TESTS) $(ARGS)
+test: $(READY) ## Run the unit, simulation and integration tests (TESTS=PATH WORKERS=3)
+	@$(PYTEST) -m "$(REGULAR)" $(TESTS) $(ARGS)
+
+.PHONY: test-acceptance
+test-acceptance: $(READY) ## Run the commands in the README and lessons, and the local scenarios
+	@$(PYTEST) -m "acceptance and not long" $(TESTS) $(ARGS)
 
 .PHONY: test-long
-test-long: $(READY) ## Run the tests that `make test` leaves out: large stores, more bugs and modes
-	@$(RUN) -m pytest -n $(WORKERS) --dist loadgroup -m long $(TESTS) $(ARGS)
+test-long: $(READY) ## Run the tests that `make test` omits: more modes, sizes and seeds
+	@$(PYTEST) -m "long or acceptance" $(TESTS) $(ARGS)
 
-LOWEST_TESTS := http integration/test_traces.py integration/test_serve.py $(foreach name,frames wire metrics \
-  request_buffer connections client_store parameter_sweep,unit/test_$(name).py)
+.PHONY: test-full
+test-full: ## Run everything in CI, plus all long repetitions
+	@.ci/run --full
+
+LOWEST_TESTS := unit/frontend unit/client unit/http integration/test_traces.py \
+  integration/test_serve.py integration/test_ports.py unit/net/test_frames.py \
+  unit/replication/test_wire.py unit/ops/test_metrics.py unit/lab/test_parameter_sweep.py
 
 # Old releases use deprecated names of their own dependencies, so those warnings are no errors here.
 .PHONY: test-lowest
 test-lowest: build/lowest/installed ## Run the demo and library-facing tests on the lowest declared versions
 	@PYTHONPATH=services build/lowest/bin/python -m emporium demo --output output/lowest
-	@build/lowest/bin/python -m pytest -q -n $(WORKERS) --dist loadgroup -m "not long" \
+	@build/lowest/bin/python -m pytest -q $(PARALLEL) -m "$(REGULAR)" \
 	  -W ignore::DeprecationWarning $(addprefix services/tests/,$(LOWEST_TESTS)) $(ARGS)
 
 build/lowest/installed: requirements/lowest.txt $(READY)
@@ -143,7 +162,7 @@ build/lowest/installed: requirements/lowest.txt $(READY)
 	@touch $@
 
 .PHONY: fuzz
-fuzz: $(READY) build/fuzz/installed ## Ask a running store what nobody would (MINUTES=60 SEED=1)
+fuzz: $(READY) build/fuzz/installed ## Send generated requests to a running store (MINUTES=60 SEED=1)
 	@cd services && ../$(RUN) -m tests.fuzz --minutes $(MINUTES) --seed $(or $(SEED),1) \
 	  --schemathesis ../build/fuzz/bin/schemathesis $(ARGS)
 	@if [ $(MINUTES) -gt 1 ]; then FUZZ_MINUTES=$(MINUTES) FUZZ_SEED=$(or $(SEED),1) \
@@ -156,17 +175,17 @@ build/fuzz/installed: requirements/fuzz.txt $(READY)
 	@touch $@
 
 .PHONY: mutants
-mutants: $(READY) ## Plant small faults in a room, see if a test notices (ROOM=cache SAMPLE=100, or all)
+mutants: $(READY) ## Run mutation tests on a package (ROOM=cache SAMPLE=100, or all)
 	@cd services && ../$(RUN) -m tests.mutants $(ROOM) --sample $(SAMPLE) $(ARGS)
 
 .PHONY: test-page
-test-page: $(READY) build/page/installed ## Try the page in Chromium; pictures in output/page
+test-page: $(READY) build/page/installed ## Test the web UI in Chromium; screenshots go to output/page/
 	@command -v chromium >/dev/null || command -v chromium-browser >/dev/null || { \
 	  echo "make test-page: needs chromium (Debian: apt-get install chromium)" >&2; exit 1; }
 	@PYTHONPATH=build/page $(RUN) -m pytest -q --timeout 120 services/tests/browser $(ARGS)
 
 .PHONY: page-pictures
-page-pictures: $(READY) build/page/installed ## Make the page's pictures in README and docs again
+page-pictures: $(READY) build/page/installed ## Regenerate the screenshots in the README and docs
 	@cd services && PYTHONPATH=.:../build/page ../$(RUN) -m tests.browser.pictures
 
 .PHONY: page-packages
@@ -185,14 +204,14 @@ build/page/installed: requirements/page.txt $(READY)
 	@touch $@
 
 .PHONY: coverage
-coverage: $(READY) ## Run the tests that need no processes, and print what they don't reach
+coverage: $(READY) ## Report the coverage of the in-process tests
 	@mkdir -p output
 	@$(BIN)/coverage run -m pytest -q -m "not local" $(TESTS) $(ARGS)
 	@$(BIN)/coverage combine -q
 	@$(BIN)/coverage report
 
 .PHONY: lock
-lock: lock-lowest ## Lock requirements/*.in again, for every platform (needs uv)
+lock: lock-lowest ## Update the lock files in requirements/ (needs uv)
 	@for name in runtime client dev aws-stand-in checkov fuzz page profile rivals; do \
 	  echo "locking requirements/$$name.txt"; \
 	  uv pip compile --quiet --universal --generate-hashes --python-version 3.11 --upgrade \
@@ -209,7 +228,7 @@ lock-lowest: ## Lock the lowest versions that pyproject.toml declares (needs uv)
 	  -o requirements/lowest.txt
 
 .PHONY: clean
-clean: ## Remove what can be made again: .venv, output, caches (never a store's data)
+clean: ## Remove .venv, output and caches (never a store's data)
 	rm -rf $(VENV) output build dist services/*.egg-info .hypothesis .mypy_cache .pytest_cache \
 	  .ruff_cache
 	find services -name __pycache__ -type d -prune -exec rm -rf {} +
@@ -234,7 +253,7 @@ $(READY): requirements/dev.txt
 	@echo "Installing the locked requirements ..."
 	@$(RUN) -m pip --disable-pip-version-check install --quiet --require-hashes \
 	  -r requirements/dev.txt
-	@echo "Installing emporium from this folder ..."
+	@echo "Installing emporium from this directory ..."
 	@$(RUN) -m pip --disable-pip-version-check install --quiet --no-deps --no-build-isolation \
 	  --no-index --editable .
 	@touch $(READY)

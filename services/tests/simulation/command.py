@@ -128,10 +128,10 @@ def _try_plants() -> int:
         caught = plant.catch()
         missed += caught is None
         seed = "no seed sees it" if caught is None else f"seed {caught.seed}"
-        _say(f"{plant.name:65} {plant.mode:7} {seed}")
+        _say(f"{plant.rule:5} {plant.name:65} {plant.mode:7} {seed}")
     for mode, reasons in NOT_SHOWN.items():
         for name, reason in reasons.items():
-            _say(f"{name:65} {mode:7} not planted: {reason}")
+            _say(f"      {name:65} {mode:7} not planted: {reason}")
     return 1 if missed else 0
 
 

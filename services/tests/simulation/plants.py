@@ -318,7 +318,7 @@ PROTOCOL_PLANTS = (
         "longer log",
     ),
 )
-"""Every bug; its rule names it in docs/PROTOCOLS.md (`test_rules`)."""
+"""Every bug, with the rule of docs/PROTOCOLS.md that it breaks."""
 PLANTS = (
     *PROTOCOL_PLANTS,
     *LATE_PLANTS,

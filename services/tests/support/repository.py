@@ -1,18 +1,17 @@
-"""The repository as its own tests see it: files, Python modules, imports, calls, functions, links.
-
-`test_tidy` states the rules; here is only what they look at.
-"""
+"""The repository as its own tests see it: files, Python modules, imports, calls and links."""
 
 from __future__ import annotations
 
 import ast
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import cache, cached_property
 from pathlib import Path
 from typing import Final
+
+import pytest
 
 ROOT: Final = Path(__file__).resolve().parents[3]
 SERVICES: Final = ROOT / "services"
@@ -88,15 +87,6 @@ class Call:
 
 
 @dataclass(frozen=True)
-class Function:
-    """A function or method and its length, decorators not counted."""
-
-    name: str
-    line: int
-    length: int
-
-
-@dataclass(frozen=True)
 class Module:
     """One Python file."""
 
@@ -127,19 +117,8 @@ class Module:
 
     @cached_property
     def tree(self) -> ast.Module:
-        """Its syntax tree; an empty one when it has a syntax error, see `syntax_error`."""
-        try:
-            return ast.parse(self.text, str(self.path))
-        except SyntaxError:
-            return ast.Module([], [])
-
-    def syntax_error(self) -> SyntaxError | None:
-        """What is wrong with its text, if anything."""
-        try:
-            ast.parse(self.text, str(self.path))
-        except SyntaxError as error:
-            return error
-        return None
+        """Its syntax tree."""
+        return ast.parse(self.text, str(self.path))
 
     def imports(self) -> list[Import]:
         """Everything that it imports, wherever in the file: `from a import b` is a and a.b."""
@@ -164,19 +143,6 @@ class Module:
                     first, dot, rest = name.partition(".")
                     found.append(Call(known.get(first, first) + dot + rest, node.lineno))
         return found
-
-    def functions(self) -> list[Function]:
-        """Every function and method."""
-        return [
-            Function(node.name, node.lineno, (node.end_lineno or node.lineno) - node.lineno + 1)
-            for node in ast.walk(self.tree)
-            if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
-        ]
-
-    def classes(self) -> list[tuple[str, int]]:
-        """Every class with its line."""
-        nodes = ast.walk(self.tree)
-        return [(node.name, node.lineno) for node in nodes if isinstance(node, ast.ClassDef)]
 
     def _base(self, node: ast.ImportFrom) -> str:
         """The module after `from`, a relative one made full."""
@@ -262,9 +228,8 @@ def broken_links(path: Path, text: str) -> list[str]:
     return broken
 
 
-def not_in_contents(text: str) -> list[str]:
-    """The sections that a document's paragraph "On this page:" lacks; none where it has none."""
-    contents = re.search(r"(?ms)^On this page: (.*?)\n\n", text)
-    listed = {target[1:] for target in links(contents.group(1))} if contents else set[str]()
-    titles = re.findall(r"(?m)^## (.*)$", _FENCE.sub("", text)) if contents else []
-    return [title for title in titles if not anchors(f"# {title}") <= listed]
+def refuse(offenders: Iterable[str], rule: str) -> None:
+    """Fail with all offenders, one per line, under the rule that they break."""
+    found = sorted(set(offenders))
+    if found:
+        pytest.fail(f"{rule}\n  " + "\n  ".join(found), pytrace=False)

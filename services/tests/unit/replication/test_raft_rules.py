@@ -17,7 +17,6 @@ from tests.simulation.run import run_seed
 from tests.support.core_script import Group, blocks
 from tests.support.core_script_words import Words
 from tests.support.parts import Parts
-from tests.support.repository import ROOT
 
 FIGURE_8 = Path(__file__).with_name("scripts") / "raft_figure_8.txt"
 EVERYBODY = (0, 1, 2)
@@ -211,13 +210,3 @@ def test_transfer() -> None:
     assert any("transfer_received by 0 after epoch 1" in line for line in lines)
     assert any("leadership_began epoch 2" in line for line in lines)
     assert not any("pre_vote_started" in line for line in lines)
-
-
-def test_the_page_has_a_row_for_each_rule() -> None:
-    """The table of docs/PROTOCOLS.md names the tests of this file, and no other ones."""
-    text = (ROOT / "docs" / "PROTOCOLS.md").read_text("utf-8")
-    table = text.partition("### Raft's rules")[2].partition("\n#")[0]
-    own = {name for name in globals() if name.startswith("test_")}
-    assert set(re.findall(r"`(test_[a-z0-9_]+)`", table)) == own - {
-        test_the_page_has_a_row_for_each_rule.__name__
-    }

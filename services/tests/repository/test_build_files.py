@@ -1,0 +1,81 @@
+"""Lock files, make targets and scripts work on any machine."""
+
+import re
+
+import pytest
+
+from tests.support import repository
+from tests.support.repository import ROOT, refuse, shown
+
+
+@pytest.mark.parametrize(
+    "name", ["runtime", "client", "dev", "aws-stand-in", "checkov", "fuzz", "page"]
+)
+def test_requirements_are_locked_by_hash(name: str) -> None:
+    """Every line pins a version with its hashes, and no line names a host to get it from."""
+    text = (ROOT / "requirements" / f"{name}.txt").read_text(encoding="utf-8")
+    entries = re.split(r"\n(?=\S)", re.sub(r"(?m)^\s*#.*\n", "", text).strip())
+    refuse(
+        (
+            f"requirements/{name}.txt: {entry.splitlines()[0]}"
+            for entry in entries
+            if not re.match(r"[a-z0-9.\[\],-]+==[\w.+!]+", entry)
+            or "--hash=sha256:" not in entry
+            or "://" in entry
+        ),
+        "Lock again with `make lock`:",
+    )
+
+
+def test_locked_sets_agree() -> None:
+    """A package has the same version in runtime, client and dev."""
+    pins: dict[str, set[str]] = {}
+    for name in ("runtime", "client", "dev"):
+        text = (ROOT / "requirements" / f"{name}.txt").read_text(encoding="utf-8")
+        for package, version in re.findall(r"(?m)^([a-z0-9.-]+)==(\S+) \\$", text):
+            pins.setdefault(package, set()).add(version)
+    refuse(
+        (f"{package}: {sorted(found)}" for package, found in pins.items() if len(found) > 1),
+        "Lock again with `make lock`:",
+    )
+
+
+def test_every_make_target_explains_itself() -> None:
+    """`make help` shows each target that a person can call."""
+    text = (ROOT / "Makefile").read_text(encoding="utf-8")
+    phony = set(re.findall(r"(?m)^\.PHONY: (\S+)$", text))
+    explained = set(re.findall(r"(?m)^([a-z][a-z-]*):.*## \S", text))
+    refuse(phony - explained, "Add `## what it does` to these targets:")
+
+
+def test_shell_scripts_stop_at_the_first_error() -> None:
+    """bash, strict, executable."""
+    scripts = [
+        (path, text)
+        for path, text in repository.texts()
+        if path.suffix == ".sh" or text.startswith(("#!/usr/bin/env bash", "#!/bin/bash"))
+    ]
+    refuse(
+        (
+            shown(path)
+            for path, text in scripts
+            if "set -euo pipefail" not in text or not path.stat().st_mode & 0o100
+        ),
+        "Needs `set -euo pipefail` and the executable bit:",
+    )
+
+
+def test_no_path_of_somebodys_machine_is_in_a_file() -> None:
+    """What works only in one home folder works nowhere else."""
+    home = re.compile(r"(?<![\w.])/(?:home|Users|root|work)/[A-Za-z0-9._-]+")
+    allowed = re.compile(r"/home/(?:runner|emporium|app)\b")  # accounts of CI and of the images
+    refuse(
+        (
+            f"{shown(path, number)}: {match.group()}"
+            for path, text in repository.texts()
+            for number, line in enumerate(text.splitlines(), 1)
+            for match in home.finditer(line)
+            if not allowed.match(match.group())
+        ),
+        "Make the path relative, or a setting:",
+    )
