@@ -9,6 +9,7 @@ from pathlib import Path
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
 from emporium.contracts.catalog_requests import MOST_STOCK
+from emporium.contracts.prices import format_price
 from emporium.editions import DEFAULT
 from emporium.editions.files import FileError, items_as_lines
 from emporium.editions.item_files import reader
@@ -91,7 +92,7 @@ def check_items(arguments: argparse.Namespace, console: Console) -> int:
         write_new(Path(arguments.output), items_as_lines(found.items))
     else:
         rows = [
-            (each.item, str(each.stock), f"{each.price / 100:.2f}", each.topic, each.title)
+            (each.item, str(each.stock), format_price(each.price), each.topic, each.title)
             for each in found.items
         ]
         console.table(("item", "stock", "price", "topic", "title"), rows)

@@ -12,6 +12,7 @@ from typing import Any
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, add_json, folder_of
 from emporium.client.http_client import Client, StoreError
+from emporium.contracts.prices import format_price
 from emporium.editions.money import LARGEST_CENTS, text_as_cents
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.errors import LocalError
@@ -60,12 +61,8 @@ def _cents(text: str) -> int:
         return text_as_cents(text)
     except ValueError:
         raise argparse.ArgumentTypeError(
-            f"{text!r} must be an amount such as 12.50, from 0 to {_amount(LARGEST_CENTS)}"
+            f"{text!r} must be an amount such as 12.50, from 0 to {format_price(LARGEST_CENTS)}"
         ) from None
-
-
-def _amount(cents: int) -> str:
-    return f"{cents / 100:.2f}"
 
 
 @contextlib.contextmanager
@@ -116,7 +113,7 @@ def show_items(arguments: argparse.Namespace, console: Console) -> int:
     if arguments.json:
         console.line(json.dumps([dataclasses.asdict(each) for each in items], indent=1))
         return 0
-    rows = [[each.item, str(each.stock), _amount(each.price), each.title] for each in items]
+    rows = [[each.item, str(each.stock), format_price(each.price), each.title] for each in items]
     console.table(("item", "stock", "price", "title"), rows)
     return 0
 
@@ -129,7 +126,7 @@ def show_orders(arguments: argparse.Namespace, console: Console) -> int:
         console.line(json.dumps(orders, indent=1))
         return 0
     names = ("number", "item", "quantity", "side", "price", "committed_at", "request_id")
-    shown = [each | {"price": _amount(each["price"])} for each in orders]
+    shown = [each | {"price": format_price(each["price"])} for each in orders]
     console.table(names, [[str(each[name]) for name in names] for each in shown])
     return 0
 
@@ -149,6 +146,6 @@ def set_price(arguments: argparse.Namespace, console: Console) -> int:
     """Set the price, and print it."""
     with operator_of(arguments) as store:
         item = store.change(arguments.item, price=arguments.cents)
-    text = f"{item['title']}: the price is {_amount(item['price'])}"
+    text = f"{item['title']}: the price is {format_price(item['price'])}"
     console.line(json.dumps(item) if arguments.json else text)
     return 0

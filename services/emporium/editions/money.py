@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import re
 
+from emporium.contracts.prices import format_price
+
 LARGEST_CENTS = 100_000_000  # a million of the currency's unit
 _AMOUNT = re.compile(r"([0-9]{1,7})(?:\.([0-9]{1,2}))?")
 
 
 def cents_as_text(cents: int) -> str:
     """The amount as the bookstore prints it: "10", or "10.50" where there are cents."""
-    whole, rest = divmod(cents, 100)
-    return f"{whole}.{rest:02d}" if rest else str(whole)
+    return format_price(cents).removesuffix(".00")
 
 
 def text_as_cents(text: str) -> int:

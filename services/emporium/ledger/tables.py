@@ -11,6 +11,7 @@ from typing import Final
 
 from emporium.contracts.catalog_requests import ItemView, Sale
 from emporium.contracts.csv_table import Table, csv_lines
+from emporium.contracts.prices import format_price
 
 _FORMULA: Final = re.compile(r"'*\s*[=+@-]")
 
@@ -26,22 +27,18 @@ def from_spreadsheet(cell: str) -> str:
     return cell[1:] if cell.startswith("'") and _FORMULA.match(cell) else cell
 
 
-def _price(record: ItemView | Sale) -> str:
-    return f"{record.price // 100}.{record.price % 100:02d}"
-
-
 ITEM_COLUMNS: Final[Mapping[str, Callable[[ItemView], object]]] = {
     "name": lambda view: view.item,
     "title": lambda view: for_spreadsheet(view.title),
     "topic": lambda view: for_spreadsheet(view.topic),
-    "price": _price,
+    "price": lambda view: format_price(view.price),
     "stock": lambda view: view.stock,
 }
 ORDER_COLUMNS: Final[Mapping[str, Callable[[Sale], object]]] = {
     "order_no": lambda sale: sale.number,
     "name": lambda sale: sale.item,
     "quantity": lambda sale: sale.quantity,
-    "price": _price,
+    "price": lambda sale: format_price(sale.price),
     "type": lambda sale: sale.side,
 }
 
