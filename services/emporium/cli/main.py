@@ -11,74 +11,32 @@ import os
 import sys
 from collections.abc import Sequence
 
-from emporium.cli import (
-    bench,
-    completion,
-    customers,
-    data,
-    evaluate,
-    faults,
-    group,
-    item_files,
-    load,
-    manual,
-    parameter_sweep,
-    pods,
-    proof,
-    replicas,
-    services,
-    shop,
-    store,
-)
+from emporium.cli.commands import CommandSet
 from emporium.cli.console import Console
 from emporium.cli.parser import CommandParser
 from emporium.local.errors import LocalError
 from emporium.ops.telemetry.meanings import VERSION
 from emporium.ops.terminal import show_everything
 
-DESCRIPTION = """\
-Emporium: an online store whose own services are replicated.
-
-Run it on this machine, break it, watch it, verify it:
-
-  emporium demo                 see it lose its primary and go on selling, with a verdict
-  emporium up                   run the store in the foreground (then, in another terminal:)
-  emporium status --watch       which replica is the primary, and which are behind
-  emporium kill catalog-0       a real kill -9
-  emporium start catalog-0      and bring it back
-  emporium verify               check every journal, and the replicas against each other
+DESCRIPTION = "Run, operate and test Emporium, an online store with replicated services.\n"
+EPILOG = """\
+To get started, run `emporium demo` to watch a failover, or `emporium up` to
+start a store. Run `emporium COMMAND --help` for the options of a command.
 """
 
 
-def build_parser() -> argparse.ArgumentParser:
-    """The parser of all commands."""
+def build_parser(command: str = "") -> argparse.ArgumentParser:
+    """The parser of all commands, or a smaller one that is sufficient for `command`."""
     parser = CommandParser(
         prog="emporium",
-        description=DESCRIPTION,
+        usage="%(prog)s [-h] [--version] COMMAND ...",
+        epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument("--version", action="version", version=f"emporium {VERSION}")
-    commands = parser.add_subparsers(title="commands", metavar="COMMAND", dest="command")
-    for module in (
-        store,
-        replicas,
-        faults,
-        shop,
-        item_files,
-        load,
-        data,
-        group,
-        pods,
-        proof,
-        customers,
-        parameter_sweep,
-        bench,
-        evaluate,
-        services,
-        completion,
-        manual,
-    ):
-        module.register(commands)
+    commands = CommandSet(parser)
+    commands.load(command)
+    parser.description = DESCRIPTION + commands.overview()
     return parser
 
 
@@ -87,8 +45,9 @@ def main(argv: Sequence[str] | None = None) -> int:
     show_everything()
     console = Console()
     try:
-        parser = build_parser()
-        arguments = parser.parse_args(argv)
+        words = list(sys.argv[1:] if argv is None else argv)
+        parser = build_parser(words[0] if words else "")
+        arguments = parser.parse_args(words)
         if arguments.command is None:
             parser.print_help()
             return 2

@@ -18,7 +18,7 @@ from emporium.ops.config.setting_kinds import PREFIX
 from emporium.ops.errors import SettingsError
 
 Commands = Any
-"""What `ArgumentParser.add_subparsers` returns; its class has no public name."""
+"""A `CommandSet`, or what `ArgumentParser.add_subparsers` returns."""
 
 
 def add_data(parser: argparse.ArgumentParser) -> None:

@@ -168,6 +168,7 @@ def test_an_unknown_home_folder_is_an_error(run: Run) -> None:
 AS_ANOTHER = f"""
 import encodings.idna, encodings.utf_8_sig, os, sys
 from emporium.cli import main as cli
+cli.build_parser(sys.argv[1])
 os.setgroups([])
 os.setgid({NOBODY})
 os.setuid({NOBODY})

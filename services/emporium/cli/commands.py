@@ -1,0 +1,82 @@
+"""The table of commands: their groups in `emporium --help`, and the modules that define them."""
+
+from __future__ import annotations
+
+import argparse
+import importlib
+import textwrap
+from typing import Any, Final
+
+GROUPS: Final = {
+    "Run a store": {"store": ("up", "status", "down"), "replicas": ("logs",)},
+    "Manage items and orders": {
+        "shop": ("items", "orders", "restock", "price"),
+        "item_files": ("check-items",),
+    },
+    "Manage data and replicas": {
+        "data": ("backup", "restore", "verify", "export"),
+        "group": ("switchover", "group"),
+        "pods": ("pods",),
+    },
+    "Inject faults": {
+        "replicas": ("kill", "start", "pause", "resume"),
+        "faults": ("cut", "delay", "heal"),
+    },
+    "Test fault tolerance": {"proof": ("demo", "scenarios", "kill-loop")},
+    "Generate load and measure performance": {
+        "load": ("load",),
+        "customers": ("client",),
+        "bench": ("bench",),
+        "evaluate": ("evaluate",),
+        "parameter_sweep": ("sweep",),
+    },
+    "Run a single service": {"services": ("frontend", "cache", "catalog", "order")},
+    "Set up your shell": {"completion": ("completion",), "manual": ("man",)},
+}
+"""By group title: the commands of each module of this package."""
+
+MODULE_OF: Final = {
+    name: module for group in GROUPS.values() for module, names in group.items() for name in names
+}
+_DESCRIBE_ALL: Final = ("completion", "man")
+_WIDTH: Final = 80
+
+
+class CommandSet:
+    """Wraps argparse's subparsers, which cannot list commands in groups."""
+
+    def __init__(self, parser: argparse.ArgumentParser) -> None:
+        """Add the COMMAND argument to `parser`."""
+        self._subparsers = parser.add_subparsers(
+            prog=parser.prog, metavar="COMMAND", dest="command", help=argparse.SUPPRESS
+        )
+        self._summaries: dict[str, str] = {}
+        self.choices: dict[str, argparse.ArgumentParser] = self._subparsers.choices
+
+    def load(self, command: str) -> None:
+        """Register what `command` needs, or everything if it is unknown. Importing all modules
+        takes longer than most commands run."""
+        alone = command in MODULE_OF and command not in _DESCRIBE_ALL
+        for module in [MODULE_OF[command]] if alone else dict.fromkeys(MODULE_OF.values()):
+            importlib.import_module(f"emporium.cli.{module}").register(self)
+
+    def add_parser(self, name: str, **options: Any) -> argparse.ArgumentParser:
+        """Add a command, as argparse does. Its `help` is also its default description."""
+        summary = self._summaries[name] = options.pop("help")
+        options.setdefault("description", f"{summary[0].upper()}{summary[1:]}.")
+        return self._subparsers.add_parser(name, **options)
+
+    def overview(self) -> str:
+        """The registered commands and their summaries, by group."""
+        indent = " " * (max(map(len, MODULE_OF)) + 4)
+        lines = []
+        for title, group in GROUPS.items():
+            lines += ["", f"{title}:"]
+            for name in (name for names in group.values() for name in names):
+                lines += textwrap.wrap(
+                    self._summaries.get(name, ""),
+                    _WIDTH,
+                    initial_indent=f"  {name}".ljust(len(indent)),
+                    subsequent_indent=indent,
+                )
+        return "\n".join(lines)
