@@ -382,11 +382,11 @@ def directory_identity(root: Path) -> dict[str, str]:
 def _is_copied(content: dict[str, Any], path: Path) -> bool:
     if isinstance(recorded := content.get("directory"), dict):
         return all(recorded.get(key) != own for key, own in directory_identity(path.parent).items())
-    # Earlier releases record no directory, but their processes run in it, which Linux shows.
+    # Earlier releases record no directory, but their processes run in it.
     for process in content["processes"].values():
-        directory = Path(f"/proc/{process['pid']}/cwd")
+        key = processes.ProcessKey(process["pid"], process["started"])
         with contextlib.suppress(OSError):
-            if processes.runs(processes.ProcessKey(process["pid"], process["started"])):
+            if directory := processes.working_directory(key):
                 return (directory / path.name).exists() and not directory.samefile(path.parent)
     return False
 

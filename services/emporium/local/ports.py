@@ -3,20 +3,20 @@
 from __future__ import annotations
 
 import atexit
+import contextlib
 import errno
 import os
-import shutil
 import socket
-import subprocess
 import threading
 from collections import deque
 from collections.abc import Iterable
-from pathlib import Path
+from typing import Any
+
+import psutil
 
 from emporium.local.errors import LocalError
-from emporium.local.processes import LINUX, command_of
+from emporium.local.processes import command_of
 
-LISTENING = "0A"  # the state of a listening socket in /proc/net/tcp
 FIRST, LAST = 11_000, 29_000
 """The ports of temporary stores: above the default ports of a store, and below the ports that
 systems use for outgoing connections (from 32768 on Linux, 49152 on macOS)."""
@@ -120,53 +120,22 @@ def free_base(host: str, offsets: Iterable[int]) -> int:
 
 def owner(port: int) -> str:
     """The listener as `pid 123 (command)`; empty when the system doesn't show it."""
-    pid = _owner_pid_proc(port) if LINUX else _owner_pid_lsof(port)
+    pid = _owner_pid(port)
     if pid is None:
         return ""
     command = " ".join(command_of(pid).split())
     return f"pid {pid} ({command[:80]})" if command else f"pid {pid}"
 
 
-def _owner_pid_proc(port: int) -> int | None:
-    """The owner by /proc: the listening socket's inode, then the process that has it open."""
-    inodes = _listening_inodes(port)
-    if not inodes:
-        return None
-    for folder in Path("/proc").iterdir():
-        if folder.name.isdigit() and inodes & _open_sockets(folder / "fd"):
-            return int(folder.name)
+def _owner_pid(port: int) -> int | None:
+    def listens(connection: Any) -> bool:
+        return bool(connection.status == psutil.CONN_LISTEN and connection.laddr.port == port)
+
+    with contextlib.suppress(psutil.Error, OSError):
+        return next((c.pid for c in psutil.net_connections("tcp") if c.pid and listens(c)), None)
+    # On macOS only root may list all connections, but users may inspect their own processes.
+    for process in psutil.process_iter():
+        with contextlib.suppress(psutil.Error, OSError):
+            if any(map(listens, process.net_connections("tcp"))):
+                return process.pid
     return None
-
-
-def _listening_inodes(port: int) -> set[str]:
-    inodes = set()
-    for table in ("tcp", "tcp6"):
-        try:
-            lines = Path(f"/proc/net/{table}").read_text("ascii").splitlines()[1:]
-        except OSError:
-            continue
-        for fields in map(str.split, lines):
-            if fields[3] == LISTENING and int(fields[1].rsplit(":", 1)[1], 16) == port:
-                inodes.add(fields[9])
-    return inodes
-
-
-def _open_sockets(folder: Path) -> set[str]:
-    """The inodes of the sockets that a process has open; none for another user's process."""
-    found = set()
-    try:
-        for item in folder.iterdir():
-            target = str(item.readlink())
-            if target.startswith("socket:["):
-                found.add(target[8:-1])
-    except OSError:
-        pass
-    return found
-
-
-def _owner_pid_lsof(port: int) -> int | None:
-    if shutil.which("lsof") is None:
-        return None
-    command = ["lsof", "-nP", f"-iTCP:{port}", "-sTCP:LISTEN", "-Fp"]
-    output = subprocess.run(command, capture_output=True, text=True, check=False).stdout
-    return next((int(line[1:]) for line in output.splitlines() if line.startswith("p")), None)

@@ -4,21 +4,28 @@ The system reuses pids. So a process is identified by its pid **and** its start 
 boot where the system shows it; both are compared before every signal. Each role leads a process
 group of its own (the gunicorn master and its worker), so that one kill ends all of it. The system
 doesn't reuse the number of a group that still has members.
+
+The start time does not come from psutil. Its `create_time()` changes when the wall clock is set,
+and the run file must identify a process to later commands, including those of later releases.
 """
 
 from __future__ import annotations
 
+import contextlib
 import os
 import signal
 import subprocess
 import sys
 import time
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
+
+import psutil
 
 LINUX = sys.platform.startswith("linux")
 POLL_S = 0.02  # between two checks of a process that is expected to end
+_UNAVAILABLE = (psutil.Error, OSError)  # the process has ended, or the system hides it
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,23 +37,6 @@ class ProcessKey:
     started: str
 
 
-@dataclass(frozen=True, slots=True)
-class _ProcessRow:
-    """One process as the system shows it."""
-
-    pid: int
-    group: int
-    state: str  # one letter: T stopped, Z zombie
-    started: str
-    threads: int = 1
-
-    @property
-    def ended(self) -> bool:
-        """Whether the whole process has ended. After a kill the leading thread may be a zombie
-        while other threads still hold sockets and locks."""
-        return self.state == "Z" and self.threads <= 1
-
-
 @cache
 def _boot() -> str:
     try:
@@ -55,82 +45,80 @@ def _boot() -> str:
         return ""
 
 
-def _proc_row(pid: int) -> _ProcessRow | None:
-    """A process by /proc. proc(5): fields 3, 5, 20 and 22 are state, group, threads, start time."""
-    try:
-        text = Path(f"/proc/{pid}/stat").read_text("utf-8", "replace")
-    except OSError:
-        return None
-    # The name, field 2, is in brackets and may itself contain brackets and blanks.
-    fields = text[text.rfind(")") + 2 :].split()
-    return _ProcessRow(pid, int(fields[2]), fields[0], f"{_boot()}:{fields[19]}", int(fields[17]))
-
-
-def _ps_rows(*selection: str, local_time: bool = False) -> list[_ProcessRow]:
-    """Processes by ps, where there is no /proc. ps formats start times by time zone and locale."""
-    environ = None if local_time else os.environ | {"TZ": "UTC0", "LC_ALL": "C"}
-    command = ["ps", *selection, "-o", "pid=,pgid=,state=,lstart="]
-    result = subprocess.run(command, env=environ, capture_output=True, text=True, check=False)
-    rows = []
-    for line in result.stdout.splitlines():
-        pid, group, state, started = line.split(None, 3)
-        rows.append(_ProcessRow(int(pid), int(group), state[0], started.strip()))
-    return rows
-
-
-def _row(pid: int) -> _ProcessRow | None:
-    if LINUX:
-        return _proc_row(pid)
-    return next(iter(_ps_rows("-p", str(pid))), None)
-
-
-def _rows() -> list[_ProcessRow]:
+def _start_time(process: psutil.Process) -> str:
+    """On Linux, the boot ID and the clock ticks since boot: field 22 in proc(5)."""
     if not LINUX:
-        return _ps_rows("-A")
-    pids = [int(item.name) for item in Path("/proc").iterdir() if item.name.isdigit()]
-    return [row for row in map(_proc_row, pids) if row is not None]
+        return _ps_start_time(process)
+    stat = Path(f"/proc/{process.pid}/stat").read_text("utf-8", "replace")
+    # The name, field 2, is in parentheses and may itself contain parentheses and spaces.
+    return f"{_boot()}:{stat.rpartition(')')[2].split()[19]}"
 
 
-def _matches(row: _ProcessRow, key: ProcessKey) -> bool:
-    """Whether the row is the key's process. An older release's run file has ps's local time."""
-    if row.started == key.started:
+@lru_cache(maxsize=256)  # two psutil processes differ if a pid was reused
+def _ps_start_time(process: psutil.Process, *, local_time: bool = False) -> str:
+    """The start time as ps formats it, which depends on the time zone and locale."""
+    environ = None if local_time else os.environ | {"TZ": "UTC0", "LC_ALL": "C"}
+    command = ["ps", "-p", str(process.pid), "-o", "lstart="]
+    result = subprocess.run(command, env=environ, capture_output=True, text=True, check=False)
+    if not result.stdout.strip():
+        raise psutil.NoSuchProcess(process.pid)
+    return result.stdout.strip()
+
+
+def _matches(process: psutil.Process, key: ProcessKey) -> bool:
+    """Whether this is the key's process. An older release's run file has ps's local time."""
+    if _start_time(process) == key.started:
         return True
-    rows = [] if LINUX else _ps_rows("-p", str(key.pid), local_time=True)
-    return any(each.started == key.started for each in rows)
+    return not LINUX and _ps_start_time(process, local_time=True) == key.started
+
+
+def _lives(process: psutil.Process) -> bool:
+    """After a kill, the main thread may be a zombie while others still hold sockets and locks."""
+    return process.status() != psutil.STATUS_ZOMBIE or process.num_threads() > 1
 
 
 def key_of(pid: int) -> ProcessKey:
     """The identity of a running process. Raises ProcessLookupError."""
-    row = _row(pid)
-    if row is None:
-        raise ProcessLookupError(pid)
-    return ProcessKey(pid, row.started)
+    try:
+        return ProcessKey(pid, _start_time(psutil.Process(pid)))
+    except _UNAVAILABLE:
+        raise ProcessLookupError(pid) from None
 
 
 def command_of(pid: int) -> str:
     """The command line of a process, for messages; empty when the system hides it."""
-    if LINUX:
-        try:
-            return Path(f"/proc/{pid}/cmdline").read_text("utf-8", "replace").replace("\0", " ")
-        except OSError:
-            return ""
-    command = ["ps", "-p", str(pid), "-o", "command="]
-    return subprocess.run(command, capture_output=True, text=True, check=False).stdout.strip()
+    with contextlib.suppress(*_UNAVAILABLE):
+        return " ".join(psutil.Process(pid).cmdline())
+    return ""
+
+
+def working_directory(key: ProcessKey) -> Path | None:
+    """The working directory of the leading process; None if it has ended or is hidden."""
+    with contextlib.suppress(*_UNAVAILABLE):
+        if runs(key) and (path := psutil.Process(key.pid).cwd()):
+            return Path(path)
+    return None
 
 
 def group_members(key: ProcessKey) -> list[int]:
     """The living processes of the group that `key` leads, also after the leader has ended. Empty
     when the pid belongs to another process by now."""
-    leader = _row(key.pid)
-    if leader is not None and not _matches(leader, key):
-        return []
+    with contextlib.suppress(*_UNAVAILABLE):
+        if not _matches(psutil.Process(key.pid), key):
+            return []
     try:
         os.killpg(key.pid, 0)
     except ProcessLookupError:
         return []
     except PermissionError:  # macOS raises this for a group of zombies
         pass
-    return [row.pid for row in _rows() if row.group == key.pid and not row.ended]
+    members = []
+    for pid in psutil.pids():
+        with contextlib.suppress(*_UNAVAILABLE):
+            # pid 0 exists on macOS, and means the caller to getpgid.
+            if pid and os.getpgid(pid) == key.pid and _lives(psutil.Process(pid)):
+                members.append(pid)
+    return members
 
 
 def alive(key: ProcessKey) -> bool:
@@ -140,14 +128,18 @@ def alive(key: ProcessKey) -> bool:
 
 def runs(key: ProcessKey) -> bool:
     """Whether the leading process itself lives."""
-    row = _row(key.pid)
-    return row is not None and _matches(row, key) and not row.ended
+    with contextlib.suppress(*_UNAVAILABLE):
+        process = psutil.Process(key.pid)
+        return _matches(process, key) and _lives(process)
+    return False
 
 
 def paused(key: ProcessKey) -> bool:
     """Whether the leading process is stopped (SIGSTOP)."""
-    row = _row(key.pid)
-    return row is not None and _matches(row, key) and row.state == "T"
+    with contextlib.suppress(*_UNAVAILABLE):
+        process = psutil.Process(key.pid)
+        return _matches(process, key) and process.status() == psutil.STATUS_STOPPED
+    return False
 
 
 def signal_group(key: ProcessKey, number: signal.Signals) -> bool:

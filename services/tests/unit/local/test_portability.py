@@ -5,11 +5,13 @@ from __future__ import annotations
 import os
 import socket
 import subprocess
+from pathlib import Path
 from unittest.mock import Mock
 
+import psutil
 import pytest
 
-from emporium.local import processes
+from emporium.local import ports, processes
 from emporium.net import streams
 
 
@@ -41,6 +43,7 @@ def test_a_process_keeps_its_identity_in_another_time_zone(monkeypatch):
     monkeypatch.setenv("TZ", "JST-9")
     key = processes.key_of(os.getpid())
     monkeypatch.setenv("TZ", "EST5")
+    processes._ps_start_time.cache_clear()
     assert processes.runs(key)
     assert not processes.runs(processes.ProcessKey(key.pid, "Thu Jan  1 00:00:00 1970"))
 
@@ -49,5 +52,28 @@ def test_a_run_file_with_local_times_still_identifies_its_processes(monkeypatch)
     """`down` can stop a store that an older release started."""
     monkeypatch.setattr(processes, "LINUX", False)
     monkeypatch.setenv("TZ", "JST-9")
+    processes._ps_start_time.cache_clear()
     started = subprocess.check_output(["ps", "-p", str(os.getpid()), "-o", "lstart="], text=True)
     assert processes.runs(processes.ProcessKey(os.getpid(), started.strip()))
+
+
+@pytest.mark.skipif(not processes.LINUX, reason="reads /proc")
+def test_a_released_key_identifies_its_process_after_a_clock_step(monkeypatch):
+    """Setting the clock changes the boot time, and with it psutil's creation times."""
+    boot = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+    ticks = Path("/proc/self/stat").read_text().rpartition(")")[2].split()[19]
+    key = processes.ProcessKey(os.getpid(), f"{boot}:{ticks}")
+    assert processes.key_of(key.pid) == key
+    stepped = psutil.boot_time() + 3600
+    monkeypatch.setattr("psutil._pslinux.boot_time", lambda: stepped)
+    assert processes.runs(key)
+    assert not processes.runs(processes.ProcessKey(key.pid, f"another-boot:{ticks}"))
+
+
+def test_the_owner_of_a_port_is_found_without_root(monkeypatch):
+    """On macOS only root may list all connections."""
+    monkeypatch.setattr(psutil, "net_connections", Mock(side_effect=psutil.AccessDenied))
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        port = server.getsockname()[1]
+        assert ports.owner(port).split()[1] == str(os.getpid())
+    assert ports.owner(port) == ""
