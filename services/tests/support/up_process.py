@@ -10,6 +10,8 @@ import sys
 import threading
 from pathlib import Path
 
+import psutil
+
 from emporium.local import ports, processes
 from emporium.local.layout import default_endpoints, port_offsets
 from emporium.local.processes import ProcessKey
@@ -53,13 +55,8 @@ def run_apart(*words: str, timeout_s: float = READY_S, code: int = 0) -> str:
 
 
 def processes_in(folder: Path) -> list[int]:
-    """The processes whose working folder is `folder`; only on Linux."""
-    found = []
-    for process in Path("/proc").glob("[0-9]*"):
-        with contextlib.suppress(OSError):
-            if (process / "cwd").readlink() == folder:
-                found.append(int(process.name))
-    return found
+    """The processes whose working folder is `folder`."""
+    return [each.pid for each in psutil.process_iter(["cwd"]) if each.info["cwd"] == str(folder)]
 
 
 class Up:
@@ -120,12 +117,22 @@ class Up:
         """Signal `up` alone."""
         self.process.send_signal(number)
 
+    def stop(self) -> int:
+        """Stop the replicas gracefully, but kill the frontends to skip their 3 s drain period.
+        Returns the exit code."""
+        children = psutil.Process(self.process.pid).children()
+        self.process.terminate()
+        for child in children:
+            with contextlib.suppress(psutil.Error, OSError):
+                if child.cmdline()[-1:] == ["frontend"]:
+                    os.killpg(child.pid, signal.SIGKILL)
+        return self.ends()
+
     def close(self, keys: list[ProcessKey]) -> None:
         """Stop `up` and all its processes."""
         if self.process.poll() is None:
-            self.process.terminate()
             try:
-                self.process.wait(30.0)
+                self.stop()
             except subprocess.TimeoutExpired:
                 self.process.kill()
                 self.process.wait(5.0)
