@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Builds the images; `build.py --help` lists its verbs.
+"""Build and publish the container images.
 
 Docker builds them if it answers. Otherwise buildah does, on a base image that mmdebstrap creates
 from the machine's Debian sources. Base image and wheels are kept in the user's cache folder.
@@ -17,11 +17,11 @@ from pathlib import Path
 from typing import Final
 
 if sys.version_info < (3, 11):  # noqa: UP036 (make takes the machine's own python3)
-    sys.exit("images: needs Python 3.11 or newer; make images PYTHON=/path/to/python3")
+    sys.exit("images: Python 3.11 or newer is required; use make images PYTHON=/path/to/python3")
 
 sys.dont_write_bytecode = True
 HERE: Final = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE), str(HERE.parent / "k8s-tests")]
+sys.path[:0] = [str(HERE), str(HERE.parent / "services")]
 
 from emporium_images import archive, buildah, docker, sbom  # noqa: E402 - the folders come first
 from emporium_images.source import LABEL, ROLES, ROOT, Source, read_source  # noqa: E402
@@ -42,12 +42,12 @@ def build(roles: Sequence[str], source: Source, target: Path) -> dict[str, str]:
         print("Building with Docker", file=sys.stderr)
         found = docker.build(roles, source, target)
     else:
-        print("Building with buildah: no Docker answers", file=sys.stderr)
+        print("Building with buildah because Docker is not available", file=sys.stderr)
         found = _build_here(roles, source, target)
     _digests(target).write_text(json.dumps(found, indent=1, sort_keys=True) + "\n", "utf-8")
     for name, digest in found.items():
         print(f"{name}  {digest}")
-    print(f"All in {target}")
+    print(f"Wrote {target}")
     return found
 
 
@@ -64,7 +64,9 @@ def _build_here(roles: Sequence[str], source: Source, target: Path) -> dict[str,
             size = archive.unpacked_bytes(layout, digest)
             print(f"{reference}: {size / 1e6:.1f} MB unpacked", file=sys.stderr)
             if size > MAX_IMAGE_BYTES and "/client:" not in reference:
-                raise ToolError(f"{reference} has more than {MAX_IMAGE_BYTES / 1e6:.0f} MB")
+                raise ToolError(
+                    f"{reference} exceeds the size limit of {MAX_IMAGE_BYTES / 1e6:.0f} MB"
+                )
         archive.write_archive(layout, target)
     return found
 
@@ -79,7 +81,7 @@ def _layout(roles: Sequence[str], source: Source, layout: Path) -> dict[str, str
         for name in ("version", "revision", "source", "created"):
             expected, actual = source.labels.get(LABEL + name), labels.get(LABEL + name)
             if expected != actual:
-                raise ToolError(f"{reference}: its label {name} is {actual}, not {expected}")
+                raise ToolError(f"{reference}: label {name} is {actual}, expected {expected}")
     return found
 
 
@@ -91,7 +93,7 @@ def write_sboms(roles: Sequence[str], source: Source) -> None:
     for role in roles:
         name = source.reference(role)
         if name not in built:
-            raise ToolError(f"{name} isn't built yet: make images")
+            raise ToolError(f"{name} has not been built; run `make images` first")
         status = docker.packages_of(name) if by_docker else buildah.packages_of_base()
         text = sbom.document(role, source, built[name], status)
         print(sbom.write(ARCHIVE.parent, role, text).relative_to(ROOT))
@@ -110,7 +112,7 @@ def compare_clones(roles: Sequence[str]) -> None:
     """Build the last commit from two clones: one with cached layers; one without any, in another
     folder, with a stricter umask. Raises ToolError unless each image has the same digest."""
     if docker.answers():
-        print("Not compared: Docker's builds depend on its own base image")
+        print("Comparison skipped: Docker builds depend on an external base image")
         return
     with tempfile.TemporaryDirectory(prefix="emporium-clones-") as name:
         one, other = Path(name) / "one", Path(name) / "the" / "other"
@@ -120,8 +122,8 @@ def compare_clones(roles: Sequence[str]) -> None:
     for reference, digest in cached.items():
         print(f"{reference}  {digest}")
     if cached != fresh:
-        raise ToolError(f"two clones give different images: {fresh}")
-    print("Two clones give the same images.")
+        raise ToolError(f"the build is not reproducible; the second clone produced {fresh}")
+    print("Both clones produced identical images.")
 
 
 def _digests_of_clone(
@@ -133,7 +135,7 @@ def _digests_of_clone(
     command = [sys.executable, str(clone / "images" / "build.py"), "digests", *roles, *options]
     done = subprocess.run(command, check=False, stdout=subprocess.PIPE, text=True, umask=umask)
     if done.returncode:
-        raise ToolError("the build of a clone of the last commit failed; see above")
+        raise ToolError("the build failed in a clone of HEAD; see the output above")
     return dict(json.loads(done.stdout))
 
 
@@ -147,27 +149,47 @@ def read_arguments(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
     verbs = ("build", "push", "sbom", "compare", "digests")
     parser.add_argument(
-        "verb", choices=verbs, help="compare: build two clones and compare their digests"
+        "verb",
+        choices=verbs,
+        help="build: write an image archive; push: upload the images; sbom: write SPDX"
+        " files; compare: check that the build is reproducible; digests: print the image IDs",
     )
-    parser.add_argument("roles", nargs="*", help=f"default: {' '.join(ROLES)}")
-    parser.add_argument("--tag", default="", help="default: pyproject.toml's version")
-    parser.add_argument("--output", type=Path, default=ARCHIVE, help="the archive to build")
-    parser.add_argument("--registry", default="", help="push: where to, as registry.example/shop")
-    parser.add_argument("--fresh", action="store_true", help="use no layer of an earlier build")
+    parser.add_argument("roles", nargs="*", help=f"Roles to process (default: {' '.join(ROLES)}).")
+    parser.add_argument(
+        "--tag", default="", help="Image tag (default: the version in pyproject.toml)."
+    )
+    parser.add_argument(
+        "--output",
+        type=Path,
+        default=ARCHIVE,
+        help="Archive to write (default: output/images/emporium.tar).",
+    )
+    parser.add_argument(
+        "--registry",
+        default="",
+        help="Destination such as registry.example/shop (required for push).",
+    )
+    parser.add_argument(
+        "--fresh",
+        action="store_true",
+        help="Ignore cached layers in the digests command (default: off).",
+    )
     parser.add_argument(
         "--next-message-version",
         action="store_true",
-        help="for tests of an upgrade only: services with one more message version",
+        help="Increment the message version, for upgrade tests only (default: off).",
     )
     given = parser.parse_intermixed_args(arguments)
     if given.next_message_version and given.output.absolute() == ARCHIVE:
-        parser.error("--next-message-version needs an --output of its own")
+        parser.error("--next-message-version requires a non-default --output")
     services = [role for role in ROLES if role != "client"]
     if given.verb == "push" and "/" not in given.registry:
-        parser.error("push needs a --registry with a folder, such as registry.example/shop")
+        parser.error(
+            f"--registry must be HOST/PATH, such as registry.example/shop, not {given.registry!r}"
+        )
     given.roles = given.roles or (services if given.next_message_version else list(ROLES))
     if unknown := set(given.roles) - set(ROLES):
-        parser.error(f"no such role: {', '.join(sorted(unknown))}; there are {', '.join(ROLES)}")
+        parser.error(f"unknown role {', '.join(sorted(unknown))}; allowed: {', '.join(ROLES)}")
     return given
 
 

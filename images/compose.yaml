@@ -1,8 +1,9 @@
-# The whole store in containers:
-#   docker compose -f images/compose.yaml up --build     then http://localhost:8000/
-#   docker compose -f images/compose.yaml kill catalog-0     and it goes on selling; then `start`
-#   docker compose -f images/compose.yaml down --volumes
-# REGISTRY and VERSION name images that are in a registry already; then leave --build out.
+# Runs a complete store in containers, with the web UI at http://localhost:8000/.
+#   docker compose -f images/compose.yaml up --build        # start the store
+#   docker compose -f images/compose.yaml kill catalog-0    # trigger a failover
+#   docker compose -f images/compose.yaml start catalog-0   # let the replica rejoin
+#   docker compose -f images/compose.yaml down --volumes    # remove the store and its data
+# To use published images, set REGISTRY and VERSION and omit --build.
 name: emporium
 
 x-replica: &replica
@@ -20,7 +21,7 @@ x-settings: &settings
   EMPORIUM_ORDER: order-0:8011,order-1:8011,order-2:8011
   EMPORIUM_CACHE: cache-0:8031
   EMPORIUM_FRONTEND: frontend-0:8000,frontend-1:8000
-  OTEL_EXPORTER_OTLP_ENDPOINT: ${OTEL_EXPORTER_OTLP_ENDPOINT:-} # a collector of traces
+  OTEL_EXPORTER_OTLP_ENDPOINT: ${OTEL_EXPORTER_OTLP_ENDPOINT:-} # optional trace collector
 
 x-catalog: &catalog
   <<: *replica
@@ -38,7 +39,7 @@ x-frontend: &frontend
   build: {context: .., dockerfile: images/Dockerfile, target: frontend}
 
 services:
-  # Makes the internal secret and the operators' token, once, in a folder that the others may write.
+  # Generates the internal secret and operator token at first start, and makes the volume writable.
   secrets:
     image: ${REGISTRY:-localhost/emporium}/catalog:${VERSION:-0.1.0}
     build: {context: .., dockerfile: images/Dockerfile, target: catalog}

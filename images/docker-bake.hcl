@@ -1,5 +1,4 @@
-# The images for both platforms, with what is in them (SBOM) and how they were built (provenance), into
-# a registry of yours:
+# Builds and pushes the images for amd64 and arm64, with SBOM and provenance attestations:
 #   REGISTRY=registry.example/emporium docker buildx bake -f images/docker-bake.hcl --push
 
 variable "REGISTRY" {
@@ -10,7 +9,7 @@ variable "VERSION" {
   default = "0.1.0"
 }
 
-# Of the commit, and where its source can be had: no label where it isn't given.
+# The commit hash and repository URL for the image labels. An empty value omits the label.
 variable "REVISION" {
   default = ""
 }
@@ -19,7 +18,7 @@ variable "SOURCE" {
   default = ""
 }
 
-# As NAME@sha256:…; empty: that of the Dockerfile.
+# The base image, as NAME@sha256:DIGEST. An empty value selects the Dockerfile's default.
 variable "BASE_IMAGE" {
   default = ""
 }

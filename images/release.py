@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes a release, and the files that others install.
+"""Tag a release, build its files and publish its chart.
 
     images/release.py version 0.2.0 [--url https://…]   one version everywhere, a commit and its tag
     images/release.py files [--registry REGISTRY]       output/release/: package, sources, chart
@@ -30,7 +30,7 @@ from typing import Final
 
 sys.dont_write_bytecode = True
 HERE: Final = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE), str(HERE.parent / "k8s-tests")]
+sys.path[:0] = [str(HERE), str(HERE.parent / "services")]
 
 from emporium_images.source import ROLES, ROOT, Source, read_source  # noqa: E402 - folders first
 from emporium_tools.built import built_tool  # noqa: E402
@@ -60,14 +60,18 @@ def set_version(version: str, url: str) -> None:
     ToolError."""
     current = read_source().version
     if not VERSION.fullmatch(version) or _numbers(version) < _numbers(current):
-        raise ToolError(f"a version is like {current}, and not below it; not {version!r}")
+        raise ToolError(
+            f"version must be MAJOR.MINOR.PATCH and at least {current}, not {version!r}"
+        )
     if _git("tag", "--list", f"v{version}").strip():
-        raise ToolError(f"v{version} is released already")
+        raise ToolError(f"tag v{version} already exists")
     if changed := _git("status", "--porcelain").decode().rstrip():
-        raise ToolError("the checkout has changes; commit or remove them first", changed)
+        raise ToolError(
+            "the checkout has uncommitted changes; commit or discard them first", changed
+        )
     changes = (ROOT / CHANGES).read_text("utf-8")
     if not re.search(rf"(?m)^{UNRELEASED}\s*[^#\s]", changes):
-        raise ToolError(f"{CHANGES} says nothing under '{UNRELEASED.strip()}'")
+        raise ToolError(f"{CHANGES} has no entries under '{UNRELEASED.strip()}'")
     try:
         for name, pattern in PLACES.items():
             _write(name, replaced((ROOT / name).read_text("utf-8"), pattern, version))
@@ -81,8 +85,8 @@ def set_version(version: str, url: str) -> None:
     except BaseException:
         _git("restore", "--staged", "--worktree", ".")
         raise
-    print(f"Tagged v{version}. Next: git push --follow-tags; then, with REGISTRY=registry.example/")
-    print("emporium, make images-push and make chart-push")
+    print(f"Tagged v{version}. To publish it, run:\n  git push --follow-tags")
+    print("  make images-push chart-push REGISTRY=registry.example/emporium")
 
 
 def _numbers(version: str) -> list[int]:
@@ -102,7 +106,7 @@ def replaced(text: str, pattern: str, value: str) -> str:
 def with_url(project: str, url: str) -> str:
     """pyproject.toml with this address of the sources. Raises ToolError."""
     if not re.fullmatch(r"https://[^\s\"'\\]+", url):
-        raise ToolError(f"the sources' address begins with https://; not {url!r}")
+        raise ToolError(f"the repository URL must be a valid https:// URL, not {url!r}")
     section = "[project.urls]\n"
     rest = re.sub(r"(?s)\[project\.urls\]\n.*?\n\n", "", project)
     return rest.replace("[project.scripts]\n", f'{section}Source = "{url}"\n\n[project.scripts]\n')
@@ -131,9 +135,9 @@ def write_files(registry: str) -> None:
     sums = [hashlib.sha256(path.read_bytes()).hexdigest() for path in paths]
     lines = [f"{found}  {name}\n" for found, name in zip(sums, names, strict=True)]
     (TARGET / "SHA256SUMS").write_text("".join(lines), "utf-8")
-    print("".join(lines), f"In {TARGET.relative_to(ROOT)}", sep="")
+    print("".join(lines), f"Wrote {TARGET.relative_to(ROOT)}", sep="")
     if not registry:
-        print("Users of the chart have to name their registry: make release-files REGISTRY=…")
+        print("REGISTRY was not set, so users of this chart must set image.registry.")
 
 
 def build_package(sources: Path, target: Path, timestamp: int) -> Path:
@@ -231,7 +235,7 @@ def push_chart(registry: str) -> None:
     """Push the packaged chart to oci://REGISTRY/emporium. Raises ToolError."""
     packages = list(CHARTS.glob("*.tgz"))
     if not packages:
-        raise ToolError("there is no packaged chart yet: make release-files")
+        raise ToolError("the chart has not been packaged; run `make release-files` first")
     run([_helm(), "push", packages[0], f"oci://{registry}"], RUN_S, show_all=True)
 
 
@@ -243,13 +247,21 @@ def main(arguments: Sequence[str]) -> int:
     """The command line. Returns 0, or 1 after an error."""
     parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
     verbs = parser.add_subparsers(dest="verb", required=True)
-    version = verbs.add_parser("version", help="set the version everywhere, commit and tag")
-    version.add_argument("version")
-    version.add_argument("--url", default="", help="of the sources, for package, images and chart")
-    files = verbs.add_parser("files", help="build package, sources and chart of the last commit")
-    files.add_argument("--registry", default="", help="of the images, as registry.example/emporium")
-    push = verbs.add_parser("push", help="push the chart to a registry")
-    push.add_argument("registry", help="as registry.example/emporium")
+    version = verbs.add_parser("version", help="Set the version, commit and tag.")
+    version.add_argument("version", help="New version, as MAJOR.MINOR.PATCH.")
+    version.add_argument(
+        "--url",
+        default="",
+        help="Repository URL for package, image and chart metadata (default: unchanged).",
+    )
+    files = verbs.add_parser("files", help="Build the wheel, source archive and chart from HEAD.")
+    files.add_argument(
+        "--registry",
+        default="",
+        help="Image location for the chart, such as registry.example/emporium (default: none).",
+    )
+    push = verbs.add_parser("push", help="Push the chart to a registry.")
+    push.add_argument("registry", help="Destination such as registry.example/emporium.")
     given = parser.parse_args(arguments)
     try:
         match given.verb:

@@ -13,7 +13,7 @@ import tarfile
 from pathlib import Path
 from typing import Final
 
-from emporium_images.cache import key_of, provide
+from emporium_tools.cache import key_of, provide
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
@@ -37,7 +37,7 @@ SOURCES: Final = (
     Path("/etc/apt/sources.list"),
 )
 MMDEBSTRAP_S: Final = 1800
-INSTALL: Final = "`make cluster-packages` installs it on Debian, as root; or start a Docker"
+INSTALL: Final = "run `make cluster-packages` as root on Debian, or start Docker"
 ROOT_FILES: Final = "rootfs.tar"
 STATUS: Final = "dpkg-status"
 
@@ -45,7 +45,7 @@ STATUS: Final = "dpkg-status"
 def base_root() -> Path:
     """The folder with the root file system as a tar and dpkg's list of packages."""
     if shutil.which("mmdebstrap") is None:
-        raise ToolError(f"mmdebstrap, which creates the base image, is missing; {INSTALL}")
+        raise ToolError(f"mmdebstrap is required to build the base image; {INSTALL}")
     sources = _sources()
     listed = sources.read_bytes() if sources else b""
     key = key_of(SUITE, *PACKAGES, *LEFT_OUT, EMPTIED, os.uname().machine, listed)
@@ -71,7 +71,7 @@ def _make(folder: Path, sources: Path | None) -> None:
     with tarfile.open(raw) as given:
         status = given.extractfile("./var/lib/dpkg/status")
         if status is None:
-            raise ToolError("mmdebstrap made a base without a list of packages")
+            raise ToolError("the base image from mmdebstrap has no dpkg status file")
         (folder / STATUS).write_bytes(status.read())
         _rewrite(given, folder / ROOT_FILES)
     raw.unlink()

@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import Final
 
 from emporium_images.base import INSTALL, ROOT_FILES, STATUS, base_root
-from emporium_images.cache import cache_folder, only_one
 from emporium_images.source import DOCKERFILE, Source, stage
 from emporium_images.wheels import pip_wheel, wheels
+from emporium_tools.cache import cache_folder, only_one
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
@@ -42,7 +42,7 @@ def build(roles: Sequence[str], source: Source, *, fresh: bool = False) -> dict[
     """Build images into the own storage. `fresh` uses no layer of an earlier build. Returns the id
     of each by its name: a hash of its settings and files."""
     if shutil.which("buildah") is None:
-        raise ToolError(f"no Docker answers, and buildah is missing; {INSTALL}")
+        raise ToolError(f"neither Docker nor buildah is available; {INSTALL}")
     with only_one(LOCK):
         base = _base_image()
         return {source.reference(role): _build(role, source, base, fresh=fresh) for role in roles}

@@ -24,7 +24,7 @@ def raise_message_version(folder: Path) -> int:
     found = _NEWEST.findall(text)
     if len(found) != 1:
         raise ToolError(
-            f"{WIRE}: one line NEWEST_MESSAGE_VERSION = NUMBER expected, {len(found)} found"
+            f"{WIRE}: expected one NEWEST_MESSAGE_VERSION = NUMBER line, found {len(found)}"
         )
     raised = int(found[0][1]) + 1
     path.write_text(_NEWEST.sub(rf"\g<1>{raised}", text), "utf-8")

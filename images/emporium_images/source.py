@@ -77,7 +77,7 @@ def read_source(tag: str = "", *, next_message_version: bool = False) -> Source:
     """Version (or the tag) and address from pyproject.toml, revision and time from git. Without git
     the time is SOURCE_DATE_EPOCH. Raises ToolError."""
     if tag and not TAG.fullmatch(tag):
-        raise ToolError(f"a tag has up to 128 letters, digits, dots, - and _; not {tag!r}")
+        raise ToolError(f"invalid tag {tag!r}: use up to 128 letters, digits, '.', '-' and '_'")
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     version = tag or project["version"] + ("-next" if next_message_version else "")
     url = project.get("urls", {}).get("Source", "")
@@ -98,7 +98,7 @@ def stage(folder: Path, source: Source) -> None:
     because a cached step is identified by its text. Raises ToolError."""
     names = _names()
     if not names:
-        raise ToolError(f"nothing to build from in {ROOT}")
+        raise ToolError(f"no source files found in {ROOT}")
     for name in names:
         target = folder / name
         target.parent.mkdir(parents=True, exist_ok=True)

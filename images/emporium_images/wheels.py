@@ -7,8 +7,8 @@ import sys
 from pathlib import Path
 from typing import Final
 
-from emporium_images.cache import key_of, provide
 from emporium_images.source import CLIENT_LOCK, ROOT, SERVICE_LOCK
+from emporium_tools.cache import key_of, provide
 from emporium_tools.programs import run
 
 LOCKS: Final = (SERVICE_LOCK, CLIENT_LOCK, ROOT / "images" / "pip.txt")
@@ -22,9 +22,7 @@ def wheels() -> Path:
     """The folder with the wheels of every image, and pip's own."""
     machine = os.uname().machine
     key = key_of(*(lock.read_bytes() for lock in LOCKS), machine, PYTHON)
-    return provide(
-        f"wheels-{key}", "the wheels of the images", lambda folder: _download(folder, machine)
-    )
+    return provide(f"wheels-{key}", "the Python wheels", lambda folder: _download(folder, machine))
 
 
 def _download(folder: Path, machine: str) -> None:

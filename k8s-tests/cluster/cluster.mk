@@ -4,40 +4,40 @@
 NODES ?= 3
 CLUSTER := $(or $(PYTHON),python3) k8s-tests/cluster/cluster.py
 
-##@ Kubernetes on this machine
+##@ Local Kubernetes cluster
 
 .PHONY: cluster-up
-cluster-up: ## Start a Kubernetes of namespaces; needs root (NODES=3)
+cluster-up: ## Start a local Kubernetes cluster; requires root (NODES=3)
 	@$(CLUSTER) up $(NODES)
 
 .PHONY: cluster-down
-cluster-down: ## Remove it, whatever state it is in
+cluster-down: ## Remove the local cluster and its data
 	@$(CLUSTER) down
 
 .PHONY: cluster-status
-cluster-status: ## Say what of it runs
+cluster-status: ## Show the status of the cluster's components and nodes
 	@$(CLUSTER) status
 
 .PHONY: cluster-load
-cluster-load: ## Put images into every node (IMAGES="a.tar b.tar")
+cluster-load: ## Import image archives into every node (IMAGES="a.tar b.tar")
 	@$(CLUSTER) load $(IMAGES)
 
 .PHONY: cluster-kubeconfig
-cluster-kubeconfig: ## Print the path of its kubeconfig, for kubectl and helm
+cluster-kubeconfig: ## Print the path of the cluster's kubeconfig
 	@$(CLUSTER) kubeconfig
 
 .PHONY: cluster-fault
-cluster-fault: ## Bring about a fault (DO="cut node-2", "freeze catalog-0 -n shop", ...)
+cluster-fault: ## Inject a fault (DO="cut node-2" or DO="freeze catalog-0 -n shop")
 	@$(CLUSTER) $(or $(DO),--help)
 
 .PHONY: cluster-build
-cluster-build: ## Build what it needs, once, into the user's cache (later targets do it themselves)
+cluster-build: ## Install or build the Kubernetes binaries ahead of first use
 	@$(CLUSTER) build
 
 .PHONY: cluster-packages
-cluster-packages: ## Install the Debian packages that it and the images need; needs root
+cluster-packages: ## Install Debian packages for the cluster and image builds; requires root
 	@$(CLUSTER) packages
 
 .PHONY: cluster-test
-cluster-test: $(READY) ## Test the tool itself (as root with everything built: a cluster, too)
+cluster-test: $(READY) ## Test the cluster tool; as root after cluster-build, also on real clusters
 	@$(RUN) -m pytest -q k8s-tests/cluster/tests $(ARGS)

@@ -10,11 +10,11 @@ import sys
 from pathlib import Path
 
 if sys.version_info < (3, 11):  # noqa: UP036 - this may be any python3
-    sys.exit("cluster: needs Python 3.11 or newer; make cluster-up PYTHON=/path/to/python3")
+    sys.exit("cluster: Python 3.11 or newer is required; set PYTHON=/path/to/python3")
 
 sys.dont_write_bytecode = True  # runs as root: leave nothing in the user's checkout
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE), str(HERE.parent)]
+sys.path[:0] = [str(HERE), str(HERE.parents[1] / "services")]
 
 from emporium_cluster.cli import main  # noqa: E402 - the folders have to be on the path first
 

@@ -27,11 +27,11 @@ def read(layout: Layout, path: str) -> bytes:
         answer = connection.getresponse()
         body = answer.read()
     except (OSError, http.client.HTTPException) as trouble:
-        raise ToolError(f"the API server doesn't answer: {trouble}") from None
+        raise ToolError(f"the API server is unreachable: {trouble}") from None
     finally:
         connection.close()
     if answer.status != http.HTTPStatus.OK:
-        raise ToolError(f"the API server answers {answer.status} to GET {path}")
+        raise ToolError(f"the API server returned HTTP {answer.status} for GET {path}")
     return body
 
 
@@ -39,7 +39,7 @@ def get(layout: Layout, path: str) -> dict[str, Any]:
     """The object or list at `path`. Raises ToolError."""
     value = json.loads(read(layout, path))
     if not isinstance(value, dict):
-        raise ToolError(f"the API server answers GET {path} with JSON that isn't an object")
+        raise ToolError(f"the API server's response to GET {path} is not a JSON object")
     return value
 
 
@@ -56,9 +56,11 @@ def exposed(layout: Layout) -> tuple[str, int]:
     try:
         config = json.loads(layout.kubeconfig.read_text("utf-8"))
     except (FileNotFoundError, ValueError):
-        raise ToolError("no cluster is up", "start one: make cluster-up") from None
+        raise ToolError("no cluster is running", "start it with `make cluster-up`") from None
     except PermissionError:
-        raise ToolError(f"no permission to read {layout.kubeconfig}", "run it as root") from None
+        raise ToolError(
+            f"no permission to read {layout.kubeconfig}", "run the command as root"
+        ) from None
     url = urlsplit(config["clusters"][0]["cluster"]["server"])
     return url.hostname or "", url.port or 0
 

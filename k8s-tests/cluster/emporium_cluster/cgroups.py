@@ -76,7 +76,7 @@ class Cgroups:
         file.write_text(value, "ascii")
         while self.frozen(folder) != frozen:
             if time.monotonic() > end:
-                raise ToolError(f"not within {FREEZE_S:g} s: {value} in {folder}")
+                raise ToolError(f"timed out after {FREEZE_S:g} s waiting for {value} in {folder}")
             time.sleep(POLL_S)
 
     def frozen(self, folder: Path) -> bool:
@@ -117,7 +117,7 @@ class Cgroups:
                     self.freeze(folder, frozen=False)
             self.signal(group, signal.SIGKILL)
             if time.monotonic() > end:
-                raise ToolError(f"not within {KILL_S:g} s: the end of processes {pids}")
+                raise ToolError(f"processes {pids} did not exit within {KILL_S:g} s")
             time.sleep(POLL_S)
 
     def remove(self, group: str) -> None:
@@ -131,7 +131,7 @@ class Cgroups:
                     with contextlib.suppress(OSError):  # busy while a process ends
                         folder.rmdir()
             if time.monotonic() > end:
-                raise ToolError(f"not within {KILL_S:g} s: the end of cgroup {group}")
+                raise ToolError(f"cgroup {group} could not be removed within {KILL_S:g} s")
             if self.exists(group):
                 time.sleep(POLL_S)
 
@@ -157,9 +157,8 @@ def machine_cgroups(mounts: str | None = None) -> Cgroups:
     missing = [name for name in NEEDED if name not in controllers]
     if missing:
         raise ToolError(
-            f"this machine has no cgroup controllers {' '.join(missing)} below {TREES}",
-            "a node needs all of them: mount cgroups (version 1 or 2) there, as systemd does;"
-            " in a container, use the machine itself",
+            f"missing cgroup controllers under {TREES}: {' '.join(missing)}",
+            "mount cgroup v1 or v2 there, or run on the host instead of in a container",
         )
     register = next(place for place, names in trees.items() if "freezer" in names)
     return Cgroups(1, register, tuple(trees))
@@ -171,13 +170,13 @@ def _unified(tree: Path) -> Cgroups:
     missing = [name for name in NEEDED_V2 if name not in controllers]
     if missing:
         raise ToolError(
-            f"cgroup version 2 here has no controllers {' '.join(missing)}",
-            "start the kernel with them; in a container, use the machine itself",
+            f"missing cgroup v2 controllers: {' '.join(missing)}",
+            "enable them in the kernel, or run on the host instead of in a container",
         )
     if not (tree / "cgroup.subtree_control").exists() or _pids_of_container(tree):
         raise ToolError(
-            "the cgroup tree of this container can't be divided: its root has processes",
-            "use the machine itself, or a container with its processes in a cgroup below",
+            "cannot delegate controllers: the container's root cgroup contains processes",
+            "run on the host, or move the container's processes to a child cgroup",
         )
     return Cgroups(2, tree, (tree,))
 
@@ -198,7 +197,7 @@ def _enable_controllers(folder: Path) -> None:
         except OSError as trouble:
             if name in NEEDED_V2:
                 raise ToolError(
-                    f"{folder} can't enable the cgroup controller {name} below: {trouble}"
+                    f"cannot enable cgroup controller {name} in {folder}: {trouble}"
                 ) from None
 
 

@@ -17,38 +17,56 @@ ENDING_SIGNALS = (signal.SIGTERM, signal.SIGHUP)
 
 def parser() -> argparse.ArgumentParser:
     """Every verb, with its help."""
-    top = argparse.ArgumentParser(prog="cluster.py", description=__doc__)
-    top.add_argument("--name", default="", help="the cluster's name (default: emporium)")
-    verbs = top.add_subparsers(dest="verb", required=True, metavar="VERB")
+    top = argparse.ArgumentParser(
+        prog="cluster.py",
+        description="Manage a local Kubernetes cluster built from Linux namespaces.",
+    )
+    top.add_argument(
+        "--name", default="", help="Cluster name (default: $LOCAL_CLUSTER or emporium)."
+    )
+    verbs = top.add_subparsers(dest="verb", required=True, metavar="COMMAND")
 
     def verb(name: str, text: str) -> argparse.ArgumentParser:
         return verbs.add_parser(name, help=text, description=text)
 
-    up = verb("up", "start a cluster; does nothing when it is up")
-    up.add_argument("nodes", type=int, nargs="?", default=3, help=f"1 to {MOST_NODES} (default: 3)")
+    up = verb("up", "Start the cluster unless it is already running.")
     up.add_argument(
-        "--keep", action="store_true", help="don't remove a cluster that fails to start"
+        "nodes", type=int, nargs="?", default=3, help=f"Node count, 1 to {MOST_NODES} (default: 3)."
     )
-    verb("down", "remove the cluster, in whatever state it is")
-    verb("status", "list what runs; fails unless everything does")
-    verb("kubeconfig", "print the path of a kubeconfig for kubectl and helm on this machine")
-    verb("load", "put images into every node").add_argument("archives", nargs="+", metavar="TAR")
-    logs = verb("logs", "copy the logs of all components into a folder")
-    logs.add_argument("folder")
-    kubectl = verb("kubectl", "run the cluster's own kubectl")
-    kubectl.add_argument("words", nargs=argparse.REMAINDER)
-    tool = verb("tool", "build tools that aren't built yet, and print their paths")
+    up.add_argument(
+        "--keep", action="store_true", help="Keep the cluster if it fails to start (default: off)."
+    )
+    verb("down", "Remove the cluster and its data.")
+    verb("status", "Show component status; exit non-zero unless the cluster is healthy.")
+    verb("kubeconfig", "Print the path of the cluster's kubeconfig.")
+    verb("load", "Import image archives into every node.").add_argument(
+        "archives", nargs="+", metavar="TAR", help="OCI or Docker image archive."
+    )
+    logs = verb("logs", "Copy component and pod logs to a directory.")
+    logs.add_argument("folder", metavar="DIRECTORY", help="Destination directory.")
+    kubectl = verb("kubectl", "Run kubectl against the cluster.")
+    kubectl.add_argument(
+        "words", nargs=argparse.REMAINDER, metavar="ARG", help="Arguments for kubectl."
+    )
+    tool = verb("tool", "Install pinned tools if needed and print their paths.")
     tool.add_argument("names", nargs="+", metavar="NAME", help=", ".join(sorted(build.TOOLS)))
-    verb("able", "check whether this machine can run a cluster; changes nothing")
-    verb("build", "build the cluster's programs that aren't built yet")
-    verb("packages", "install the Debian packages for clusters and for building images")
+    verb("able", "Check whether this machine can run a cluster.")
+    verb("build", "Install or build the Kubernetes binaries.")
+    verb("packages", "Install the Debian packages for the cluster and for image builds.")
     for name, text in faults.NODE_FAULTS.items():
-        verb(name, text).add_argument("node")
+        verb(name, text).add_argument("node", help="Node name, such as node-2.")
     for name, text in faults.POD_FAULTS.items():
         pod = verb(name, text)
-        pod.add_argument("pod")
-        pod.add_argument("-n", "--namespace", default="default")
-        pod.add_argument("-c", "--container", default="", help="default: the first one")
+        pod.add_argument("pod", help="Pod name.")
+        pod.add_argument(
+            "-n", "--namespace", default="default", help="Namespace of the pod (default: default)."
+        )
+        pod.add_argument(
+            "-c",
+            "--container",
+            default="",
+            help="Container name (default: the pod's first container).",
+        )
     for name, text in faults.API_FAULTS.items():
         verb(name, text)
     return top

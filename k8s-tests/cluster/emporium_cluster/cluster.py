@@ -44,7 +44,7 @@ def up(layout: Layout, count: int, *, keep: bool = False) -> None:
     A cluster that fails to start, or whose start is interrupted, is removed, unless `keep`.
     """
     if not 1 <= count <= MOST_NODES:
-        raise ToolError(f"a cluster of {count} nodes?", f"1 to {MOST_NODES} are possible")
+        raise ToolError(f"invalid node count {count}", f"allowed: 1 to {MOST_NODES}")
     cgroups = machine.require_cluster()
     built = build.provide_cluster()
     with _locked(layout):
@@ -58,7 +58,7 @@ def up(layout: Layout, count: int, *, keep: bool = False) -> None:
             _make(layout, cgroups, built, count)
         except BaseException:
             if not keep:
-                _report("the start failed: removing the cluster")
+                _report("startup failed; removing the cluster")
                 _remove(layout, cgroups)
             raise
 
@@ -67,24 +67,24 @@ def down(layout: Layout) -> None:
     """Remove the cluster, if there is one. Raises ToolError."""
     cgroups = _cgroups()
     if not orphans.find(layout, cgroups):
-        _report(f"there is no cluster {layout.name}")
+        _report(f"cluster {layout.name} does not exist")
         return
     machine.require_root()
     with _locked(layout):
         _remove(layout, cgroups)
-    _report(f"cluster {layout.name} is removed")
+    _report(f"removed cluster {layout.name}")
 
 
 def status(layout: Layout) -> int:
     """Print the state of each part; 0 if everything runs, 1 if not, 3 if there is no cluster."""
     cgroups = _cgroups()
     if not orphans.find(layout, cgroups):
-        print(f"cluster {layout.name}: not up")
+        print(f"cluster {layout.name}: not running")
         return 3
     machine.require_root()
     for component in control_plane.COMPONENTS:
         runs = control_plane.running(layout, cgroups, component)
-        print(f"{component:<24} {'runs' if runs else 'DOES NOT RUN'}")
+        print(f"{component:<24} {'running' if runs else 'NOT RUNNING'}")
     for node in layout.nodes():
         print(f"{node.name:<24} {_condition(layout, cgroups, node.index)}")
     frozen = cgroups.frozen_below(layout.name)
@@ -107,21 +107,25 @@ def load(layout: Layout, archives: Sequence[str]) -> None:
     files = [Path(name).resolve() for name in archives]
     for file in files:
         if not file.is_file():
-            raise ToolError(f"there is no image archive {file}")
+            raise ToolError(f"image archive {file} does not exist")
     every = layout.nodes()
     running = [node for node in every if nodes.running(layout, cgroups, node)]
     if not every or running != every:
         names = " ".join(node.name for node in every if node not in running)
-        what = f"these nodes don't run: {names}" if every else f"cluster {layout.name} is not up"
-        raise ToolError(what, "make cluster-up, or start the node again")
+        what = (
+            f"nodes are not running: {names}" if every else f"cluster {layout.name} is not running"
+        )
+        raise ToolError(what, "run `make cluster-up`, or restart the node")
     images.load(running, files)
-    _report(f"{len(running)} nodes have {len(files)} more images")
+    _report(f"imported {len(files)} image archive(s) into {len(running)} node(s)")
 
 
 def copy_logs(layout: Layout, folder: str) -> None:
     """Copy the logs of components and pods into a folder. Raises ToolError."""
     if not layout.state.is_dir():
-        raise ToolError(f"cluster {layout.name} is not up", "its logs were removed with it")
+        raise ToolError(
+            f"cluster {layout.name} is not running", "logs are deleted with the cluster"
+        )
     target = Path(folder)
     shutil.copytree(layout.state / "log", target / "components", dirs_exist_ok=True)
     for node in layout.nodes():
@@ -194,8 +198,8 @@ def _already_up(layout: Layout, count: int) -> None:
     actual = len(layout.nodes())
     if actual != count:
         raise ToolError(
-            f"cluster {layout.name} is up with {actual} nodes, not {count}",
-            "make cluster-down first: a cluster keeps its size",
+            f"cluster {layout.name} is already running with {actual} nodes, not {count}",
+            "a cluster cannot be resized; run `make cluster-down` first",
         )
     print(f"cluster {layout.name} is up: export KUBECONFIG={layout.kubeconfig}")
 
@@ -203,7 +207,7 @@ def _already_up(layout: Layout, count: int) -> None:
 def _problems(layout: Layout, cgroups: Cgroups) -> list[str]:
     """The parts that don't run or aren't ready; none when the cluster is healthy."""
     if not layout.nodes():
-        return ["it was never finished"]
+        return ["startup did not complete"]
     stopped = [
         component
         for component in control_plane.COMPONENTS
@@ -222,7 +226,7 @@ def _condition(layout: Layout, cgroups: Cgroups, index: int) -> str:
     if not nodes.running(layout, cgroups, node):
         return "crashed"
     if network.is_cut(layout, node):
-        return "cut off"
+        return "partitioned"
     return "ready" if nodes.is_ready(layout, node) else "not ready"
 
 
@@ -250,7 +254,7 @@ def _locked(layout: Layout) -> Iterator[None]:
             lock.bind(f"\0emporium-cluster-{layout.name}")
         except OSError:
             raise ToolError(
-                f"another command is changing cluster {layout.name}", "wait for its end"
+                f"another command is changing cluster {layout.name}", "wait for it to finish"
             ) from None
         yield
 

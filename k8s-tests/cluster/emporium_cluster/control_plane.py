@@ -185,4 +185,4 @@ def _free_port() -> int:
             except OSError:
                 continue
             return int(probe.getsockname()[1])
-    raise OSError("no port of 127.0.0.1 is free")
+    raise OSError("no free port on 127.0.0.1")

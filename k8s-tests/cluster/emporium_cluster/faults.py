@@ -17,19 +17,19 @@ from emporium_cluster.processes import wait_for
 from emporium_tools.errors import ToolError
 
 NODE_FAULTS = {
-    "cut": "partition a node: no packet reaches or leaves it",
-    "heal": "end the partition of a node",
-    "crash": "end a node as a power failure does; its disks stay",
-    "restart": "start a crashed node again, and wait until it is ready",
+    "cut": "Partition a node from the network.",
+    "heal": "Reconnect a partitioned node.",
+    "crash": "Kill all processes of a node, keeping its volumes.",
+    "restart": "Restart a crashed node and wait until it is ready.",
 }
 POD_FAULTS = {
-    "freeze": "freeze all processes of a pod",
-    "thaw": "end the freeze of a pod",
-    "kill": "SIGKILL the main process of a pod's container",
+    "freeze": "Suspend all processes of a pod.",
+    "thaw": "Resume a frozen pod.",
+    "kill": "Send SIGKILL to a container's main process.",
 }
 API_FAULTS = {
-    "api-stop": "stop the API server at once (SIGKILL)",
-    "api-start": "start the API server again, and wait until it is ready",
+    "api-stop": "Send SIGKILL to the API server.",
+    "api-start": "Restart the API server and wait until it is ready.",
 }
 KILLED_S = 10
 DIRECTORY_DEPTH = ("*", "*/*")  # kubepods/podUID, kubepods/QUALITY/podUID
@@ -52,7 +52,7 @@ def on_node(layout: Layout, verb: str, name: str) -> None:
         _restart(layout, cgroups, node)
         return
     if not nodes.running(layout, cgroups, node):
-        raise ToolError(f"{name} doesn't run", f"cluster.py restart {name}")
+        raise ToolError(f"{name} is not running", f"run `cluster.py restart {name}`")
     if verb == "crash":
         nodes.crash(layout, cgroups, node)
     else:
@@ -89,7 +89,7 @@ def find_pod(layout: Layout, cgroups: Cgroups, namespace: str, name: str, contai
     shown = f"{namespace}/{name}"
     node_name = found["spec"].get("nodeName", "")
     if not node_name:
-        raise ToolError(f"pod {shown} is on no node yet")
+        raise ToolError(f"pod {shown} has not been scheduled")
     uid, runtime_id = found["metadata"]["uid"], _container_id(found, container, shown)
     pods = cgroups.register / layout.group(layout.known(node_name), "pods") / "kubepods"
     for depth in DIRECTORY_DEPTH:
@@ -106,7 +106,7 @@ def _container_id(found: dict[str, Any], container: str, shown: str) -> str:
         if state["name"] == chosen and state.get("containerID"):
             return str(state["containerID"]).rpartition("/")[2]
     names = " ".join(one["name"] for one in found["spec"]["containers"])
-    raise ToolError(f"pod {shown} runs no container {chosen!r}", f"it has: {names}")
+    raise ToolError(f"pod {shown} has no running container {chosen!r}", f"containers: {names}")
 
 
 def _kill(cgroups: Cgroups, pod: Pod) -> int:
@@ -118,7 +118,7 @@ def _kill(cgroups: Cgroups, pod: Pod) -> int:
         raise ToolError(f"pod {pod.name} has no running process", "it may be restarting")
     pid = first[0]
     os.kill(pid, signal.SIGKILL)
-    wait_for(f"the end of process {pid}", KILLED_S, lambda: is_gone(pid), Path(os.devnull))
+    wait_for(f"process {pid} to exit", KILLED_S, lambda: is_gone(pid), Path(os.devnull))
     return pid
 
 
@@ -134,7 +134,9 @@ def is_gone(pid: int) -> bool:
 def _restart(layout: Layout, cgroups: Cgroups, node: Node) -> None:
     """Start a crashed node. Raises ToolError when it runs."""
     if nodes.running(layout, cgroups, node):
-        raise ToolError(f"{node.name} runs", f"cluster.py crash {node.name} first")
+        raise ToolError(
+            f"{node.name} is already running", f"run `cluster.py crash {node.name}` first"
+        )
     since = datetime.now(UTC)
     network.disconnect(layout, node)
     nodes.start(layout, cgroups, node)

@@ -43,7 +43,7 @@ def load(nodes: Sequence[Node], archives: Iterable[Path]) -> None:
     with ThreadPoolExecutor(SIDE_BY_SIDE) as pool:
         failures = [failure for failure in pool.map(_load_one, pairs) if failure]
     if failures:
-        raise ToolError("\n  ".join(["not every node has every image:", *failures]))
+        raise ToolError("\n  ".join(["image import failed:", *failures]))
 
 
 def _load_one(pair: tuple[Node, Path]) -> str:

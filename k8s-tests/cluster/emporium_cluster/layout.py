@@ -73,14 +73,17 @@ class Layout:
         """The cluster called `name`, else by LOCAL_CLUSTER, else emporium."""
         name = name or os.environ.get("LOCAL_CLUSTER", "") or "emporium"
         if not re.fullmatch(r"[a-z][a-z0-9]{0,15}", name):
-            raise ToolError(f"a cluster can't be named {name!r}", "use up to 16 letters and digits")
+            raise ToolError(
+                f"invalid cluster name {name!r}",
+                "use up to 16 lowercase letters and digits, starting with a letter",
+            )
         folder = Path(os.environ.get("LOCAL_CLUSTER_FOLDER", "") or FOLDER)
         state = folder / name
         if not folder.is_absolute() or len(str(state)) > STATE_PATH_LENGTH:
             raise ToolError(
-                f"the cluster's folder can't be {state}: sockets have short paths",
-                f"set LOCAL_CLUSTER_FOLDER to an absolute path below {STATE_PATH_LENGTH}"
-                " characters, or leave it out",
+                f"cluster directory {state} is relative or too long for Unix socket paths",
+                "unset LOCAL_CLUSTER_FOLDER, or use an absolute path of at most"
+                f" {STATE_PATH_LENGTH} characters including the cluster name",
             )
         return cls(name, state)
 
@@ -135,5 +138,5 @@ class Layout:
                 return node
         names = " ".join(node.name for node in self.nodes())
         raise ToolError(
-            f"there is no node {name!r}", f"there are: {names}" if names else "no cluster is up"
+            f"unknown node {name!r}", f"allowed: {names}" if names else "no cluster is running"
         )

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import os
 import platform
-import re
 import shutil
 import sys
-from collections.abc import Sequence
 from pathlib import Path
 
 from emporium_cluster import cgroups, processes
+from emporium_tools import go_build
 from emporium_tools.errors import ToolError
 
 PLUGINS = Path("/usr/lib/cni")  # Debian's folder; upstream's is /opt/cni/bin
@@ -36,7 +35,6 @@ CLUSTER_PROGRAMS = {
 }
 IMAGE_PROGRAMS = {"buildah": "buildah", "mmdebstrap": "mmdebstrap", "curl": "curl"}
 INSTALL_S = 900
-GO_VERSION = (1, 21)  # the first that downloads the toolchain that a go.mod names
 
 
 def missing_packages(*, images: bool = False) -> list[str]:
@@ -66,8 +64,8 @@ def install_packages(*, images: bool) -> None:
     if not missing:
         return
     install = ["apt-get", "install", "-y", "--no-install-recommends", *missing]
-    remedy = f"install them; on Debian and Ubuntu:\n    {' '.join(install)}"
-    what = f"these Debian packages, or their programs, are missing: {' '.join(missing)}"
+    remedy = f"on Debian or Ubuntu, run:\n    {' '.join(install)}"
+    what = f"required Debian packages are missing: {' '.join(missing)}"
     if os.geteuid() != 0 or shutil.which("apt-get") is None:
         raise ToolError(what, remedy)
     print(f"Installing {' '.join(missing)} ...", file=sys.stderr)
@@ -80,15 +78,15 @@ def install_packages(*, images: bool) -> None:
         raise ToolError(f"{what}; {trouble.problem}", remedy) from None
     still = missing_packages(images=images)
     if still:
-        raise ToolError(f"still missing after an install: {' '.join(still)}", remedy)
+        raise ToolError(f"packages still missing after installation: {' '.join(still)}", remedy)
 
 
 def require_linux() -> None:
     """Raises ToolError on other systems."""
     if platform.system() != "Linux":
         raise ToolError(
-            f"a cluster of namespaces needs Linux, this is {platform.system()}",
-            "use kind with Docker, or any cluster by its kubeconfig context",
+            f"the local cluster requires Linux, not {platform.system()}",
+            "use kind with Docker, or set E2E_CONTEXT to an existing cluster",
         )
 
 
@@ -96,8 +94,8 @@ def require_root() -> None:
     """Raises ToolError when the program can't create namespaces."""
     if os.geteuid() != 0:
         raise ToolError(
-            "namespaces, mounts and cgroups need root",
-            "run it as root (sudo make ...), or use kind or an existing cluster",
+            "creating namespaces, mounts and cgroups requires root",
+            "run as root (sudo make ...), or use kind or an existing cluster",
         )
 
 
@@ -110,8 +108,8 @@ def require_kernel() -> cgroups.Cgroups:
         processes.run(["unshare", "--net", "--mount", "--pid", "--fork", "true"])
     except ToolError as trouble:
         raise ToolError(
-            f"this machine doesn't permit new namespaces: {trouble.problem}",
-            "use another machine, or kind, or an existing cluster",
+            f"cannot create namespaces on this machine: {trouble.problem}",
+            "use kind, an existing cluster or another machine",
         ) from None
     return found
 
@@ -123,22 +121,4 @@ def require_cluster() -> cgroups.Cgroups:
     return found
 
 
-def require_go() -> str:
-    """The path of `go`. Raises ToolError when it is missing or too old."""
-    go = shutil.which("go")
-    remedy = (
-        f"install Go {_dotted(GO_VERSION)} or newer and put its bin folder into PATH;"
-        " it is needed once, because the built programs are kept"
-    )
-    if go is None:
-        raise ToolError("the program `go` is missing", remedy)
-    version = processes.run([go, "version"], env=os.environ)
-    found = re.search(r"go(\d+)\.(\d+)", version)
-    if found is None or (int(found[1]), int(found[2])) < GO_VERSION:
-        raise ToolError(f"{version.strip()} is too old", remedy)
-    return go
-
-
-def _dotted(version: Sequence[int]) -> str:
-    """A version with dots."""
-    return ".".join(str(part) for part in version)
+require_go = go_build.require_go  # its released import path

@@ -250,6 +250,6 @@ def copy_programs(layout: Layout, built: dict[str, Path], names: tuple[str, ...]
             copy.hardlink_to(place)
         except OSError:  # another disk
             shutil.copy(place, copy)
-    for name in names:
+    for name in set(names) - set(built):
         (layout.programs / name).symlink_to("kube")
     shutil.copy(INIT, layout.programs / INIT.name)

@@ -25,7 +25,7 @@ def find(layout: Layout, cgroups: Cgroups) -> list[str]:
     lines += [f"network namespace {name}" for name in network.of_cluster(layout)]
     lines += [f"mount {place}" for place in _mounts(layout)]
     if layout.state.exists():
-        lines.append(f"folder {layout.state}")
+        lines.append(f"directory {layout.state}")
     return lines
 
 
@@ -40,7 +40,7 @@ def delete(layout: Layout, cgroups: Cgroups) -> None:
     cgroups.remove(layout.name)
     left = find(layout, cgroups)
     if left:
-        raise ToolError("\n  ".join(["parts of the cluster are left:", *left]))
+        raise ToolError("\n  ".join(["some cluster resources could not be removed:", *left]))
 
 
 def _remove_folder(folder: Path) -> None:
@@ -53,7 +53,9 @@ def _remove_folder(folder: Path) -> None:
             continue
         except OSError as trouble:
             if time.monotonic() > end:
-                raise ToolError(f"can't delete {folder} within {REMOVE_S:g} s: {trouble}") from None
+                raise ToolError(
+                    f"could not delete {folder} within {REMOVE_S:g} s: {trouble}"
+                ) from None
             time.sleep(POLL_S)
 
 

@@ -40,7 +40,7 @@ def run(
     plain = PLAIN_ENVIRONMENT if env is None else env
     program = shutil.which(command[0], path=plain.get("PATH", PLAIN_ENVIRONMENT["PATH"]))
     if program is None:
-        raise ToolError(f"the program {command[0]} is missing", "make cluster-packages")
+        raise ToolError(f"{command[0]} is not installed", "run `make cluster-packages`")
     words = [program, *command[1:]]
     output = programs.run(
         words, deadline_s, cwd=cwd, env=plain, stdin=stdin.encode(), show_all=show
@@ -80,7 +80,7 @@ def spawn(
         )
     if done.returncode != 0:
         last = programs.tail(log.read_text("utf-8", "replace"))
-        raise ToolError(f"not started: {programs.shown([str(word) for word in command])}{last}")
+        raise ToolError(f"failed to start {programs.shown([str(word) for word in command])}{last}")
 
 
 def wait_for(
@@ -97,6 +97,6 @@ def wait_for(
         passed = time.monotonic() > end
         if passed or not alive():
             last = programs.tail(log.read_text("utf-8", "replace")) if log.is_file() else ""
-            reason = f"not within {deadline_s:g} s" if passed else "it has ended"
-            raise ToolError(f"{reason}: {what}{last}")
+            reason = f"timed out after {deadline_s:g} s" if passed else "the process exited"
+            raise ToolError(f"{reason} while waiting for {what}{last}")
         time.sleep(POLL_S)

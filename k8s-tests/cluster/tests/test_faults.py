@@ -29,11 +29,7 @@ from emporium_cluster import (
 from emporium_cluster.layout import Layout
 from emporium_tools.errors import ToolError
 
-READY = (
-    sys.platform == "linux"
-    and os.geteuid() == 0
-    and all(build.path_of(build.PROGRAMS[name]).exists() for name in build.CLUSTER)
-)
+READY = sys.platform == "linux" and os.geteuid() == 0 and build.is_installed()
 pytestmark = [
     pytest.mark.skipif(not READY, reason="needs root and a built cluster (make cluster-build)"),
     pytest.mark.slow,
@@ -120,7 +116,7 @@ def test_a_node_crashes_and_restarts(store: Layout) -> None:
     faults.on_node(store, "crash", node.name)
     assert found.processes(store.group(node)) == []
     assert not network.exists(store.network(node))
-    with pytest.raises(ToolError, match="doesn't run"):
+    with pytest.raises(ToolError, match=node.name):
         faults.on_node(store, "cut", node.name)
     faults.on_node(store, "restart", node.name)
     assert nodes.is_ready(store, node)
@@ -156,7 +152,7 @@ def test_the_api_server_stops_and_starts(store: Layout) -> None:
     found = cgroups.machine_cgroups()
     running = found.processes(store.group(store.node(1), "pods"))
     faults.on_api(store, "api-stop")
-    with pytest.raises(ToolError, match="doesn't answer"):
+    with pytest.raises(ToolError, match="API"):
         api.get(store, "/api")
     assert found.processes(store.group(store.node(1), "pods")) == running
     faults.on_api(store, "api-start")

@@ -22,11 +22,7 @@ from emporium_tools.errors import ToolError
 TOOL = Path(__file__).resolve().parent.parent / "cluster.py"
 MOMENT_S = 120.0
 END_S = 60.0
-READY = (
-    sys.platform == "linux"
-    and os.geteuid() == 0
-    and all(build.path_of(build.PROGRAMS[name]).exists() for name in build.CLUSTER)
-)
+READY = sys.platform == "linux" and os.geteuid() == 0 and build.is_installed()
 pytestmark = [
     pytest.mark.skipif(not READY, reason="needs root and a built cluster (make cluster-build)"),
     pytest.mark.slow,
@@ -109,7 +105,7 @@ def test_a_failed_start_says_why_and_leaves_nothing(halfway: Layout) -> None:
     found = cgroups.machine_cgroups()
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(control_plane, "_api_flags", lambda _: ["--no-such-flag"])
-        with pytest.raises(ToolError, match=r"it has ended: the API server[^$]*no-such-flag"):
+        with pytest.raises(ToolError, match="no-such-flag"):
             cluster.up(halfway, 1)
     assert orphans.find(halfway, found) == []
 

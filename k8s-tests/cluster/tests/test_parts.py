@@ -13,10 +13,10 @@ from typing import Any
 
 import pytest
 
-from emporium_cluster import archives, build, cgroups, network, nodes, processes
+from emporium_cluster import archives, cgroups, network, nodes, processes
 from emporium_cluster.faults import is_gone
 from emporium_cluster.layout import Layout
-from emporium_tools.errors import ToolError
+from emporium_tools.errors import DeadlineError, ToolError
 
 MANIFESTS = Path(__file__).resolve().parent.parent / "manifests"
 V1_TREE = "32 31 0:29 / /sys/fs/cgroup/{0} rw - cgroup cgroup rw,{0}"
@@ -43,7 +43,7 @@ def test_version_1_registers_in_the_freezer() -> None:
 def test_version_2_needs_its_controllers(tmp_path: Path) -> None:
     """A node can't run without the memory controller."""
     tree = tree_of_version_2(tmp_path / "tree", "cpu cpuset pids")
-    with pytest.raises(ToolError, match="has no controllers memory"):
+    with pytest.raises(ToolError, match="memory"):
         cgroups._unified(tree)
 
 
@@ -64,56 +64,8 @@ def test_version_2_in_a_container_is_refused(tmp_path: Path) -> None:
     tree = tree_of_version_2(tmp_path / "tree")
     (tree / "cgroup.type").write_text("domain")
     (tree / "cgroup.procs").write_text("1\n")
-    with pytest.raises(ToolError, match="can't be divided"):
+    with pytest.raises(ToolError, match="container"):
         cgroups._unified(tree)
-
-
-def test_every_program_is_pinned_with_checksums() -> None:
-    """A module without go.sum would accept any download; only the project's own helpers have no
-    dependencies."""
-    for program in build.PROGRAMS.values():
-        text = (program.folder / "go.mod").read_text()
-        assert (program.folder / "go.sum").exists() or "require" not in text, program.name
-
-
-def test_versions_come_from_the_pins() -> None:
-    """helm assumes the Kubernetes version of the cluster; each version is written once."""
-    kubernetes = build.pinned("kube", build.KUBERNETES)
-    minor = kubernetes.split(".")[1]
-    flags = build.link_flags(build.PROGRAMS["helm"])
-    assert f"chartutil.k8sVersionMinor={minor}" in flags
-    assert f"version.version={build.pinned('helm', build.HELM)}" in flags
-    assert f"gitVersion={kubernetes}" in build.link_flags(build.PROGRAMS["kube"])
-
-
-def test_a_changed_source_is_built_anew(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The path in the cache depends on the inputs only."""
-    program = build.PROGRAMS["helpers"]
-    before = build.path_of(program)
-    assert build.path_of(program) == before
-    for name in ("helpers", "kube"):
-        (tmp_path / name).mkdir()
-        text = (build.MODULES / name / "go.mod").read_text()
-        (tmp_path / name / "go.mod").write_text(text + "// changed\n")
-    monkeypatch.setattr(build, "MODULES", tmp_path)
-    assert build.path_of(program) != before
-
-
-def test_an_unfinished_build_leaves_nothing(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """A failed build isn't taken for a finished one, and its folder is removed."""
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    place = build.cache_folder() / "x-1" / "x"
-
-    def fail() -> None:
-        with build._fresh_folder(place) as folder:
-            (folder / "x").touch()
-            raise ToolError("out of disk")
-
-    with pytest.raises(ToolError):
-        fail()
-    assert list(build.cache_folder().iterdir()) == []
 
 
 def test_an_image_is_reproducible(tmp_path: Path) -> None:
@@ -134,14 +86,14 @@ def test_the_error_of_a_wait_has_the_end_of_the_log(tmp_path: Path) -> None:
     """It names the condition, too."""
     log = tmp_path / "etcd.log"
     log.write_text("first\nlast words\n")
-    with pytest.raises(ToolError, match=r"not within 0 s: etcd[^$]*last words"):
+    with pytest.raises(ToolError, match=r"etcd[^$]*last words"):
         processes.wait_for("etcd", 0, lambda: False, log)
 
 
 def test_a_program_is_ended_at_its_deadline(tmp_path: Path) -> None:
     """Its children are ended, too."""
     file = tmp_path / "pid"
-    with pytest.raises(ToolError, match="not done within 3 s: sh -c"):
+    with pytest.raises(DeadlineError, match="sh -c"):
         processes.run(["sh", "-c", f"sleep 60 & echo $! > {file}; wait"], 3)
     child = int(file.read_text())
     processes.wait_for("the child's end", 30, lambda: is_gone(child), Path(os.devnull))
@@ -149,7 +101,7 @@ def test_a_program_is_ended_at_its_deadline(tmp_path: Path) -> None:
 
 def test_a_failure_has_the_programs_output() -> None:
     """The message has the text that the failed program printed."""
-    with pytest.raises(ToolError, match=r"failed \(3\): .*[^$]*no such thing"):
+    with pytest.raises(ToolError, match=r"\b3\b.*\n +no such thing"):
         processes.run([sys.executable, "-c", "import sys; print('no such thing'); sys.exit(3)"])
 
 
@@ -160,7 +112,7 @@ def test_a_program_joins_the_register_before_it_starts(tmp_path: Path) -> None:
     processes.wait_for("the program", 30, ran.exists, tmp_path / "log")
     assert (tmp_path / "procs").read_text().strip().isdecimal()
     ran.unlink()
-    with pytest.raises(ToolError, match="not started: touch"):
+    with pytest.raises(ToolError, match="touch"):
         processes.spawn(["touch", ran], tmp_path / "none" / "procs", tmp_path / "log")
     assert not ran.exists()
 

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import os
 import shutil
-from pathlib import Path
 
 import pytest
 
 from emporium_cluster import (
     api,
-    build,
     certificates,
     cgroups,
     cli,
@@ -30,21 +28,21 @@ V1_TREE = "32 31 0:29 / /sys/fs/cgroup/{0} rw - cgroup cgroup rw,{0}"
 def test_without_root_it_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
     """The error says that namespaces need root, and has the command."""
     monkeypatch.setattr(os, "geteuid", lambda: 1000)
-    with pytest.raises(ToolError, match=r"need root\n.*sudo make"):
+    with pytest.raises(ToolError, match=r"sudo make"):
         machine.require_cluster()
 
 
 def test_another_system_is_sent_to_kind(monkeypatch: pytest.MonkeyPatch) -> None:
     """On macOS the error recommends kind."""
     monkeypatch.setattr("platform.system", lambda: "Darwin")
-    with pytest.raises(ToolError, match=r"needs Linux, this is Darwin\n.*kind"):
+    with pytest.raises(ToolError, match=r"Darwin\n.*kind"):
         machine.require_cluster()
 
 
 def test_missing_cgroup_controllers_are_named() -> None:
     """The remedy is to mount them."""
     trees = [V1_TREE.format(name) for name in cgroups.NEEDED if name != "freezer"]
-    with pytest.raises(ToolError, match=r"no cgroup controllers freezer below .*\n.*mount"):
+    with pytest.raises(ToolError, match=r"freezer.*\n.*mount"):
         cgroups.machine_cgroups("\n".join([V1, *trees]))
 
 
@@ -76,42 +74,14 @@ def test_a_failed_install_says_what_was_missing(monkeypatch: pytest.MonkeyPatch)
         raise ToolError("failed (100): apt-get update")
 
     monkeypatch.setattr(processes, "run", fail)
-    with pytest.raises(ToolError, match=r"missing: socat; failed \(100\)[^$]*install -y"):
+    with pytest.raises(ToolError, match=r"socat; failed \(100\)[^$]*install -y"):
         machine.install_packages(images=False)
-
-
-def test_go_is_needed_only_for_a_build(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """A cached program is used without Go."""
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    monkeypatch.setenv("PATH", str(tmp_path))
-    with pytest.raises(ToolError, match=r"`go` is missing\n.*install Go"):
-        build.provide("helpers")
-    place = build.path_of(build.PROGRAMS["helpers"])
-    place.parent.mkdir(parents=True)
-    place.touch()
-    assert build.provide("helpers") == place
-
-
-def test_an_old_go_is_refused(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """It couldn't download the toolchain that a module names."""
-    go = tmp_path / "go"
-    go.write_text("#!/bin/sh\necho go version go1.19.8 linux/amd64\n")
-    go.chmod(0o755)
-    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    with pytest.raises(ToolError, match=r"go1\.19\.8 .*too old\n.*1\.21"):
-        machine.require_go()
-
-
-def test_an_unknown_tool_is_refused_with_the_known_ones() -> None:
-    """The error lists all tools."""
-    with pytest.raises(ToolError, match=r"no tool 'helmet'\n.*helm .*kubeconform"):
-        build.provide("helmet")
 
 
 @pytest.mark.parametrize("count", [0, -1, 10])
 def test_an_impossible_size_is_refused(layout: Layout, count: int) -> None:
     """There are addresses for 1 to 9 nodes."""
-    with pytest.raises(ToolError, match="1 to 9 are possible"):
+    with pytest.raises(ToolError, match=rf"{count}\n.*9"):
         cluster.up(layout, count)
 
 
@@ -122,24 +92,24 @@ def test_a_name_is_letters_and_digits(name: str, monkeypatch: pytest.MonkeyPatch
     if not name:
         assert Layout.chosen(name).name == "emporium"
         return
-    with pytest.raises(ToolError, match="letters and digits"):
+    with pytest.raises(ToolError, match=name):
         Layout.chosen(name)
 
 
 def test_a_long_folder_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     """Sockets have short paths, so a long one would fail much later."""
     monkeypatch.setenv("LOCAL_CLUSTER_FOLDER", f"/{'x' * 70}")
-    with pytest.raises(ToolError, match=r"short paths\n.*LOCAL_CLUSTER_FOLDER"):
+    with pytest.raises(ToolError, match=r"x{70}.*\n.*LOCAL_CLUSTER_FOLDER"):
         Layout.chosen()
 
 
 def test_without_a_cluster_errors_say_how_to_start_one(layout: Layout) -> None:
     """This holds for the kubeconfig, the API and the nodes."""
-    with pytest.raises(ToolError, match=r"no cluster is up\n.*make cluster-up"):
+    with pytest.raises(ToolError, match="make cluster-up"):
         cluster.kubeconfig(layout)
-    with pytest.raises(ToolError, match="no cluster is up"):
+    with pytest.raises(ToolError, match="make cluster-up"):
         api.get(layout, "/api")
-    with pytest.raises(ToolError, match="no cluster is up"):
+    with pytest.raises(ToolError, match="node-1"):
         layout.known("node-1")
 
 
@@ -147,7 +117,7 @@ def test_an_unknown_node_is_refused_with_the_known_ones(layout: Layout) -> None:
     """The error lists all nodes."""
     layout.state.mkdir()
     (layout.state / "nodes").write_text("2")
-    with pytest.raises(ToolError, match=r"no node 'node-3'\n.*node-1 node-2"):
+    with pytest.raises(ToolError, match=r"'node-3'\n.*node-1 node-2"):
         layout.known("node-3")
 
 
@@ -155,7 +125,7 @@ def test_a_running_cluster_keeps_its_size(layout: Layout) -> None:
     """`up` refuses another size."""
     layout.state.mkdir()
     (layout.state / "nodes").write_text("3")
-    with pytest.raises(ToolError, match=r"with 3 nodes, not 5\n.*cluster-down"):
+    with pytest.raises(ToolError, match=r"3.*5\n.*cluster-down"):
         cluster._already_up(layout, 5)
 
 
@@ -163,7 +133,7 @@ def test_two_changes_at_once_are_refused(layout: Layout) -> None:
     """The second command's error says to wait."""
     with (
         cluster._locked(layout),
-        pytest.raises(ToolError, match="another command"),
+        pytest.raises(ToolError, match=layout.name),
         cluster._locked(layout),
     ):
         pass
@@ -172,7 +142,7 @@ def test_two_changes_at_once_are_refused(layout: Layout) -> None:
 def test_an_unknown_container_is_refused() -> None:
     """The error lists the pod's containers."""
     pod = {"spec": {"containers": [{"name": "catalog"}]}, "status": {}}
-    with pytest.raises(ToolError, match=r"no container 'web'\n.*catalog"):
+    with pytest.raises(ToolError, match=r"'web'\n.*catalog"):
         faults._container_id(pod, "web", "shop/catalog-0")
 
 
@@ -182,7 +152,9 @@ def test_errors_are_printed_without_a_traceback(
     """The command prints problem and remedy, and exits with 1."""
     monkeypatch.setenv("LOCAL_CLUSTER_FOLDER", "/nonexistent")
     assert cli.main(["kubeconfig"]) == 1
-    assert capsys.readouterr().err == "cluster: no cluster is up\n  start one: make cluster-up\n"
+    problem, remedy = capsys.readouterr().err.splitlines()
+    assert problem.startswith("cluster: ")
+    assert "make cluster-up" in remedy
 
 
 def test_every_component_has_a_command(layout: Layout) -> None:

@@ -19,7 +19,7 @@ def run_checks(title: str, checks: Checks, names: Sequence[str]) -> int:
     ToolError. Returns 1 when one has failed, and 2 for an unknown name."""
     unknown = [name for name in names if not any(check.startswith(name) for check in checks)]
     if unknown:
-        print(f"{title}: there is no check {', '.join(unknown)}; there are: {', '.join(checks)}")
+        print(f"{title}: unknown check {', '.join(unknown)}; allowed: {', '.join(checks)}")
         return 2
     failed = []
     began = time.monotonic()
@@ -34,8 +34,8 @@ def run_checks(title: str, checks: Checks, names: Sequence[str]) -> int:
             output = failure.output if isinstance(failure, ProgramError) else ""
             print("\n".join((output.strip() or str(failure)).splitlines()[-SHOWN_LINES:]))
             failed.append(name)
-        verdict = "FAILED" if name in failed else "good"
+        verdict = "FAILED" if name in failed else "passed"
         print(f"   {verdict}, {time.monotonic() - started:.0f} s", flush=True)
-    verdict = f"failed: {', '.join(failed)}" if failed else "all good"
+    verdict = f"failed: {', '.join(failed)}" if failed else "all checks passed"
     print(f"{title}: {verdict}, {time.monotonic() - began:.0f} s")
     return 1 if failed else 0

@@ -1,13 +1,24 @@
-# For GitHub, in .github/workflows/: runs all checks and tests, and publishes the images and the chart
-# of a tagged version at ghcr.io/OWNER/REPOSITORY. The images are signed, and have SBOM and provenance.
+# Runs .ci/run. For a version tag, also publishes the chart and the signed images, with SBOM and
+# provenance attestations, to ghcr.io/OWNER/REPOSITORY.
 name: CI
-on: [push, pull_request]
+on:
+  push: {branches: [main], tags: ["v*"]}
+  pull_request:
 permissions: {contents: read}
 jobs:
   test:
     runs-on: ubuntu-latest
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
+        with: {fetch-depth: 0}
+      - uses: actions/setup-python@v5
+        with: {python-version: "3.11"}
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/emporium/k8s
+          key: tools-${{ runner.arch }}-${{ hashFiles('services/emporium_tools/**') }}
+          restore-keys: tools-${{ runner.arch }}-
       - uses: hashicorp/setup-terraform@v3
         with: {terraform_wrapper: false}
       - run: .ci/run

@@ -47,10 +47,12 @@ def run(
         try:
             out, err = child.communicate(stdin, deadline_s)
         except subprocess.TimeoutExpired:
-            raise DeadlineError(f"not done within {deadline_s:g} s: {shown(words)}") from None
+            raise DeadlineError(f"timed out after {deadline_s:g} s: {shown(words)}") from None
     if child.returncode:
         text = ((out or b"") + (err or b"")).decode(errors="replace")
-        raise ProgramError(f"failed ({child.returncode}): {shown(words)}{tail(text)}", text)
+        raise ProgramError(
+            f"command failed with status {child.returncode}: {shown(words)}{tail(text)}", text
+        )
     return out or b""
 
 
@@ -79,9 +81,9 @@ def started(
                     process_group=0,
                 )
             except FileNotFoundError as error:
-                raise ToolError(f"{words[0]} isn't installed") from error
+                raise ToolError(f"{words[0]} is not installed") from error
             except OSError as error:
-                raise ToolError(f"{words[0]} can't be run: {error.strerror}") from error
+                raise ToolError(f"cannot run {words[0]}: {error.strerror}") from error
             stack.enter_context(child)
             stack.push(lambda kind, *_: end_group(child) if kind else None)
         yield child

@@ -1,0 +1,12 @@
+"""The library shared by the cluster, e2e, image, release, chart and AWS tools.
+
+It needs only Python 3.11 and its standard library, and is not part of the wheel or the images.
+
+    errors.py       errors with a remedy
+    signals.py      signals that end a tool, and steps that they must not interrupt
+    programs.py     runs a program with a deadline
+    checks.py       runs a list of checks by name
+    cache.py        the user's cache directory
+    install.py      provides external tools, from conda_forge.py or go_build.py
+    built.py        the same, with a deadline
+"""
