@@ -1,10 +1,9 @@
-# The images, a target for each role: frontend, cache, catalog, order, client.
-#   with Docker:   docker build -f images/Dockerfile --target frontend -t emporium/frontend .
-#   without:       make images (the same file, with a base and wheels made beforehand)
-# Stages that only the client needs come last: a builder that makes every stage up to its target
-# then makes none of them for a service.
-# The digest is that of the image for all platforms. Each release renews it: docs/CONTRIBUTING.md. With
-# Docker, `make images BASE_IMAGE=NAME` takes another base.
+# One build target per role: frontend, cache, catalog, order and client.
+#   With Docker:     docker build -f images/Dockerfile --target frontend -t emporium/frontend .
+#   Without Docker:  make images (uses buildah with a locally built base image and cached wheels)
+# The client's stages come last because some builders run every stage that precedes the target.
+# The digest identifies the multi-platform base image; update it for each release. With Docker,
+# `make images BASE_IMAGE=NAME` selects another base image.
 ARG BASE_IMAGE=python:3.11-slim-bookworm@sha256:ef521de1d817dc92a6358c906bbadb9a0b7e38040038642833521b9d582c2233
 ARG BUILD_IMAGE=${BASE_IMAGE}
 
@@ -85,28 +84,28 @@ RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked
 FROM service AS frontend
 COPY --from=frontend-rooms /opt/emporium/services /opt/emporium/services
 LABEL org.opencontainers.image.title="emporium-frontend" \
-      org.opencontainers.image.description="The public face of the store: routes, cluster view, purchases"
+      org.opencontainers.image.description="Emporium frontend: HTTP API and web UI"
 EXPOSE 8000 9000 10000
 ENTRYPOINT ["python3", "-m", "emporium.http.serve", "frontend"]
 
 FROM service AS cache
 COPY --from=cache-rooms /opt/emporium/services /opt/emporium/services
 LABEL org.opencontainers.image.title="emporium-cache" \
-      org.opencontainers.image.description="Leased copies of items for all frontends"
+      org.opencontainers.image.description="Emporium cache: lease-based item cache shared by the frontends"
 EXPOSE 8031 9031 10031
 ENTRYPOINT ["python3", "-m", "emporium.http.serve", "cache"]
 
 FROM service AS catalog
 COPY --from=catalog-rooms /opt/emporium/services /opt/emporium/services
 LABEL org.opencontainers.image.title="emporium-catalog" \
-      org.opencontainers.image.description="One replica of the catalog: items, stock, the ledger of sales"
+      org.opencontainers.image.description="Emporium catalog replica: items, stock and the sales ledger"
 EXPOSE 8001 9001 10001
 ENTRYPOINT ["python3", "-m", "emporium.http.serve", "catalog"]
 
 FROM service AS order
 COPY --from=order-rooms /opt/emporium/services /opt/emporium/services
 LABEL org.opencontainers.image.title="emporium-order" \
-      org.opencontainers.image.description="One replica of the orders"
+      org.opencontainers.image.description="Emporium order replica: purchases and order history"
 EXPOSE 8011 9011 10011
 ENTRYPOINT ["python3", "-m", "emporium.http.serve", "order"]
 
@@ -140,5 +139,5 @@ FROM runtime AS client
 COPY --from=client-packages /opt/emporium/packages /opt/emporium/packages
 COPY --from=client-rooms /opt/emporium/services /opt/emporium/services
 LABEL org.opencontainers.image.title="emporium-client" \
-      org.opencontainers.image.description="Makes load, breaks the store, checks it and reports"
+      org.opencontainers.image.description="Emporium jobs: Helm hooks, backups, load generation and fault scenarios"
 ENTRYPOINT ["python3", "-m", "emporium.lab.scenarios.job"]

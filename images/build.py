@@ -25,6 +25,7 @@ sys.path[:0] = [str(HERE), str(HERE.parent / "services")]
 
 from emporium_images import archive, buildah, docker, sbom  # noqa: E402 - the folders come first
 from emporium_images.source import LABEL, ROLES, ROOT, Source, read_source  # noqa: E402
+from emporium_tools import signals  # noqa: E402
 from emporium_tools.errors import ToolError  # noqa: E402
 
 ARCHIVE: Final = ROOT / "output" / "images" / "emporium.tar"
@@ -194,7 +195,7 @@ def read_arguments(arguments: Sequence[str]) -> argparse.Namespace:
 
 
 def main(arguments: Sequence[str]) -> int:
-    """The command line. Returns 0, or 1 after an error."""
+    """The command line. Returns 0, 1 after an error, or 130 after an interrupt."""
     given = read_arguments(arguments)
     try:
         source = read_source(given.tag, next_message_version=given.next_message_version)
@@ -212,8 +213,12 @@ def main(arguments: Sequence[str]) -> int:
     except ToolError as error:
         print(f"images: {error}", file=sys.stderr)
         return 1
+    except KeyboardInterrupt:
+        print("images: interrupted", file=sys.stderr)
+        return 130
     return 0
 
 
 if __name__ == "__main__":
+    signals.unwind()
     sys.exit(main(sys.argv[1:]))

@@ -15,7 +15,7 @@ e2e-full: e2e-check ## Run every Kubernetes test, repeating each timed fault 20 
 .PHONY: e2e-check
 e2e-check: $(READY) ## Test the e2e harness and the cluster tool without a cluster
 	@MYPYPATH=k8s-tests $(BIN)/mypy -p emporium_e2e -p emporium_tools
-	@$(RUN) -m pytest -q -m "not slow" k8s-tests/unit k8s-tests/cluster/tests
+	@$(RUN) -m pytest -q -m "not long" k8s-tests/unit k8s-tests/cluster/tests
 
 E2E_ENV = $(if $(NAMES),E2E_NAMES="$(NAMES)") $(if $(REPEATS),E2E_REPEATS=$(REPEATS)) \
   $(if $(ROUNDS),E2E_ROUNDS=$(ROUNDS)) $(if $(PURCHASES),E2E_PURCHASES=$(PURCHASES)) \

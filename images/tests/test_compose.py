@@ -57,7 +57,7 @@ def compose(folder: Path) -> Iterator[Compose]:
     if docker.answers():
         yield from _store(dict(os.environ))
         return
-    assert shutil.which("podman"), "no Docker answers, and podman isn't installed"
+    assert shutil.which("podman"), "neither Docker nor Podman is available"
     settings, socket = folder / "containers.conf", folder / "podman.sock"
     settings.write_text(SETTINGS, "utf-8")
     podman = ("podman", "--root", folder / "root", "--runroot", folder / "run")

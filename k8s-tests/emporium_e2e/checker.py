@@ -16,6 +16,16 @@ from pathlib import Path
 from typing import Any, Final
 
 from emporium.lab.report import results as job_report
+from emporium.lab.report.document import (
+    Block,
+    Bullets,
+    DataTable,
+    Document,
+    Paragraph,
+    Section,
+    verdict_line,
+)
+from emporium.lab.report.writer import markdown
 from emporium.lab.scenarios import cluster_scenarios, pod_deletion_scenarios, timed_faults
 from emporium.lab.scenarios.context import Options
 from emporium_tools.errors import ToolError
@@ -63,13 +73,13 @@ class GapThreshold:
 GAP_THRESHOLDS: Final = (
     GapThreshold(
         "graceful-deletion",
-        "the leading pod is deleted",
+        "leader pod deleted",
         pod_deletion_scenarios.GRACEFUL_THRESHOLD,
     ),
     GapThreshold(
-        "process-killed", "its process gets SIGKILL", pod_deletion_scenarios.SIGKILL_THRESHOLD
+        "process-killed", "leader process killed", pod_deletion_scenarios.SIGKILL_THRESHOLD
     ),
-    GapThreshold("node-cut", "its node is cut off", cluster_scenarios.CUT_THRESHOLD),
+    GapThreshold("node-cut", "leader node partitioned", cluster_scenarios.CUT_THRESHOLD),
 )
 ROLLING: Final = "rolling-deletion"
 ROLLING_THRESHOLD: Final = (
@@ -110,7 +120,7 @@ def read_not_run(path: Path, known: Iterable[str], kinds: Iterable[str]) -> NotR
             raise ToolError(f"{path.name}: [{section}]", f"allowed: {', '.join(sorted(sections))}")
         for name, why in reasons.items():
             if name not in names:
-                raise ToolError(f"{path.name}: there is no scenario {name!r} in [{section}]")
+                raise ToolError(f"{path.name}: unknown scenario {name!r} in [{section}]")
             if not (isinstance(why, str) and why.strip()):
                 raise ToolError(f"{path.name}: {name} in [{section}] has no reason")
     return NotRun(content)
@@ -141,7 +151,9 @@ def _judge_one(
     if not results:
         if name in excused:
             return Verdict(number, name, NOT_RUN, excused[name])
-        return Verdict(number, name, FAILED, f"not run, without a reason; {trouble}".rstrip("; "))
+        return Verdict(
+            number, name, FAILED, f"not run and not listed in not_run.toml; {trouble}".rstrip("; ")
+        )
     rounds = [_judge_result(number, name, result, excused) for result in results]
     worst = next((v for v in rounds if v.word == FAILED), rounds[-1])
     gaps = [v.gap_s for v in rounds if v.gap_s is not None]
@@ -179,7 +191,7 @@ def _judge_result(
     if result["verdict"] == job_report.NOT_SHOWN and cannot:
         word, why = NOT_RUN, excused.get(name, "")
         if not why:
-            word, why = FAILED, f"not run, and not in not_run.toml: {cannot[0]}"
+            word, why = FAILED, f"not run and not listed in not_run.toml: {cannot[0]}"
     else:
         reasons = _reasons(result, checks, wrong, gap, bound)
         word, why = (FAILED, "; ".join(reasons)) if reasons else (PASSED, "")
@@ -202,13 +214,13 @@ def _reasons(
         if not check["passed"] and name not in NEEDED
     ]
     if not result["error"]:
-        found += [f"not checked: {name}" for name in NEEDED if name not in checks]
+        found += [f"missing check: {name}" for name in NEEDED if name not in checks]
     shown = [e["name"] for e in result["evidence"] if not e["passed"]]
-    found += [f"not shown: {name}" for name in shown]
+    found += [f"missing evidence: {name}" for name in shown]
     if gap is not None and gap > bound:
-        found.append(f"no purchase for {gap:.1f} s, above {bound:g} s")
+        found.append(f"write downtime of {gap:.1f} s exceeds {bound:g} s")
     if not found and result["verdict"] != job_report.PASSED:
-        found.append(f"the job reports: {result['verdict']}")
+        found.append(f"job verdict: {result['verdict']}")
     return found
 
 
@@ -236,12 +248,12 @@ def thresholds(reports: Sequence[Mapping[str, Any]]) -> list[ThresholdRow]:
             for result in _results(reports, each.scenario)
             for gap in str(result["figures"].get("gaps_s", "")).split()
         ]
-        bounds = f"median ≤ {threshold.median_s:g} s, longest ≤ {threshold.most_s:g} s"
+        bounds = f"median ≤ {threshold.median_s:g} s, max ≤ {threshold.most_s:g} s"
         if not gaps:
             rows.append(ThresholdRow(each.fault, bounds, "not measured", None))
             continue
         median, longest = statistics.median(gaps), max(gaps)
-        measured = f"median {median:.2f} s, longest {longest:.2f} s (of {len(gaps)})"
+        measured = f"median {median:.2f} s, max {longest:.2f} s (n = {len(gaps)})"
         met = median <= threshold.median_s and longest <= threshold.most_s
         rows.append(ThresholdRow(each.fault, bounds, measured, met))
     lines = [str(r["figures"].get("threshold", "")) for r in _results(reports, ROLLING)]
@@ -263,7 +275,7 @@ def read_reports(folders: Iterable[Path]) -> list[dict[str, Any]]:
         try:
             found.append(json.loads((folder / "scenarios.json").read_text("utf-8")))
         except (OSError, ValueError) as error:
-            raise ToolError(f"the report in {folder} can't be read: {error}") from error
+            raise ToolError(f"cannot read the report in {folder}: {error}") from error
     return found
 
 
@@ -280,56 +292,46 @@ def page(
     problems: Sequence[str] = (),
 ) -> str:
     """The whole run as Markdown. `problems` outside of the scenarios fail it, too."""
-    failed = [v for v in verdicts if v.word == FAILED]
     count = {word: sum(v.word == word for v in verdicts) for word in (PASSED, FAILED, NOT_RUN)}
-    passed = "passed" if count[PASSED] and not failed and not problems else "NOT passed"
     counts = ", ".join(f"{number} {word}" for word, number in count.items() if number)
-    lines = ["# Emporium on Kubernetes", "", f"**Verdict: {passed}** ({counts})", ""]
-    if problems:
-        lines += ["Outside of the scenarios:", "", *(f"- {_line(one)}" for one in problems), ""]
-    lines += [f"- {name}: {value}" for name, value in circumstances.items()]
-    lines += ["", "## Scenarios", "", "| scenario | verdict | time | longest without a buy | why |"]
-    lines += ["|---|---|---|---|---|", *(_verdict_row(v) for v in verdicts), ""]
     wrong = [f"{word} {sum(word in v.wrong for v in verdicts)}" for word in NEEDED.values()]
-    lines += [f"Scenarios with wrong results: {' · '.join(wrong)}.", ""]
-    lines += [
-        "## Thresholds",
-        "",
-        "The time without a successful purchase. A missed threshold is reported and fails",
+    scenarios = DataTable(
+        ("Scenario", "Verdict", "Duration", "Max write downtime", "Reason"),
+        [_verdict_row(v) for v in verdicts],
+    )
+    violations = Paragraph(f"Scenarios with violations: {' · '.join(wrong)}.")
+    targets = DataTable(
+        ("Fault", "Threshold", "Measured", "Result"),
+        [(row.fault, row.threshold, row.measured, WORD_OF[row.met]) for row in rows],
+    )
+    note = Paragraph(
+        "Write downtime is the time without a successful purchase. A missed threshold does not"
+        " fail the run, because the result depends on the speed of the machine."
+    )
+    durations = DataTable(("Step", "Seconds"), [(name, f"{took:.1f}") for name, took in steps])
+    blocks: list[Block] = [
+        verdict_line(counts, passed=count[PASSED] > 0 and not count[FAILED] and not problems),
+        Bullets([f"{name}: {value}" for name, value in circumstances.items()]),
+        *([Section("Other failures", [Bullets(problems)])] if problems else []),
+        Section("Scenarios", [scenarios, violations]),
+        Section("Thresholds", [note, targets]),
+        Section("Step durations", [durations]),
     ]
-    lines += ["nothing, since it depends on the speed of this machine.", ""]
-    lines += ["| fault | threshold | measured | |", "|---|---|---|---|"]
-    lines += [
-        f"| {r.fault} | {r.threshold} | {_cell(r.measured)} | {WORD_OF[r.met]} |" for r in rows
-    ]
-    lines += ["", "## Compared", "", comparison(rows), "", "## Time", ""]
-    lines += ["| step | seconds |", "|---|---|"]
-    lines += [f"| {name} | {seconds:.1f} |" for name, seconds in steps]
-    return "\n".join([*lines, ""])
+    return markdown(Document("Emporium on Kubernetes", blocks))
 
 
 def comparison(rows: Sequence[ThresholdRow]) -> str:
-    """The figures of others for another shop, with the ones that were measured here."""
-    faults = {each.fault for each in GAP_THRESHOLDS}
-    measured = [f"{row.fault}: {row.measured}" for row in rows if row.fault in faults]
-    return (
-        "The best-known demo shop, which runs one pod per service, answers 500 for 1.5 to 2 minutes"
-        " after one pod is killed. That figure is others', taken as reported; it wasn't measured"
-        f" here. Measured here, without a successful purchase: {'; '.join(measured)}."
+    """The write downtime of each timed fault against its threshold, one per line."""
+    return "\n".join(
+        f"  {row.fault}: {row.measured} ({row.threshold}): {WORD_OF[row.met]}"
+        for row in rows
+        if row.met is not None
     )
 
 
-def _verdict_row(v: Verdict) -> str:
+def _verdict_row(v: Verdict) -> tuple[str, ...]:
     gap = "" if v.gap_s is None else f"{v.gap_s:.2f} s"
     if gap and v.bound_s != LONGEST_GAP_S:
-        gap = f"{gap} (bound {v.bound_s:g} s)"
+        gap = f"{gap} (limit {v.bound_s:g} s)"
     seconds = f"{v.seconds:.0f} s" if v.seconds else ""
-    return f"| {v.number} {v.name} | {v.word} | {seconds} | {gap} | {_cell(v.why)} |"
-
-
-def _cell(text: str) -> str:
-    return _line(text).replace("|", "\\|")
-
-
-def _line(text: str) -> str:
-    return " ".join(text.split())
+    return f"{v.number} {v.name}", v.word, seconds, gap, v.why

@@ -43,7 +43,7 @@ def wait_until(
             failure = str(error)
         if time.monotonic() > end:
             detail = failure or state()
-            raise DeadlineError(f"not within {deadline_s:g} s: {what}", detail)
+            raise DeadlineError(f"timed out after {deadline_s:g} s waiting until {what}", detail)
         time.sleep(POLL_S)
 
 
@@ -80,7 +80,7 @@ class Kubectl:
         """An object, or a list with `items`. Raises ToolError."""
         found = json.loads(self.raw("get", *words, "--output=json"))
         if not isinstance(found, dict):
-            raise ToolError(f"kubectl get {' '.join(words)} returns no object")
+            raise ToolError(f"kubectl get {' '.join(words)} did not return a JSON object")
         return found
 
     def items(self, *words: str) -> list[dict[str, Any]]:
@@ -134,7 +134,7 @@ def _forwarded_port(child: subprocess.Popen[bytes], target: str) -> int:
         piece = os.read(output.fileno(), 4096) if ready else b""
         if not piece:
             last_lines = tail(text.decode(errors="replace"))
-            raise DeadlineError(f"{target} can't be reached by a port-forward{last_lines}")
+            raise DeadlineError(f"port-forward to {target} failed{last_lines}")
         text += piece
     return int(found[1])
 

@@ -8,12 +8,13 @@ has only the faults of the API.
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import platform
 import shutil
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
@@ -23,7 +24,7 @@ from emporium_e2e.client import Kubectl, wait_until
 from emporium_e2e.settings import Settings
 from emporium_e2e.steps import Steps
 from emporium_tools.errors import ToolError
-from emporium_tools.programs import run
+from emporium_tools.programs import run, started
 
 ROOT: Final = Path(__file__).resolve().parents[2]
 OUTPUT: Final = ROOT / "output" / "e2e"
@@ -82,18 +83,18 @@ def choose(settings: Settings, machine: Machine) -> tuple[str, str]:
     if settings.context:
         return CONTEXT, f"E2E_CONTEXT={settings.context}"
     if machine.docker and machine.kind:
-        return KIND, "Docker answers and kind is installed"
-    missing = "no Docker answers" if not machine.docker else "there is Docker, but no kind"
+        return KIND, "Docker and kind are available"
+    missing = "Docker is not available" if not machine.docker else "kind is not installed"
     others = "or install Docker and kind, or set E2E_CONTEXT to an existing cluster"
     if machine.system != "Linux":
         raise ToolError(
-            f"{missing},  and the project's own cluster needs Linux; this is {machine.system}",
+            f"{missing}, and the local cluster requires Linux, not {machine.system}",
             f"use a Linux machine, {others}",
         )
     if not machine.root:
         raise ToolError(
-            f"{missing},  and the project's own cluster needs root",
-            f"run it as root (sudo make e2e), {others}",
+            f"{missing}, and the local cluster requires root",
+            f"run as root (sudo make e2e), {others}",
         )
     return OWN, missing
 
@@ -108,13 +109,19 @@ class Cluster:
         """`why` is the reason of the choice."""
         self.settings = settings
         self.why = why
+        self._was_up = True
+
+    @property
+    def temporary(self) -> bool:
+        """Whether `prepare` created the cluster, so that `down` removes everything in it."""
+        return not self._was_up
 
     def prepare(self, steps: Steps, *, next_images: bool) -> None:
         """Start the cluster and load the images. Raises ToolError."""
         del next_images
-        with steps.step("kubectl and helm"):
+        with steps.step("locate kubectl and helm"):
             self._tools = _tools(prefer_own=False)
-        with steps.step(f"the cluster of context {self.settings.context} answers"):
+        with steps.step(f"connect to context {self.settings.context}"):
             self.kubectl("default").text("get", "nodes", "--output=name")
 
     def down(self) -> None:
@@ -151,11 +158,11 @@ class Cluster:
 
     def cut(self, node: str) -> None:
         """Drop all packets from and to the node."""
-        raise self._unable(f"cut {node}")
+        raise self._unable(f"partition {node}")
 
     def heal(self, node: str) -> None:
         """End a cut."""
-        raise self._unable(f"heal {node}")
+        raise self._unable(f"reconnect {node}")
 
     def crash(self, node: str) -> None:
         """End a node as a power failure does."""
@@ -174,7 +181,7 @@ class Cluster:
         raise self._unable("start the API server")
 
     def _unable(self, what: str) -> ToolError:
-        return ToolError(f"a cluster of kind {self.kind} can't {what}")
+        return ToolError(f"cannot {what} on a cluster of type {self.kind}")
 
 
 class OwnCluster(Cluster):
@@ -187,23 +194,24 @@ class OwnCluster(Cluster):
         """Install packages, then build Kubernetes and the images once; they stay in the user's
         cache."""
         _run_cluster_py("able")  # raises ToolError before anything is built
-        with steps.step("Debian packages"):
+        with steps.step("install Debian packages"):
             _run_cluster_py("packages", deadline_s=BUILD_S, show=True)
-        with steps.step("Kubernetes, kubectl and helm (built once)"):
-            _run_cluster_py("build", deadline_s=BUILD_S, show=True)
-            self._tools = _tools(prefer_own=True)
-        with steps.step("images"):
-            archives = build_images(next_images=next_images)
-        self._was_up = _is_up()
-        with steps.step(f"a cluster of {NODES} nodes"):
-            _run_cluster_py("up", str(NODES), deadline_s=UP_S, show=True)
+        with _building_images() as wait_for_images:
+            with steps.step("install Kubernetes and Helm"):
+                _run_cluster_py("build", deadline_s=BUILD_S, show=True)
+                self._tools = _tools(prefer_own=True)
+            self._was_up = _is_up()
+            with steps.step(f"start a cluster of {NODES} nodes"):
+                _run_cluster_py("up", str(NODES), deadline_s=UP_S, show=True)
+            with steps.step("finish building images"):
+                archives = [wait_for_images(), *([_build_next_images()] if next_images else [])]
         self._kubeconfig = Path(_run_cluster_py("kubeconfig").strip())
-        with steps.step("images into the nodes"):
+        with steps.step("import images"):
             _run_cluster_py("load", *map(str, archives), deadline_s=LOAD_S, show=True)
 
     def down(self) -> None:
         """Stop the cluster, unless it ran before."""
-        if not getattr(self, "_was_up", True):
+        if self.temporary:
             _run_cluster_py("down", deadline_s=UP_S, show=True)
 
     def kubectl(self, namespace: str) -> Kubectl:
@@ -260,15 +268,15 @@ class KindCluster(Cluster):
 
     def prepare(self, steps: Steps, *, next_images: bool) -> None:
         """Make one node for the control plane and three for pods."""
-        with steps.step("kubectl and helm"):
+        with steps.step("locate kubectl and helm"):
             self._tools = _tools(prefer_own=False)
-        with steps.step("images"):
+        with steps.step("build images"):
             archives = build_images(next_images=next_images)
         self._kubeconfig = OUTPUT / "kind-kubeconfig"
         self._was_up = self.name in run(["kind", "get", "clusters"], ASK_S).decode().split()
-        with steps.step(f"a kind cluster of {NODES} nodes"):
+        with steps.step(f"start a kind cluster of {NODES} nodes"):
             self._up()
-        with steps.step("images into the nodes"):
+        with steps.step("import images"):
             for archive in archives:
                 run(["kind", "load", "image-archive", archive, "--name", self.name], LOAD_S)
 
@@ -288,7 +296,7 @@ class KindCluster(Cluster):
 
     def down(self) -> None:
         """Delete the cluster, unless it ran before."""
-        if not getattr(self, "_was_up", True):
+        if self.temporary:
             run(["kind", "delete", "cluster", "--name", self.name], UP_S)
 
     def kubectl(self, namespace: str) -> Kubectl:
@@ -325,13 +333,13 @@ class KindCluster(Cluster):
     def api_stop(self) -> None:
         """Move the manifest away: the kubelet ends a static pod without one."""
         self._on(f"{self.name}-control-plane", "mv", self.MANIFEST, self.ASIDE)
-        wait_until("the API server is silent", FAULT_S, lambda: not self._answers())
+        wait_until("the API server has stopped", FAULT_S, lambda: not self._answers())
 
     def api_start(self) -> None:
         """Put the manifest back."""
         put_back = f"test ! -e {self.ASIDE} || mv {self.ASIDE} {self.MANIFEST}"
         self._on(f"{self.name}-control-plane", "sh", "-c", put_back)
-        wait_until("the API server answers", FAULT_S, self._answers)
+        wait_until("the API server responds", FAULT_S, self._answers)
 
     def _answers(self) -> bool:
         try:
@@ -363,12 +371,33 @@ KINDS: Final[Mapping[str, type[Cluster]]] = {
 def build_images(*, next_images: bool) -> list[Path]:
     """Build this checkout's images, and those of a newer message version if they are needed.
     Returns the archives."""
-    print(run([sys.executable, BUILD_PY, "build"], BUILD_S, show=True).decode(), end="")
-    if not next_images:
-        return [IMAGES]
+    with _building_images() as wait_for_images:
+        return [wait_for_images(), *([_build_next_images()] if next_images else [])]
+
+
+@contextlib.contextmanager
+def _building_images() -> Iterator[Callable[[], Path]]:
+    """Build the images during the block, since the build uses little more than one CPU. Yields a
+    function that waits for the archive, and raises ToolError."""
+
+    def wait() -> Path:
+        wait_until("the images are built", BUILD_S, lambda: build.poll() is not None)
+        if build.returncode:
+            raise ToolError(f"the image build failed with status {build.returncode}; see above")
+        return IMAGES
+
+    with started([sys.executable, str(BUILD_PY), "build"], stdout=sys.stderr, stderr=None) as build:
+        try:
+            yield wait
+        finally:
+            build.terminate()  # unlike SIGKILL, this lets an unfinished build stop its builder
+            build.wait(ASK_S)
+
+
+def _build_next_images() -> Path:
     options = ["--next-message-version", "--tag", NEXT_TAG, "--output", str(NEXT_IMAGES)]
     run([sys.executable, BUILD_PY, "build", *options], BUILD_S, show=True)
-    return [IMAGES, NEXT_IMAGES]
+    return NEXT_IMAGES
 
 
 def _tools(*, prefer_own: bool) -> dict[str, Path]:

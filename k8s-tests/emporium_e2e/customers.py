@@ -35,7 +35,12 @@ def buying(shop: Shop, *words: str) -> Iterator[None]:
     _delete(shop)
     shop.kubectl.apply(_job(shop, words))
     try:
-        wait_until("the customers buy", START_S, lambda: BEGUN in _log(shop), lambda: _log(shop))
+        wait_until(
+            "the customer workload has started",
+            START_S,
+            lambda: BEGUN in _log(shop),
+            lambda: _log(shop),
+        )
         yield
         _end(shop)
     finally:
@@ -64,12 +69,12 @@ def _end(shop: Shop) -> None:
     def phase() -> str:
         return str(shop.kubectl.get("pod", name)["status"]["phase"])
 
-    wait_until("the customers have reported", REPORT_S, lambda: phase() != "Running", phase)
+    wait_until("the customer workload has finished", REPORT_S, lambda: phase() != "Running", phase)
     text = _log(shop)
     for line in text.splitlines():
         report(f"   customers| {line}")
     if phase() != "Succeeded":
-        raise ToolError("the customers aren't content", text)
+        raise ToolError("the customer workload failed", text)
 
 
 def _log(shop: Shop) -> str:

@@ -34,7 +34,7 @@ READY_S: Final = 120.0
 MOST_OUTAGE_S: Final = 60.0
 SETTING: Final = re.compile(r"[A-Za-z][A-Za-z0-9_.\\-]*=[^,]*(,[A-Za-z][A-Za-z0-9_.\\-]*=[^,]*)*")
 REFUSED: Final = re.compile(r"TooManyRequests|disruption budget")
-GONE: Final = "has no processes|NotFound|answers 404"
+GONE: Final = "has no processes|NotFound|HTTP 404"
 
 
 class FaultAgent:
@@ -76,9 +76,9 @@ class FaultAgent:
         with uninterrupted():
             failures = self.recover()
         if failures and error is None:
-            raise ToolError("not everything could be recovered", "\n  ".join(failures))
+            raise ToolError("some faults could not be reverted", "\n  ".join(failures))
         for line in failures:
-            report(f"NOT recovered: {line}")
+            report(f"failed to revert a fault: {line}")
 
     def recover(self) -> list[str]:
         """End the remaining faults, the newest first, each independently of the others. Returns the
@@ -86,7 +86,7 @@ class FaultAgent:
         failures = []
         while self._recoveries:
             (what, name), recovery = self._recoveries.popitem()
-            report(f"recovering: {what} {name}")
+            report(f"reverting a fault: {what} {name}")
             try:
                 recovery()
             except Exception as error:  # noqa: BLE001 (the other faults must end after any error)
@@ -112,11 +112,14 @@ class FaultAgent:
             fault_injection.API_OUTAGE: self._api_outage,
         }
         if verb not in actions or verb not in self._cluster.verbs:
-            return {"ok": False, "reason": f"this cluster ({self._cluster.kind}) has no {verb}"}
+            return {
+                "ok": False,
+                "reason": f"a cluster of type {self._cluster.kind} does not support {verb}",
+            }
         try:
             return {"ok": True, **actions[verb](parameters)}
         except KeyError as error:
-            return {"ok": False, "reason": f"{verb} needs the parameter {error.args[0]}"}
+            return {"ok": False, "reason": f"{verb} requires the parameter {error.args[0]}"}
         except (ToolError, ValueError) as error:
             return {"ok": False, "reason": str(error)}
 
@@ -132,7 +135,7 @@ class FaultAgent:
         pod = self._pod(parameters)
         node = self._kubectl.get("pod", pod)["spec"].get("nodeName", "")
         if not node:
-            raise ToolError(f"{pod} is on no node")
+            raise ToolError(f"{pod} has not been scheduled")
         return str(node)
 
     def _known_node(self, name: str) -> str:
@@ -140,7 +143,7 @@ class FaultAgent:
         ToolError."""
         names = [node["metadata"]["name"] for node in self._kubectl.items("nodes")]
         if name not in names:
-            raise ToolError(f"there is no node {name!r}", f"there are: {', '.join(names)}")
+            raise ToolError(f"unknown node {name!r}", f"allowed: {', '.join(names)}")
         return name
 
     def _kill_process(self, parameters: Mapping[str, str]) -> Answer:
@@ -204,7 +207,7 @@ class FaultAgent:
                 self._delete_now(pod)
             return False
 
-        wait_until(f"{claim} is a new one and bound", DISK_S, lost)
+        wait_until(f"{claim} is recreated and bound", DISK_S, lost)
         return {"claim": claim}
 
     def _delete_now(self, pod: str) -> None:
@@ -217,7 +220,7 @@ class FaultAgent:
 
     def _refuse_job_node(self, node: str) -> None:
         if node == self._job_node:
-            raise ToolError(f"{node} is the scenario job's own node: it would get no answer")
+            raise ToolError(f"cannot inject a fault on {node} because it runs the scenario job")
 
     def _cut(self, parameters: Mapping[str, str]) -> Answer:
         node = self._node_of(parameters)
@@ -251,7 +254,7 @@ class FaultAgent:
         """Refuse a node that somebody else has cordoned: at the end it would be uncordoned. Raises
         ToolError."""
         if self._kubectl.get("node", node)["spec"].get("unschedulable"):
-            raise ToolError(f"{node} is cordoned already, and not by these tests")
+            raise ToolError(f"{node} was already cordoned outside these tests")
 
     def _own_pods_only(self, node: str) -> list[str]:
         """The options that limit a drain to this release's pods. They select by a label in all
@@ -264,7 +267,9 @@ class FaultAgent:
         others = {pod["metadata"]["namespace"] for pod in selected} - {self._kubectl.namespace}
         if others:
             names = ", ".join(sorted(others))
-            raise ToolError(f"{node} has pods of another release {self._helm.release} too: {names}")
+            raise ToolError(
+                f"{node} also hosts another release named {self._helm.release}: {names}"
+            )
         return [f"--pod-selector={selector}"]
 
     def _recover_node(self, what: str, parameters: Mapping[str, str]) -> Answer:
@@ -272,7 +277,7 @@ class FaultAgent:
         node = self._node_of(parameters)
         recovery = self._recoveries.get((what, node))
         if recovery is None:
-            raise ToolError(f"there is nothing to {what} on {node}")
+            raise ToolError(f"cannot {what} {node}: no matching fault is active")
         recovery()
         del self._recoveries[what, node]
         return {"node": node}
@@ -282,15 +287,15 @@ class FaultAgent:
     def _upgrade(self, parameters: Mapping[str, str]) -> Answer:
         setting = parameters["set"]
         if not SETTING.fullmatch(setting):
-            raise ToolError(f"{setting!r} is no list of values", "allowed: a.b=1,c=2")
+            raise ToolError(f"invalid chart values {setting!r}", "expected format: a.b=1,c=2")
         return {"revision": self._helm.upgrade(f"--set={setting}", wait_s=ROLL_S)}
 
     def _rollback(self, _about: Mapping[str, str]) -> Answer:
         revision = self._helm.revision()
         if revision <= self._oldest:
             raise ToolError(
-                f"revision {revision} started the job: the one before has no job",
-                "run the scenario upgrade before rollback",
+                f"rolling back revision {revision} would remove the scenario job",
+                "run the upgrade scenario before rollback",
             )
         return {"revision": self._helm.rollback(wait_s=ROLL_S)}
 
@@ -299,14 +304,16 @@ class FaultAgent:
     def _api_outage(self, parameters: Mapping[str, str]) -> Answer:
         seconds = float(parameters["seconds"])
         if not 0 < seconds <= MOST_OUTAGE_S:
-            raise ToolError(f"an outage of {seconds:g} s", f"allowed: up to {MOST_OUTAGE_S:g}")
+            raise ToolError(
+                f"invalid outage duration {seconds:g} s", f"allowed: up to {MOST_OUTAGE_S:g} s"
+            )
         self._recoveries["api-start", "API server"] = self._cluster.api_start
         self._cluster.api_stop()
         sleep(seconds)
         self._cluster.api_start()
         del self._recoveries["api-start", "API server"]
         wait_until(
-            "the API server answers",
+            "the API server responds",
             READY_S,
             lambda: self._kubectl.text("get", "--raw=/readyz") == "ok",
         )

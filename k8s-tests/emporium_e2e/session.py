@@ -32,7 +32,7 @@ JOB_S: Final = {False: 1200.0, True: 4 * 3600.0}
 USUAL_REPEATS: Final = {False: CI_REPEATS, True: FULL_REPEATS}
 REPEAT_S: Final = 120.0
 """Added for each further fault of every kind; 60 s were measured on two processors."""
-NOT_FINISHED: Final = "the run isn't finished"
+NOT_FINISHED: Final = "the run has not finished"
 GIT_S: Final = 30.0
 
 
@@ -48,7 +48,7 @@ class RunResult:
 
     def page(self, problems: Sequence[str]) -> str:
         """The whole run as Markdown, with `problems` outside of the job."""
-        failure = [f"the job: {self.outcome.trouble}"] if self.outcome.trouble else []
+        failure = [f"scenario job: {self.outcome.trouble}"] if self.outcome.trouble else []
         verdicts = list(self.verdicts.values())
         return checker.page(
             verdicts, self.rows, self.circumstances, self.steps.done, [*failure, *problems]
@@ -67,8 +67,8 @@ def only_run() -> Iterator[None]:
         except BlockingIOError:
             other = path.read_text("utf-8").strip() or "unknown"
             raise ToolError(
-                f"another run of these tests is active, process {other}",
-                "wait for its end, or use another checkout with another E2E_NAMESPACE",
+                f"another e2e run is active in this checkout (PID {other})",
+                "wait for it to finish, or use another checkout and E2E_NAMESPACE",
             ) from None
         file.truncate(0)
         file.write(f"{os.getpid()}\n")
@@ -86,8 +86,8 @@ def read(environ: Mapping[str, str]) -> Settings:
         raise ToolError(f"E2E_NAMES: {error}") from error
     if ROLLBACK in chosen and UPGRADE not in chosen:
         raise ToolError(
-            f"E2E_NAMES: {ROLLBACK} undoes what {UPGRADE} did, and that isn't chosen",
-            f"choose both: {SCENARIOS[UPGRADE].number} {SCENARIOS[ROLLBACK].number}",
+            f"E2E_NAMES: scenario {ROLLBACK} requires scenario {UPGRADE}",
+            f"select both: {SCENARIOS[UPGRADE].number} {SCENARIOS[ROLLBACK].number}",
         )
     return found
 
@@ -103,7 +103,10 @@ def excused_scenarios(settings: Settings, kind: str) -> dict[str, str]:
     if not settings.names:
         return left_out.of(kind, *([] if settings.full else ["ci"]))
     picked = {scenario.name for scenario in runner.choose(settings.names, job_program.KNOWN)}
-    return {**left_out.of(kind), **{name: "not chosen" for name in SCENARIOS if name not in picked}}
+    return {
+        **left_out.of(kind),
+        **{name: "not selected" for name in SCENARIOS if name not in picked},
+    }
 
 
 def scenarios_of(settings: Settings, kind: str) -> list[str]:
@@ -113,7 +116,7 @@ def scenarios_of(settings: Settings, kind: str) -> list[str]:
     names = [name for name in SCENARIOS if name not in excused]
     if not names:
         reasons = "; ".join(f"{name}: {why}" for name, why in impossible(settings, kind).items())
-        raise ToolError(f"nothing is left to run on a cluster of kind {kind}: {reasons}")
+        raise ToolError(f"no selected scenario can run on a cluster of type {kind}: {reasons}")
     return names
 
 
@@ -134,7 +137,7 @@ def job_deadline_s(settings: Settings) -> float:
 def choose_cluster(settings: Settings) -> Cluster:
     """Choose a cluster and report the reason. Raises ToolError."""
     kind, why = cluster.choose(settings, cluster.Machine.here())
-    report(f"the cluster: {kind} ({why})")
+    report(f"cluster type: {kind} ({why})")
     return cluster.KINDS[kind](settings, why)
 
 
@@ -143,7 +146,7 @@ def run_scenarios(shop: Shop, settings: Settings, steps: Steps) -> RunResult:
     kind = shop.cluster.kind
     names = scenarios_of(settings, kind)
     for name, why in impossible(settings, kind).items():
-        report(f"chosen, and not run: {name}: {why}")
+        report(f"skipping selected scenario {name}: {why}")
     job = JobSettings(
         names=tuple(names),
         repeats=settings.repeats,
@@ -153,7 +156,7 @@ def run_scenarios(shop: Shop, settings: Settings, steps: Steps) -> RunResult:
         deadline_s=job_deadline_s(settings),
         next_tag=cluster.NEXT_TAG if NEXT in names else "",
     )
-    with steps.step(f"the scenario job: {len(names)} scenarios"):
+    with steps.step(f"run {len(names)} scenarios"):
         outcome = shop.run_job(job)
     reports = checker.read_reports(outcome.folders)
     known = [(scenario.number, name) for name, scenario in SCENARIOS.items()]
@@ -174,18 +177,15 @@ def print_result(found: RunResult) -> None:
     for verdict in found.verdicts.values():
         why = f": {verdict.why}" if verdict.why else ""
         report(f"{verdict.number:2} {verdict.name}: {verdict.word}{why}")
-    for row in found.rows:
-        report(
-            f"threshold: {row.fault}: {row.measured} ({row.threshold}): {checker.WORD_OF[row.met]}"
-        )
-    report(checker.comparison(found.rows))
+    if measured := checker.comparison(found.rows):
+        report(f"thresholds:\n{measured}")
 
 
 def write_page(found: RunResult, problems: Sequence[str]) -> None:
     """Write the page."""
     path = OUTPUT / PAGE
     path.write_text(found.page(problems), encoding="utf-8")
-    report(f"the whole report is {path.relative_to(ROOT)}")
+    report(f"wrote {path.relative_to(ROOT)}")
 
 
 def finish(found: RunResult, failed: Sequence[str], exit_code: int) -> None:
@@ -194,17 +194,17 @@ def finish(found: RunResult, failed: Sequence[str], exit_code: int) -> None:
     problems = [f"failed: {name}" for name in failed]
     explained = problems or any(v.word == checker.FAILED for v in found.verdicts.values())
     if exit_code and not explained:
-        problems.append(f"the tests ended with exit code {exit_code}")
+        problems.append(f"pytest exited with status {exit_code}")
     write_page(found, problems)
 
 
 def circumstances(shop: Shop, settings: Settings) -> dict[str, str]:
     """The circumstances of the run; unknown ones are left out."""
     found = {
-        "when": datetime.now(UTC).strftime("%Y-%m-%d %H:%M UTC"),
+        "date": datetime.now(UTC).strftime("%Y-%m-%d %H:%M UTC"),
         "cluster": f"{shop.cluster.kind} ({shop.cluster.why})",
-        "machine": f"{os.cpu_count()} processors",
-        "timed faults": f"{settings.repeats} of each kind",
+        "machine": f"{os.cpu_count()} CPUs",
+        "timed faults": f"{settings.repeats} per scenario",
         "rounds": str(settings.rounds),
     }
     with contextlib.suppress(ToolError):

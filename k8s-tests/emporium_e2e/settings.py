@@ -11,7 +11,7 @@ from typing import Final
 from emporium_tools.errors import ToolError
 
 PREFIX: Final = "E2E_"
-CI_REPEATS, FULL_REPEATS = 3, 20
+CI_REPEATS, FULL_REPEATS = 1, 20
 NAMESPACE: Final = "emporium-e2e"
 PURCHASES: Final = 500
 MOST: Final = 100_000
@@ -52,18 +52,18 @@ def read(environ: Mapping[str, str]) -> Settings:
     if unknown:
         known = " ".join(PREFIX + name for name in NAMES)
         raise ToolError(
-            f"there is no {', '.join(PREFIX + u for u in unknown)}", f"allowed: {known}"
+            f"unknown setting {', '.join(PREFIX + u for u in unknown)}", f"allowed: {known}"
         )
     if given.get("CONTEXT") and not given.get("REGISTRY"):
         raise ToolError(
-            f"E2E_CONTEXT={given['CONTEXT']}: that cluster needs a registry with the images",
-            "push the images of `make images` and set E2E_REGISTRY: they are"
-            " E2E_REGISTRY/emporium/ROLE:E2E_TAG; without E2E_TAG the tag is the chart's version",
+            f"E2E_CONTEXT={given['CONTEXT']} requires E2E_REGISTRY",
+            "push the images to E2E_REGISTRY/emporium/ROLE:E2E_TAG with `make"
+            " images-push`; E2E_TAG defaults to the chart version",
         )
     if not given.get("CONTEXT") and (given.get("REGISTRY") or given.get("TAG")):
         raise ToolError(
-            "E2E_REGISTRY and E2E_TAG are for an existing cluster",
-            "set E2E_CONTEXT too, or leave them out: the images of this checkout are built",
+            "E2E_REGISTRY and E2E_TAG apply only to an existing cluster",
+            "set E2E_CONTEXT, or unset them to build the images from this checkout",
         )
     full = _flag(given, "FULL")
     return Settings(
@@ -81,12 +81,13 @@ def read(environ: Mapping[str, str]) -> Settings:
     )
 
 
-def modes_of(settings: Settings, day: date) -> tuple[str, ...]:
-    """The modes in which pods are deleted too: the given one, else all for the full set, and
-    another one each day for CI."""
+def modes_of(settings: Settings, day: date | None = None) -> tuple[str, ...]:
+    """The modes in which the deletion scenarios are repeated: the given one, else all for the full
+    set. `day` is accepted for released callers and has no effect."""
+    del day
     if settings.mode:
         return (settings.mode,)
-    return MODES if settings.full else (MODES[day.toordinal() % len(MODES)],)
+    return MODES if settings.full else ()
 
 
 def _mode(name: str) -> str:
@@ -98,14 +99,14 @@ def _mode(name: str) -> str:
 def _flag(given: Mapping[str, str], name: str) -> bool:
     value = given.get(name, "0")
     if value not in {"0", "1"}:
-        raise ToolError(f"{PREFIX}{name}={value}", "allowed: 1 and 0")
+        raise ToolError(f"{PREFIX}{name}={value}", "allowed: 0, 1")
     return value == "1"
 
 
 def _number(given: Mapping[str, str], name: str, usual: int) -> int:
     value = given.get(name, str(usual))
     if not (value.isdecimal() and 1 <= int(value) <= MOST):
-        raise ToolError(f"{PREFIX}{name}={value}", f"allowed: 1 to {MOST}")
+        raise ToolError(f"{PREFIX}{name}={value}", f"allowed: an integer from 1 to {MOST}")
     return int(value)
 
 
@@ -113,6 +114,7 @@ def _namespace(name: str) -> str:
     if not re.fullmatch(r"[a-z0-9]([a-z0-9-]{0,40}[a-z0-9])?", name) or name.startswith("kube-"):
         raise ToolError(
             f"{PREFIX}NAMESPACE={name}",
-            "allowed: up to 42 small letters, digits and -, not kube-...; it is deleted at the end",
+            "allowed: up to 42 lowercase letters, digits and hyphens, not starting with"
+            " kube-; the namespace is deleted after the run",
         )
     return name

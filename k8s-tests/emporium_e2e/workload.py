@@ -110,10 +110,10 @@ class Shop:
         if existing is not None:
             if OURS not in existing["metadata"].get("labels", {}):
                 raise ToolError(
-                    f"namespace {self.namespace} exists and was not made by these tests",
+                    f"namespace {self.namespace} exists and was not created by these tests",
                     "set E2E_NAMESPACE to another name",
                 )
-            report(f"removing namespace {self.namespace} of an earlier run")
+            report(f"removing namespace {self.namespace} left by an earlier run")
             self.remove_namespace()
         labels = {OURS: "", RESTRICTED: "restricted", f"{RESTRICTED}-version": "latest"}
         self.kubectl.apply(
@@ -124,11 +124,11 @@ class Shop:
             }
         )
 
-    def remove_namespace(self) -> None:
+    def remove_namespace(self, *, wait: bool = True) -> None:
         """Delete the namespace with everything in it, also the claims."""
         self.kubectl.text(
             *("delete", "namespace", self.namespace, "--ignore-not-found"),
-            f"--timeout={GONE_S:g}s",
+            f"--timeout={GONE_S:g}s" if wait else "--wait=false",
             deadline_s=GONE_S + 30,
         )
 
@@ -170,9 +170,9 @@ class Shop:
         expected -= set(missing)
 
         def difference() -> str:
-            return "different: " + ", ".join(sorted(self.ready_pods() ^ expected))
+            return "pods in an unexpected state: " + ", ".join(sorted(self.ready_pods() ^ expected))
 
-        what = f"the ready pods are all but {', '.join(missing) or 'none'}"
+        what = f"all pods are ready (exceptions: {', '.join(missing) or 'none'})"
         wait_until(what, READY_S, lambda: self.ready_pods() == expected, difference)
 
     def orders(self) -> list[Order]:
@@ -200,7 +200,7 @@ class Shop:
         report(f"the scenario job runs on {node.name}")
         agent = FaultAgent(self.cluster, self.kubectl, self.helm, STORE, node.name)
         verbs = agent.available_verbs()
-        report(f"fault agent for: {', '.join(verbs)}")
+        report(f"supported faults: {', '.join(verbs)}")
         values = self._values_file("job-values", job_values(job, verbs, node.hostname))
         with agent, self.evidence_of_failure():
             self.helm.upgrade(f"--values={values}", wait_s=INSTALL_S)
@@ -219,8 +219,8 @@ class Shop:
         ]
         if not free:
             raise ToolError(
-                "every node hosts catalog-0 or order-0, and the job needs a node without faults",
-                "use a cluster of three nodes or more",
+                "the scenario job requires a node that hosts neither catalog-0 nor order-0",
+                "use a cluster with at least 3 nodes",
             )
         return JobNode(free[0]["name"], free[0]["labels"][HOSTNAME])
 
@@ -233,9 +233,11 @@ class Shop:
             return bool(found) and found[0]["status"]["phase"] != "Pending"
 
         def state() -> str:
-            return "; ".join(json.dumps(pod["status"])[:500] for pod in found) or "it has no pod"
+            return (
+                "; ".join(json.dumps(pod["status"])[:500] for pod in found) or "the job has no pod"
+            )
 
-        wait_until("the scenario job's pod runs", START_S, runs, state)
+        wait_until("the scenario job's pod is running", START_S, runs, state)
         return str(found[0]["metadata"]["name"])
 
     def _serve(self, pod: str, agent: FaultAgent, deadline_s: float) -> JobOutcome:
@@ -244,7 +246,7 @@ class Shop:
         with Follower(self.kubectl, pod) as follower:
             try:
                 self._serve_until_its_end(pod, agent, deadline_s, outcome)
-                what = "the ended job's log and exit code are read"
+                what = "the job's log and exit status are available"
                 wait_until(what, END_S, lambda: self._read_end(pod, follower, outcome))
             except ToolError as error:
                 outcome.trouble = str(error)
@@ -253,7 +255,7 @@ class Shop:
             outcome.lines = follower.lines
         if not outcome.trouble and not outcome.folders:
             code = outcome.exit_code
-            outcome.trouble = f"the job has ended with exit code {code} and no report"
+            outcome.trouble = f"the job exited with status {code} without writing a report"
         return outcome
 
     def _serve_until_its_end(
@@ -271,9 +273,9 @@ class Shop:
                 reached = time.monotonic()
             except ToolError as error:  # a fault may have cut the connection to the pod
                 if time.monotonic() - reached > SILENT_S:
-                    raise ToolError(f"the job's pod is out of reach: {error}") from error
+                    raise ToolError(f"the job's pod is unreachable: {error}") from error
                 time.sleep(POLL_S)
-        raise DeadlineError(f"the scenario job hasn't ended within {deadline_s:g} s")
+        raise DeadlineError(f"the scenario job did not finish within {deadline_s:g} s")
 
     def _serve_one(self, pod: str, agent: FaultAgent, outcome: JobOutcome) -> None:
         """Wait for one request, do it and answer it. Raises ToolError when the pod is out of reach;
@@ -282,7 +284,7 @@ class Shop:
         try:
             request = json.loads(text)
         except ValueError as error:  # kubectl doesn't report a lost connection
-            raise ToolError(f"the job's request is cut off: {error}") from error
+            raise ToolError(f"the job's request is truncated: {error}") from error
         if not request:
             return
         verb, parameters = request["verb"], request["parameters"]
@@ -300,7 +302,7 @@ class Shop:
         """Send an answer until it arrives: the job must not repeat the fault."""
         words = (*QUEUE, "answer", str(number), json.dumps(answer))
         wait_until(
-            f"answer {number} has arrived",
+            f"response {number} is delivered",
             SILENT_S,
             lambda: self.kubectl.execute(pod, *words, deadline_s=EXEC_S) is not None,
         )
@@ -309,7 +311,7 @@ class Shop:
         """Fetch the report's folder. Returns the folders with a report, one for each round."""
         packed = self.kubectl.execute(pod, *QUEUE, "pack", deadline_s=PACK_S)
         if not packed.endswith(TAR_END):  # kubectl doesn't report a lost connection
-            raise ToolError(f"the job's report is cut off after {len(packed)} bytes")
+            raise ToolError(f"the job's report is truncated after {len(packed)} bytes")
         folder = self.output / "report"
         shutil.rmtree(folder, ignore_errors=True)
         folder.mkdir(parents=True)
@@ -358,7 +360,7 @@ class Shop:
                 (folder / name).write_bytes(self.kubectl.raw(*words))
             except ToolError as error:
                 (folder / name).write_text(f"{error}\n", encoding="utf-8")
-        report(f"the state of the namespace is in {folder.relative_to(ROOT)}:")
+        report(f"saved namespace diagnostics in {folder.relative_to(ROOT)}:")
         print((folder / "pods.txt").read_text("utf-8"), end="", flush=True)
 
 
@@ -400,7 +402,7 @@ def _takes_pods(node: dict[str, Any]) -> bool:
 
 def _describe(answer: dict[str, Any]) -> str:
     if not answer["ok"]:
-        return f"NOT done: {answer['reason']}"
+        return f"failed: {answer['reason']}"
     fields = [f"{name} {value}" for name, value in answer.items() if name != "ok" and value != ""]
     return f"done ({', '.join(fields)})" if fields else "done"
 

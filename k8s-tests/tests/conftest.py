@@ -100,7 +100,7 @@ def cluster(settings: Settings, steps: Steps) -> Iterator[Cluster]:
         yield chosen
     finally:
         if settings.keep:
-            report("E2E_KEEP=1: the cluster stays")
+            report("E2E_KEEP=1: keeping the cluster")
         else:
             with uninterrupted():
                 chosen.down()
@@ -113,13 +113,13 @@ def shop(cluster: Cluster, settings: Settings, steps: Steps) -> Iterator[Shop]:
     with exit_on_error():
         made.make_namespace()
     try:
-        with exit_on_error(), steps.step("helm install, until all is ready"):
+        with exit_on_error(), steps.step("install the chart"):
             made.install()
         yield made
     finally:
         if settings.keep:
-            report(f"E2E_KEEP=1: the store stays, in namespace {settings.namespace}")
-        else:
+            report(f"E2E_KEEP=1: keeping the store in namespace {settings.namespace}")
+        elif not cluster.temporary:
             with uninterrupted():
                 made.remove_namespace()
 

@@ -35,9 +35,9 @@ SELLS_S: Final = 60.0
 def store(cluster: Cluster, settings: Settings) -> Iterator[Shop]:
     """The release that the commands install. Its namespace is removed at the end."""
     if settings.names:
-        pytest.skip("not run: scenarios were chosen by name")
+        pytest.skip("NAMES selects scenarios only")
     if cluster.kind == CONTEXT:
-        pytest.skip("not run: the README's commands name no context")
+        pytest.skip("the README's commands do not select a kubeconfig context")
     made = Shop(cluster, NAMESPACE, "readme")
     if made.kubectl.find("namespace", NAMESPACE):
         pytest.fail(f"the README's commands need a cluster without a namespace {NAMESPACE}")
@@ -94,7 +94,7 @@ def test_the_readme_does_what_it_says(terminal: Terminal, store: Shop, steps: St
     def sells() -> bool:
         return '"Success"' in answer(terminal, f"{page}buy?item_number=4")
 
-    with steps.step("the README's commands"), store.evidence_of_failure():
+    with steps.step("run the README's commands"), store.evidence_of_failure():
         terminal.run(f"{install.rstrip()} {IMAGES}", INSTALL_S + SELLS_S)
         terminal.run(forward)
         eventually(lambda: "<html" in answer(terminal, page), "the page answers", SELLS_S)

@@ -1,13 +1,12 @@
 """The chart's examples for stocks and toys: each sells through the deletion of a pod.
 
-Each runs in a mode of its own. In one of them, which changes by the day, the scenarios that delete
-pods run too; in the full set they run in both.
+Each runs in a mode of its own. CI installs only toys. The full set installs both, and repeats the
+deletion scenarios in each mode.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import UTC, datetime
 
 import pytest
 import yaml  # type: ignore[import-untyped]
@@ -22,7 +21,7 @@ from emporium_e2e.customers import buying
 from emporium_e2e.fault_agent import NODE_S
 from emporium_e2e.session import SCENARIOS
 from emporium_e2e.settings import Settings, modes_of
-from emporium_e2e.steps import Steps, report
+from emporium_e2e.steps import Steps
 from emporium_e2e.workload import CHART, READY_S, STORE, JobSettings, Shop
 
 DELETIONS = ("graceful-deletion", "forced-deletion", "role-deleted")
@@ -31,11 +30,18 @@ JOB_S = 600.0
 WITHOUT_CACHE = {"cache": 0}
 
 
+def mode_of(edition: str) -> str:
+    """The mode of an edition's example."""
+    return str(yaml.safe_load((CHART / "ci" / f"{edition}-values.yaml").read_bytes())["mode"])
+
+
 @pytest.fixture(params=["stocks", "toys"])
 def edition(request: pytest.FixtureRequest, settings: Settings) -> str:
     """An edition besides the chart's default."""
     if settings.names:
-        pytest.skip("not run: scenarios were chosen by name")
+        pytest.skip("NAMES selects scenarios only")
+    if request.param == "stocks" and not settings.full and settings.mode != mode_of("stocks"):
+        pytest.skip("e2e-full only: repeats the toys test in another edition and mode")
     return str(request.param)
 
 
@@ -45,7 +51,7 @@ def store(edition: str, cluster: Cluster, settings: Settings, steps: Steps) -> I
     made = Shop(cluster, f"{settings.namespace}-{edition}", edition)
     made.make_namespace()
     try:
-        with steps.step(f"helm install, edition {edition}"):
+        with steps.step(f"install the {edition} edition"):
             values = CHART / "ci" / f"{edition}-values.yaml"
             items = "SKU;Product;Category;Qty;Retail EUR\n" + "".join(
                 f"{each.item};{each.title};{each.topic};{each.stock};{each.price / 100:.2f} €\n"
@@ -59,7 +65,7 @@ def store(edition: str, cluster: Cluster, settings: Settings, steps: Steps) -> I
         yield made
     finally:
         if not settings.keep:
-            made.remove_namespace()
+            made.remove_namespace(wait=not cluster.temporary)
 
 
 def leading_order_pod(store: Shop) -> str:
@@ -80,17 +86,15 @@ def test_an_edition_sells_through_deletions(
 ) -> None:
     """An item is shown by the edition's own route, and customers who trade by its routes find all
     their orders, though the leading order pod is deleted meanwhile."""
-    with steps.step(f"customers and a deletion, edition {edition}"), store.evidence_of_failure():
+    with steps.step(f"delete the {edition} order leader under load"), store.evidence_of_failure():
         assert "Phase:          Succeeded" in store.smoke()
         with buying(store, "--clients=3", "--pause-ms=20"):
             store.kubectl.text("delete", "pod", leading_order_pod(store), deadline_s=NODE_S)
             store.wait_ready(more=WITHOUT_CACHE)
-    values = (CHART / "ci" / f"{edition}-values.yaml").read_text("utf-8")
-    mode = yaml.safe_load(values)["mode"]
-    if mode not in modes_of(settings, datetime.now(UTC).date()):
-        report(f"mode {mode}: no further deletions today; E2E_MODE={mode} has them")
+    mode = mode_of(edition)
+    if mode not in modes_of(settings):
         return
-    with steps.step(f"deletions in mode {mode}"):
+    with steps.step(f"run the deletion scenarios in mode {mode}"):
         outcome = store.run_job(
             JobSettings(DELETIONS, 1, 1, PURCHASES, checker.LONGEST_GAP_S, JOB_S)
         )

@@ -45,7 +45,7 @@ def test_a_set_of_five_rolls_out(shop: Shop, found: RunResult, settings: Setting
     """The catalog goes from three voters to five and back, and every request of the customers is
     answered."""
     if not settings.full:
-        pytest.skip("not run: full set only: four more roll-outs")
+        pytest.skip("e2e-full only: requires four rollouts")
     assert found.verdicts
     with shop.evidence_of_failure():
         # Helm recreates missing objects: the scenario job must not start again.

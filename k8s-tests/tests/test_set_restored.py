@@ -39,7 +39,7 @@ def test_a_backup_of_the_cronjob_is_restored(
 ) -> None:
     """The store has exactly the orders that it had, without the one after the backup, and sells."""
     if not settings.full:
-        pytest.skip("not run: full set only: the store stops for a minute")
+        pytest.skip("e2e-full only: stops the store")
     assert found.verdicts
     kubectl = tmp_path / "kubectl"
     command = shlex.join(["env", f"KUBECONFIG={shop.kubectl.env.get('KUBECONFIG', '')}"])

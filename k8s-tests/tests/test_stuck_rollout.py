@@ -33,7 +33,7 @@ def test_a_stuck_roll_out_is_rolled_back(shop: Shop, found: RunResult, settings:
     """With a missing image the other two replicas go on selling, and after the rollback all pods
     are ready."""
     if not settings.full:
-        pytest.skip("not run: full set only: two more roll-outs")
+        pytest.skip("e2e-full only: requires two rollouts")
     assert found.verdicts
     with shop.evidence_of_failure():
         # Helm recreates missing objects: the scenario job must not start again.

@@ -41,7 +41,7 @@ def test_a_deleted_volume_is_filled_again(shop: Shop, settings: Settings, tmp_pa
     """A backup of each group loses its claim and its pod while customers buy. It fetches all sales
     and is a voter again, and every customer has the right orders."""
     if not settings.full:
-        pytest.skip(f"not run: full set only: it writes {SALES:,} sales into six volumes")
+        pytest.skip(f"e2e-full only: writes {SALES:,} sales into six volumes")
     folder = StoreFolder(tmp_path / "sold")
     write_sold_store(folder, SALES, report, parse_items(scenario_items()))
     own = pods.Pods(shop.namespace, STORE, kubectl_of(shop, tmp_path / "kubectl"))

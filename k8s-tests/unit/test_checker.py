@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
@@ -29,6 +30,11 @@ def result(name: str = "graceful-deletion", **changed: Any) -> dict[str, Any]:
         "seconds": 12.0,
         **changed,
     }
+
+
+def numbers(text: str) -> list[float]:
+    """The numbers in a message, whatever its wording."""
+    return [float(each) for each in re.findall(r"\b\d+(?:\.\d+)?", text.replace(",", ""))]
 
 
 def report(*results: dict[str, Any]) -> dict[str, Any]:
@@ -76,7 +82,8 @@ def test_a_missing_check_fails(check: str) -> None:
     """A report without one of the checks fails the scenario."""
     checks = [c for c in result()["checks"] if c["name"] != check]
     verdict = judge(result(checks=checks))
-    assert (verdict.word, verdict.why) == (FAILED, f"not checked: {check}")
+    assert verdict.word == FAILED
+    assert check in verdict.why
 
 
 def test_any_other_failed_check_fails() -> None:
@@ -100,7 +107,8 @@ def test_missing_evidence_fails() -> None:
     """A fault that may not have happened proves nothing."""
     evidence = [{"name": "a new epoch", "passed": False, "detail": "1 → 1"}]
     verdict = judge(result(evidence=evidence, verdict="not shown"))
-    assert (verdict.word, verdict.why) == (FAILED, "not shown: a new epoch")
+    assert verdict.word == FAILED
+    assert "a new epoch" in verdict.why
 
 
 @pytest.mark.parametrize("figure", ["longest_gap_s", "gap_longest_s"])
@@ -109,7 +117,7 @@ def test_a_long_gap_fails(figure: str) -> None:
     assert judge(result(figures={figure: 10.0})).word == PASSED
     verdict = judge(result(figures={figure: 10.1}))
     assert (verdict.word, verdict.gap_s) == (FAILED, 10.1)
-    assert "no purchase for 10.1 s" in verdict.why
+    assert "10.1" in verdict.why
 
 
 def test_a_scenario_may_have_its_own_bound() -> None:
@@ -117,9 +125,10 @@ def test_a_scenario_may_have_its_own_bound() -> None:
     own = {"longest_gap_s": 25.0, "gap_bound_s": 30.0}
     verdict = judge(result(figures=own))
     assert (verdict.word, verdict.bound_s) == (PASSED, 30.0)
-    assert "| 25.00 s (bound 30 s) |" in checker.page([verdict], [], {}, [])
+    assert "30 s" in checker.page([verdict], [], {}, [])
     verdict = judge(result(figures={**own, "longest_gap_s": 30.5}))
-    assert verdict.why == "no purchase for 30.5 s, above 30 s"
+    assert verdict.word == FAILED
+    assert "30.5" in verdict.why
     usual = judge(result(figures={"longest_gap_s": 5.0, "gap_bound_s": checker.LONGEST_GAP_S}))
     assert "| 5.00 s |" in checker.page([usual], [], {}, [])
 
@@ -132,17 +141,15 @@ def test_a_scenario_that_ended_early_fails() -> None:
 
 def test_an_unexplained_failure_fails() -> None:
     """The job may know a reason that the report lacks."""
-    assert judge(result(verdict="failed")).why == "the job reports: failed"
+    assert judge(result(verdict="failed")).word == FAILED
 
 
 def test_a_missing_scenario_fails_without_a_reason() -> None:
     """The job may have ended without the scenario, or before it."""
     assert judge(result("another")).word == FAILED
     (verdict,) = checker.judge(CATALOGUE, [], {}, "the pod is out of reach")
-    assert (verdict.word, verdict.why) == (
-        FAILED,
-        "not run, without a reason; the pod is out of reach",
-    )
+    assert verdict.word == FAILED
+    assert "the pod is out of reach" in verdict.why
 
 
 def test_a_missing_scenario_may_have_a_reason() -> None:
@@ -158,7 +165,7 @@ def test_an_impossible_fault_needs_a_reason() -> None:
     assert judge(impossible, excused={"graceful-deletion": "listed"}).word == NOT_RUN
     verdict = judge(impossible)
     assert verdict.word == FAILED
-    assert verdict.why == "not run, and not in not_run.toml: no fault for: cut-node"
+    assert "cut-node" in verdict.why
 
 
 def test_a_listed_reason_hides_no_failure() -> None:
@@ -171,9 +178,9 @@ def test_the_worst_of_all_rounds_counts() -> None:
     """A round without the scenario is a failure, too."""
     good, bad = report(result()), report(with_failed("no duplicate order"))
     (verdict,) = checker.judge(CATALOGUE, [good, bad, good], {})
-    assert (verdict.word, verdict.why) == (FAILED, "1 of 3 rounds: DUPLICATE: b4")
+    assert (verdict.word, verdict.wrong, numbers(verdict.why)) == (FAILED, {"duplicate"}, [1, 3])
     (verdict,) = checker.judge(CATALOGUE, [good, report()], {})
-    assert (verdict.word, verdict.why) == (FAILED, "not run in 1 of 2 rounds")
+    assert (verdict.word, numbers(verdict.why)) == (FAILED, [1, 2])
     assert checker.judge(CATALOGUE, [good, good], {})[0].word == PASSED
 
 
@@ -184,8 +191,8 @@ def test_thresholds_are_met_or_missed() -> None:
     """The median and the longest gap of all rounds count; a missing measurement is shown."""
     gaps = [report(result(figures={"gaps_s": values})) for values in ("0.30 0.40", "0.50 1.90")]
     row, sigkill, *_ = checker.thresholds(gaps)
-    assert (row.met, row.measured) == (True, "median 0.45 s, longest 1.90 s (of 4)")
-    assert (sigkill.met, sigkill.measured) == (None, "not measured")
+    assert (row.met, numbers(row.measured)) == (True, [0.45, 1.9, 4])
+    assert sigkill.met is None
     longest = report(result(figures={"gaps_s": "0.30 0.40 2.10"}))
     median = report(result(figures={"gaps_s": "0.60 0.70 0.40"}))
     assert not checker.thresholds([longest])[0].met
@@ -206,8 +213,7 @@ def test_a_missed_threshold_fails_nothing() -> None:
 
 
 def test_the_page_has_all_results() -> None:
-    """It has the verdict, the scenarios, the thresholds, and the figures of others with their
-    origin."""
+    """It has the verdict, the scenarios, the thresholds, and the steps."""
     reports = [report(result(figures={"gaps_s": "0.3", "gap_longest_s": 0.3}))]
     verdicts = checker.judge([*CATALOGUE, (22, "forced")], reports, {"forced": "no | reason"})
     page = checker.page(
@@ -217,9 +223,7 @@ def test_the_page_has_all_results() -> None:
     assert "| 21 graceful-deletion | passed | 12 s | 0.30 s |  |" in page
     assert "| 22 forced | not run |  |  | no \\| reason |" in page
     assert "lost 0 · duplicate 0 · oversold 0 · stale 0" in page
-    assert "| median 0.30 s, longest 0.30 s (of 1) | met |" in page
-    assert "1.5 to 2 minutes" in page
-    assert "others', taken as reported; it wasn't measured here" in page
+    assert checker.thresholds(reports)[0].measured in page
     assert "| install | 9.0 |" in page
 
 
@@ -242,12 +246,7 @@ def test_a_problem_outside_of_the_scenarios_fails_the_run() -> None:
 def test_the_thresholds_are_those_of_the_job() -> None:
     """The page has them in words."""
     rows = checker.thresholds([])
-    assert [row.threshold for row in rows] == [
-        "median ≤ 0.5 s, longest ≤ 2 s",
-        "median ≤ 1.5 s, longest ≤ 5 s",
-        "median ≤ 3 s, longest ≤ 8 s",
-        "99.9% of 5,000 purchases within 5 s while every pod is deleted",
-    ]
+    assert [numbers(row.threshold) for row in rows] == [[0.5, 2], [1.5, 5], [3, 8], [99.9, 5000, 5]]
 
 
 def test_a_run_without_scenarios_hasnt_passed() -> None:
@@ -263,8 +262,8 @@ def test_a_run_without_scenarios_hasnt_passed() -> None:
     ("text", "why"),
     [
         ("[lab]\ngraceful-deletion = 'x'", r"\[lab\]\n  allowed: ci, context, kind, own"),
-        ("[ci]\nunknown = 'x'", "there is no scenario 'unknown' in"),
-        ("[ci]\ngraceful-deletion = ' '", "graceful-deletion in .ci. has no reason"),
+        ("[ci]\nunknown = 'x'", "'unknown'"),
+        ("[ci]\ngraceful-deletion = ' '", "graceful-deletion.*ci"),
         ("ci = 1", "allowed"),
     ],
 )
@@ -279,5 +278,5 @@ def test_a_wrong_list_is_refused(tmp_path: Path, text: str, why: str) -> None:
 def test_a_report_that_cant_be_read_is_named(tmp_path: Path) -> None:
     """An unreadable report isn't an empty one."""
     (tmp_path / "scenarios.json").write_text("{", "utf-8")
-    with pytest.raises(ToolError, match="can't be read"):
+    with pytest.raises(ToolError, match=tmp_path.name):
         checker.read_reports([tmp_path])

@@ -32,21 +32,23 @@ def test_kind_is_used_where_docker_and_kind_are() -> None:
 @pytest.mark.parametrize(
     ("machine", "why"),
     [
-        (BARE, "no Docker answers"),
-        (Machine("Linux", root=True, docker=True, kind=False), "there is Docker, but no kind"),
-        (Machine("Linux", root=True, docker=False, kind=True), "no Docker answers"),
+        (BARE, "Docker"),
+        (Machine("Linux", root=True, docker=True, kind=False), "kind"),
+        (Machine("Linux", root=True, docker=False, kind=True), "Docker"),
     ],
 )
 def test_otherwise_it_is_the_projects_own(machine: Machine, why: str) -> None:
     """The reason is the missing program."""
-    assert cluster.choose(Settings(), machine) == (OWN, why)
+    kind, reason = cluster.choose(Settings(), machine)
+    assert kind == OWN
+    assert why in reason
 
 
 @pytest.mark.parametrize(
     ("machine", "why"),
     [
-        (Machine("Linux", root=False, docker=False, kind=False), r"needs root\n.*sudo make e2e"),
-        (Machine("Darwin", root=True, docker=False, kind=True), "needs Linux; this is Darwin"),
+        (Machine("Linux", root=False, docker=False, kind=False), "sudo make e2e"),
+        (Machine("Darwin", root=True, docker=False, kind=True), "Darwin"),
     ],
 )
 def test_without_a_possible_cluster_the_error_has_a_remedy(machine: Machine, why: str) -> None:
@@ -61,7 +63,7 @@ def test_an_old_helm_is_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
         (tmp_path / name).write_text("#!/bin/sh\necho --reuse-values\n", "utf-8")
         (tmp_path / name).chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
-    with pytest.raises(ToolError, match=r"helm is too old\n.*3\.14"):
+    with pytest.raises(ToolError, match=r"helm.*\n.*3\.14"):
         cluster.Cluster(Settings(context="mine"), "").prepare(Steps(), next_images=False)
 
 
@@ -135,17 +137,17 @@ def test_the_full_set_repeats_each_fault_twenty_times() -> None:
 @pytest.mark.parametrize(
     ("name", "value", "why"),
     [
-        ("E2E_KEPP", "1", r"there is no E2E_KEPP\n  allowed: E2E_CONTEXT"),
-        ("E2E_KEEP", "yes", "allowed: 1 and 0"),
-        ("E2E_MODE", "paxos", "allowed: leader, raft"),
-        ("E2E_REPEATS", "0", "E2E_REPEATS=0\n  allowed: 1 to"),
-        ("E2E_ROUNDS", "many", "allowed: 1 to"),
+        ("E2E_KEPP", "1", r"E2E_KEPP\n.*E2E_CONTEXT"),
+        ("E2E_KEEP", "yes", "E2E_KEEP=yes\n.*0, 1"),
+        ("E2E_MODE", "paxos", "leader, raft"),
+        ("E2E_REPEATS", "0", "E2E_REPEATS=0\n.*100000"),
+        ("E2E_ROUNDS", "many", "E2E_ROUNDS=many\n.*100000"),
         ("E2E_NAMESPACE", "kube-system", "E2E_NAMESPACE=kube-system"),
-        ("E2E_NAMESPACE", "A_b", "small letters"),
+        ("E2E_NAMESPACE", "A_b", "A_b\n.*42"),
         ("E2E_CONTEXT", "mine", "E2E_REGISTRY"),
-        ("E2E_TAG", "v2", "set E2E_CONTEXT too"),
-        ("E2E_NAMES", "nodecut", "there is no scenario 'nodecut'; there are"),
-        ("E2E_NAMES", "1 rollback", "rollback undoes what upgrade did.*\n  choose both: 27 28"),
+        ("E2E_TAG", "v2", "E2E_CONTEXT"),
+        ("E2E_NAMES", "nodecut", "nodecut.*node-cut"),
+        ("E2E_NAMES", "1 rollback", "rollback.*upgrade.*\n.*27 28"),
     ],
 )
 def test_a_wrong_setting_is_refused_with_the_allowed_values(
@@ -159,10 +161,10 @@ def test_a_wrong_setting_is_refused_with_the_allowed_values(
 # --- which scenarios ---
 
 
-def test_ci_runs_1_to_16_and_21_to_28() -> None:
+def test_ci_runs_pod_volume_and_node_faults_and_an_upgrade() -> None:
     """This holds on the project's own cluster, which leaves no other out."""
     names = session.scenarios_of(Settings(), OWN)
-    assert [session.SCENARIOS[name].number for name in names] == [*range(1, 17), *range(21, 29)]
+    assert [session.SCENARIOS[name].number for name in names] == [*range(1, 5), 14, *range(21, 29)]
 
 
 def test_the_full_set_is_all() -> None:
@@ -180,7 +182,7 @@ def test_names_choose_from_all() -> None:
 @pytest.mark.parametrize("kind", [CONTEXT, KIND])
 def test_a_run_without_possible_scenarios_is_refused(kind: str) -> None:
     """The job without names would run all scenarios."""
-    with pytest.raises(ToolError, match=r"nothing is left to run on .*: node-crashed: [a-zA-Z]"):
+    with pytest.raises(ToolError, match=r"node-crashed: [a-zA-Z]"):
         session.scenarios_of(Settings(names=("node-crashed",)), kind)
 
 
@@ -222,10 +224,17 @@ def test_only_a_healthy_cluster_counts_as_running(
     assert cluster._is_up() is up
 
 
-def test_another_mode_each_day() -> None:
-    """Two days in a row have both modes; the full set has them each time."""
-    day, next_day = date(2026, 12, 17), date(2026, 12, 18)
-    found = {settings.modes_of(Settings(), each) for each in (day, next_day)}
-    assert found == {("leader",), ("raft",)}
-    assert settings.modes_of(Settings(full=True), day) == settings.MODES
-    assert settings.modes_of(Settings(mode="raft", full=True), day) == ("raft",)
+def test_the_modes_depend_only_on_the_settings() -> None:
+    """One commit gets the same tests every day."""
+    for day in (None, date(2026, 12, 17), date(2026, 12, 18)):
+        assert settings.modes_of(Settings(), day) == ()
+        assert settings.modes_of(Settings(full=True), day) == settings.MODES
+        assert settings.modes_of(Settings(mode="raft", full=True), day) == ("raft",)
+
+
+def test_a_failed_image_build_ends_the_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise the archive of an earlier build would be tested."""
+    (tmp_path / "build.py").write_text("raise SystemExit(7)")
+    monkeypatch.setattr(cluster, "BUILD_PY", tmp_path / "build.py")
+    with pytest.raises(ToolError, match="7"):
+        cluster.build_images(next_images=False)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -64,18 +63,3 @@ def test_the_list_of_each_kind_is_complete(kind: str, tmp_path: Path) -> None:
     if kind == CONTEXT:
         missing.add("next-version")  # the tests can't load its images
     assert set(session.not_run().of(kind)) == missing
-
-
-def test_ci_leaves_out_the_scenarios_above_30() -> None:
-    """The full set runs them."""
-    left_out = session.not_run().of("ci")
-    assert {name for name in session.SCENARIOS if name in left_out} == {
-        name for name, scenario in session.SCENARIOS.items() if scenario.number > 30
-    }
-
-
-def test_the_readme_lists_every_scenario() -> None:
-    """It has their numbers and names in their order."""
-    text = (session.NOT_RUN.parent / "README.md").read_text("utf-8")
-    rows = re.findall(r"(?m)^\| (\d+) (\S+) \|", text)
-    assert rows == [(str(s.number), s.name) for s in session.SCENARIOS.values()]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 import pytest
@@ -33,7 +34,7 @@ def test_a_second_run_is_refused(folder: Path) -> None:
     (folder / session.PAGE).write_text("passed", "utf-8")
     with session.only_run():
         assert not (folder / session.PAGE).exists()
-        with pytest.raises(ToolError, match=r"another run .* process \d+\n"), session.only_run():
+        with pytest.raises(ToolError, match=str(os.getpid())), session.only_run():
             pass
     with session.only_run():
         pass
@@ -50,9 +51,9 @@ def test_a_run_has_passed_only_at_its_end(folder: Path) -> None:
 @pytest.mark.parametrize(
     ("trouble", "failed", "code", "why"),
     [
-        ("the job's pod is out of reach", [], 1, "- the job: the job's pod is out of reach"),
+        ("the job's pod is out of reach", [], 1, "the job's pod is out of reach"),
         ("", ["test_a_new_installation"], 1, "- failed: test_a_new_installation"),
-        ("", [], 2, "- the tests ended with exit code 2"),
+        ("", [], 2, "status 2"),
     ],
 )
 def test_a_failure_outside_of_the_scenarios_fails_the_run(
@@ -70,4 +71,4 @@ def test_a_failed_scenario_explains_the_exit_code(folder: Path) -> None:
     session.finish(found(checker.FAILED), [], 1)
     page = (folder / session.PAGE).read_text("utf-8")
     assert "NOT passed" in page
-    assert "Outside of the scenarios" not in page
+    assert "status 1" not in page

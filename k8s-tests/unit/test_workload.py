@@ -103,7 +103,7 @@ def test_a_nodes_label_may_differ_from_its_name(shop: Shop, world: World) -> Non
     world.answers[f"{MAIL} next"] = [request(1, fault_injection.CRASH_NODE, node="node-3"), "{}"]
     assert shop.job_node() == ("node-3", "host-c")
     shop.run_job(JOB)
-    assert "own node" in answers(world)[0][1]["reason"]
+    assert answers(world)[0][1]["ok"] is False
     values = json.loads((workload.OUTPUT / "job-values.json").read_text("utf-8"))
     assert values["client"]["job"]["nodeSelector"] == {workload.HOSTNAME: "host-c"}
 
@@ -125,7 +125,7 @@ def test_a_ready_pod_has_the_condition(shop: Shop, world: World) -> None:
 def test_the_job_needs_a_node_that_takes_pods(shop: Shop, world: World, third: Any) -> None:
     """Without one the error has the remedy."""
     world.answers["kubectl get nodes"] = {"items": [node("node-1"), *([third] if third else [])]}
-    with pytest.raises(ToolError, match="three nodes or more"):
+    with pytest.raises(ToolError, match=r"catalog-0.*order-0"):
         shop.job_node()
 
 
@@ -166,7 +166,8 @@ def test_the_faults_of_an_ended_job_end(shop: Shop, world: World) -> None:
     """The job may end in the middle of a scenario."""
     world.answers[f"{MAIL} next"] = [request(1, fault_injection.CUT_NODE, pod="catalog-0"), "{}"]
     outcome = shop.run_job(JOB)
-    assert outcome.trouble == "the job has ended with exit code 1 and no report"
+    assert outcome.trouble
+    assert (outcome.exit_code, outcome.folders) == (1, [])
     assert world.done[-1] == "heal node-1"
 
 
@@ -219,7 +220,7 @@ def test_a_pod_may_need_a_moment_to_be_ready(shop: Shop, world: World) -> None:
     shop.wait_ready()
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(workload, "READY_S", 0.0)
-        with pytest.raises(ToolError, match=f"different: {names[0]}"):
+        with pytest.raises(ToolError, match=f"{names[0]}$"):
             shop.wait_ready(names[0])
 
 
@@ -230,7 +231,7 @@ def test_a_pod_that_stays_out_of_reach_ends_the_run(
     monkeypatch.setattr(workload, "SILENT_S", 0.01)
     world.answers[f"kubectl get pod {POD}"] = ToolError("no route")
     outcome = shop.run_job(JOB)
-    assert outcome.trouble == "the job's pod is out of reach: no route"
+    assert "no route" in outcome.trouble
     assert outcome.folders == [workload.OUTPUT / "report"]
 
 
@@ -238,7 +239,7 @@ def test_a_job_has_a_deadline(shop: Shop, world: World) -> None:
     """The outcome names it."""
     world.answers[f"kubectl get pod {POD}"] = RUNS
     outcome = shop.run_job(JobSettings((), 1, 1, 1, 10.0, 0.05))
-    assert "hasn't ended within 0.05 s" in outcome.trouble
+    assert "0.05" in outcome.trouble
 
 
 def test_a_failed_installation_leaves_its_evidence(
@@ -263,7 +264,7 @@ def test_the_namespace_is_restricted(shop: Shop, world: World) -> None:
 def test_a_namespace_of_others_is_refused(shop: Shop, world: World) -> None:
     """Only a namespace that these tests made is deleted."""
     world.answers["kubectl get namespace"] = {"metadata": {"labels": {"team": "a"}}}
-    with pytest.raises(ToolError, match=r"was not made by these tests\n  set E2E_NAMESPACE"):
+    with pytest.raises(ToolError, match="E2E_NAMESPACE"):
         shop.make_namespace()
     assert not any("delete" in done for done in world.done)
     world.answers["kubectl get namespace"] = {"metadata": {"labels": {workload.OURS: ""}}}

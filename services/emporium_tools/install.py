@@ -13,7 +13,9 @@ from emporium_tools import cache, conda_forge, go_build, signals
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
-TOOLS: Final = tuple(sorted({*conda_forge.PACKAGES, *go_build.PROGRAMS, go_build.OPENAPI}))
+TOOLS: Final = tuple(
+    sorted({*conda_forge.PACKAGES, *go_build.PROGRAMS, go_build.OPENAPI, "promtool"})
+)
 APT_S: Final = 300
 
 
@@ -29,7 +31,8 @@ def provide(name: str) -> Path:
 
 
 def _unpack_promtool(target: Path) -> None:
-    """Unpack Debian's package, because installing it would start a server."""
+    """Unpack Debian's package: installing it would start a server, and conda-forge's package
+    `prometheus` has no promtool."""
     with tempfile.TemporaryDirectory(prefix="emporium-promtool-") as name:
         folder = Path(name)
         (folder / "lists" / "partial").mkdir(parents=True)

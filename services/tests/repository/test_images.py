@@ -26,6 +26,14 @@ from tests.support.repository import ROOT
 TEXT: Final = (ROOT / source.DOCKERFILE).read_text("utf-8")
 STEP: Final = re.compile(r"(?m)^([A-Z]+) ((?:.*\\\n)*.*)")
 """A step of a Dockerfile: its verb and its text, over all its lines."""
+CLIENT_PROGRAMS: Final = (
+    "admin.backup_job",
+    "admin.smoke",
+    "admin.voters",
+    "lab.cluster.fault_injection",
+    "lab.scenarios.job",
+    "lab.workload.customer_job",
+)
 
 
 def stages(text: str) -> dict[str, tuple[str, str]]:
@@ -57,10 +65,11 @@ def needed(role: str) -> set[str]:
     modules = {module.name: module for module in repository.package_modules()}
     if role == "client":
         open_ones = [name for name in modules if name.startswith("emporium.client")]
-        open_ones.append("emporium.admin.backup_job")
+        open_ones += [f"emporium.{name}" for name in CLIENT_PROGRAMS]
     else:
         open_ones = ["emporium.http.serve", STARTER, f"emporium.{role}.wsgi"]
         open_ones += [name for name in modules if name.endswith(f".routes_{role}")]
+    open_ones.append("emporium.compat.importer")
     found: set[str] = set()
     while open_ones:
         name = open_ones.pop()
@@ -183,7 +192,7 @@ def test_a_staged_copy_is_the_same_under_a_stricter_umask(tmp_path: Path) -> Non
 
 def test_a_tag_that_no_registry_takes_is_refused() -> None:
     """Before anything is built."""
-    with pytest.raises(ToolError, match="not 'a b'"):
+    with pytest.raises(ToolError, match="'a b'"):
         source.read_source("a b")
 
 
@@ -220,5 +229,5 @@ def test_the_address_of_the_sources_stands_once() -> None:
     second = release.with_url(first, "https://two.example/shop")
     assert tomllib.loads(second)["project"]["urls"] == {"Source": "https://two.example/shop"}
     assert second == release.with_url(project, "https://two.example/shop")
-    with pytest.raises(ToolError, match="begins with https://"):
+    with pytest.raises(ToolError, match="ftp://one"):
         release.with_url(project, "ftp://one.example")

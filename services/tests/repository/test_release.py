@@ -40,8 +40,7 @@ def test_a_released_chart_finds_its_images_and_runbooks(tmp_path: Path) -> None:
     page = (made / "README.md").read_text("utf-8")
     for default in ("registry.example/books", "shop", runbooks):
         assert f'| string | `"{default}"` |' in page
-    command = "helm install bookstore oci://registry.example/books/shop/emporium --namespace"
-    assert command in page
+    assert " oci://registry.example/books/shop/emporium " in page
     assert "registry.example " not in page
 
 
@@ -51,7 +50,9 @@ def test_a_released_chart_has_no_link_into_a_checkout(tmp_path: Path) -> None:
     for path in made.glob("*.md"):
         text = path.read_text("utf-8")
         assert release.LINK.findall(text) == []
-        assert f"]({SOURCES}/blob/v0.1.0/docs/CHANGELOG.md" in text or path.name != "UPGRADING.md"
+        links = release.LINK.findall((chart.CHART / path.name).read_text("utf-8"))
+        assert text.count(f"]({SOURCES}/blob/v0.1.0/") == len(links)
+        assert "/blob/v0.1.0/charts/emporium/.." not in text
 
 
 def test_a_released_chart_lists_its_images(tmp_path: Path) -> None:
@@ -70,8 +71,8 @@ def test_without_addresses_the_chart_is_that_of_the_checkout(tmp_path: Path) -> 
         assert (made / name).read_bytes() == (chart.CHART / name).read_bytes()
 
 
-@pytest.mark.long
-@pytest.mark.skipif(not shutil.which("go"), reason="Helm is built with Go")
+@pytest.mark.acceptance
+@pytest.mark.skipif(not any(map(shutil.which, ("micromamba", "go"))), reason="cannot install Helm")
 def test_a_release_is_a_tagged_commit_and_its_files(tmp_path: Path) -> None:
     """Both commands run in a clone of the last commit, and leave nothing to commit there."""
     clone, version = tmp_path / "clone", "100.0.0"
