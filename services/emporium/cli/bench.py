@@ -9,7 +9,6 @@ time was long. Ratios carry over to other machines; rates and seconds don't.
 from __future__ import annotations
 
 import argparse
-import json
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -35,6 +34,7 @@ from emporium.lab.bench.process_costs import ProcessCost
 from emporium.lab.bench.scale import ScaleFigure
 from emporium.lab.bench.sold_store import write_sold_store
 from emporium.lab.bench.throughput import Figure
+from emporium.lab.report import writer
 from emporium.local.errors import CommandLineError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.ops.config.arguments import whole_number, whole_numbers
@@ -49,29 +49,44 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "bench",
-        help="measure ratios side by side",
-        description="Fail-over times, ratios against a bare Flask and gunicorn endpoint, the cost"
-        " of metrics and traces in a request and of a purchase by process, the overload curve, many"
-        " viewers, and a store with many sales."
-        " About 45 minutes; --quick: 10."
-        f" Parts: {', '.join(PARTS)}; and {RIVALS}: PostgreSQL and Redis.",
+        help="run benchmarks",
+        description="Benchmark temporary stores on this machine. A full run takes about 45 minutes,"
+        " or 10 with --quick. A missed target does not affect the exit code.",
     )
-    parser.add_argument("parts", metavar="PART", nargs="*", help="only these (default: all)")
-    parser.add_argument("--quick", action="store_true", help="few and short rounds, 3 faults each")
-    parser.add_argument("--json", metavar="FILE", default="", help="write all figures there too")
-    parser.add_argument("--plots", metavar="DIR", default="", help="draw overload and scale there")
+    parser.add_argument(
+        "parts",
+        metavar="PART",
+        nargs="*",
+        help="benchmarks to run: failover (write downtime), cached and uncached (lookup"
+        " throughput), buy (purchase throughput), request (telemetry overhead), cost (CPU time per"
+        " purchase), overload (1 to 512 clients), viewers (event streams), scale (large stores),"
+        " rivals (comparison with PostgreSQL and Redis) (default: all except rivals)",
+    )
+    parser.add_argument("--quick", action="store_true", help="run fewer and shorter rounds")
+    parser.add_argument(
+        "--json",
+        metavar="FILE",
+        default="",
+        help="also write the results to FILE as JSON (default: none)",
+    )
+    parser.add_argument(
+        "--plots",
+        metavar="DIR",
+        default="",
+        help="write the overload and scale plots to DIR (default: no plots)",
+    )
     parser.add_argument(
         "--times",
         type=whole_number(1, 1000),
         metavar="N",
-        help="faults of each kind (20; --quick: 3)",
+        help="runs per fault in the failover benchmark (default: 20, or 3 with --quick)",
     )
     parser.add_argument(
         "--sales",
         type=whole_numbers(1, 1_000_000_000),
         metavar="N,N",
-        help=f"of the stores with many sales ({scale.SALES[0]},{scale.SALES[1]}; --quick:"
-        f" {scale.QUICK_SALES[0]})",
+        help="numbers of existing sales for the scale benchmark"
+        f" (default: {scale.SALES[0]},{scale.SALES[1]}, or {scale.QUICK_SALES[0]} with --quick)",
     )
     parser.set_defaults(run=run_bench)
 
@@ -82,7 +97,7 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
     unknown = [part for part in arguments.parts if part not in known]
     if unknown:
         raise CommandLineError(
-            f"there is no part {', '.join(unknown)}", f"there are: {', '.join(known)}"
+            f"unknown benchmark: {', '.join(unknown)}", f"choose from {', '.join(known)}"
         )
     parts = arguments.parts or PARTS
     effort = throughput.QUICK if arguments.quick else throughput.FULL
@@ -93,7 +108,7 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
     def progress(text: str) -> None:
         console.line(text, "dim" if text.startswith(" ") else "")
 
-    console.line(f"This machine: {systems_under_test.machine_line()}")
+    console.line(f"Machine: {systems_under_test.machine_line()}")
     with stop_signals_interrupt():
         if "failover" in parts:
             found["failover"] += failover.run(failover.FAULTS, times, progress)
@@ -105,7 +120,7 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
                 found["rates"] += figures
         if "request" in parts:
             found["request"] += one_request.measure()
-            show_values(console, "metrics and traces of one request", found["request"])
+            show_values(console, "telemetry overhead", found["request"])
         if "cost" in parts:
             buys = QUICK_COST_BUYS if arguments.quick else COST_BUYS
             found["cost"] += process_costs.measure(buys, progress)
@@ -118,12 +133,12 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
                 overload.draw(found["overload"], Path(arguments.plots))
         if "viewers" in parts:
             found["viewers"] += viewers.measure(progress)
-            show_values(console, "many viewers of one frontend", found["viewers"])
+            show_values(console, "event streams of one frontend", found["viewers"])
         if "scale" in parts:
             default = scale.QUICK_SALES if arguments.quick else scale.SALES
             for sales in arguments.sales or default:
                 figures_of_size = scale.run(sales, effort, progress, write_sold_store)
-                show_values(console, f"a store with {sales:,} sales", figures_of_size)
+                show_values(console, f"store with {sales:,} sales", figures_of_size)
                 found["scale"] += figures_of_size
             if arguments.plots:
                 scale.draw(found["scale"], Path(arguments.plots))
@@ -135,7 +150,7 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
 def show_rates(console: Console, figures: Sequence[Figure]) -> None:
     """Print the table of one comparison."""
     console.line()
-    head = ("", "at a time", "ratio (range)", "to", "per second", "ms (median)", "failed", "aim")
+    head = ("system", "clients", "ratio (range)", "baseline", "req/s", "p50 ms", "failed", "target")
     rows = [
         [
             f"{figure.comparison}: {figure.system}",
@@ -156,7 +171,7 @@ def show_rates(console: Console, figures: Sequence[Figure]) -> None:
 def show_failover(console: Console, results: Sequence[FailoverResult]) -> None:
     """Print the table of the gaps, in ms."""
     console.line()
-    head = ("ms without a buy", "times", "median", "max", "heartbeats", *GROUPS, "aims")
+    head = ("write downtime (ms)", "runs", "median", "max", "heartbeats", *GROUPS, "targets")
     rows = [
         [
             result.fault.name,
@@ -183,7 +198,7 @@ def _ms(gap: Spread | None) -> str:
 def show_costs(console: Console, costs: list[ProcessCost]) -> None:
     """Print the table of what a purchase costs in each process."""
     console.line()
-    head = ("one buy", "at a time", "ms of CPU", "steps", "events", "syncs", "waits of threads")
+    head = ("cost per purchase", "clients", "CPU ms", "steps", "events", "syncs", "thread waits")
     rows = []
     for clients in process_costs.CLIENTS:
         for cost in (*costs, process_costs.total(costs, clients)):
@@ -198,7 +213,7 @@ def show_costs(console: Console, costs: list[ProcessCost]) -> None:
 def show_overload(console: Console, points: Sequence[LoadPoint]) -> None:
     """Print the table of the overload curve."""
     console.line()
-    head = ("clients", "to the peak", "buys a second", "refused", "failed", "ms", "99 %")
+    head = ("clients", "ratio to peak", "purchases/s", "rejected", "failed", "p50 ms", "p99 ms")
     rows = [
         [
             str(point.clients),
@@ -213,15 +228,17 @@ def show_overload(console: Console, points: Sequence[LoadPoint]) -> None:
         ]
         for point in points
     ]
-    console.table((*head, "generator's core", "aim"), rows)
+    console.table((*head, "generator CPU", "target"), rows)
     console.line()
 
 
 def show_values(console: Console, title: str, figures: Sequence[ScaleFigure]) -> None:
     """Print a table of single values."""
     console.line()
-    rows = [[each.name, f"{each.value:.2f}", each.unit, each.verdict] for each in figures]
-    console.table((title, "", "", "aim"), rows)
+    rows = [
+        [each.label or each.name, f"{each.value:.2f}", each.unit, each.verdict] for each in figures
+    ]
+    console.table((title, "value", "unit", "target"), rows)
     console.line()
 
 
@@ -231,5 +248,4 @@ def _write(path: Path, found: dict[str, list[Any]], *, quick: bool) -> None:
         "quick": quick,
     }
     document |= {part: [each.to_json() for each in figures] for part, figures in found.items()}
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(json.dumps(document, indent=1) + "\n", "utf-8")
+    writer.write_json(path, document)

@@ -6,8 +6,6 @@ The exit code is 0 when every request was answered and every order is as the cus
 from __future__ import annotations
 
 import argparse
-import csv
-import json
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -15,13 +13,10 @@ from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, folder_of
 from emporium.client.addresses import frontends
 from emporium.client.http_client import StoreError
+from emporium.editions import DEFAULT
 from emporium.lab.cluster.local import LocalCluster
-from emporium.lab.report.customers import (
-    LATENCY_HEAD,
-    REQUEST_HEAD,
-    latency_rows,
-    request_row,
-)
+from emporium.lab.report import writer
+from emporium.lab.report.customers import REQUEST_HEAD, request_row, summary
 from emporium.lab.workload import customers
 from emporium.lab.workload.customer_arguments import add_customers, customers_of
 from emporium.lab.workload.customers import CustomerSettings
@@ -34,18 +29,36 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "client",
-        help="customers who buy in a running store and check their orders",
-        description="Each customer looks up a random item, trades it with probability p, and at"
-        " the end compares all its orders with the store's. Ctrl-C is such an end.",
+        help="run simulated customers and verify their orders",
+        description="Run simulated customers against a running store. Each customer repeatedly"
+        " looks up a random item and trades it with probability P. After the last iteration, or"
+        " after Ctrl-C, it reads its orders back and verifies them. The exit code is 1 if a request"
+        " failed or an order does not match.",
     )
     add = parser.add_argument
     add_data(parser)
-    add_shop(parser, "the store of the data folder")
-    add("--p", type=share, default=CustomerSettings().p, metavar="P", help="of a trade (0.5)")
+    add_shop(parser, "the store in the data directory")
+    add(
+        "--p",
+        type=share,
+        default=CustomerSettings().p,
+        metavar="P",
+        help="probability that a trade follows a lookup (default: %(default)s)",
+    )
     add_customers(parser)
     add("--verbose", "-v", action="store_true", help="print each request and its response")
-    add("--json", metavar="FILE", default="", help="write the figures there too")
-    add("--csv", metavar="FILE", default="", help="write a line for each request")
+    add(
+        "--json",
+        metavar="FILE",
+        default="",
+        help="also write the results to FILE as JSON (default: none)",
+    )
+    add(
+        "--csv",
+        metavar="FILE",
+        default="",
+        help="write one CSV row per request to FILE (default: none)",
+    )
     parser.set_defaults(run=run_client)
 
 
@@ -55,9 +68,15 @@ def add_shop(parser: argparse.ArgumentParser, default: str) -> None:
         "--frontends",
         type=frontends,
         metavar="HOST:PORT,…",
-        help=f"of a running store (default: {default})",
+        help=f"frontend addresses of a running store (default: {default})",
     )
-    parser.add_argument("--edition", default="", metavar="NAME", help="what the store sells")
+    parser.add_argument(
+        "--edition",
+        default="",
+        metavar="NAME",
+        help="edition of the store, which a running store must match (default: the running store's"
+        f" edition, otherwise {DEFAULT})",
+    )
 
 
 def edition_of(frontends: Sequence[str], named: str) -> str:
@@ -65,7 +84,7 @@ def edition_of(frontends: Sequence[str], named: str) -> str:
     one, and StoreError."""
     edition = customers.edition_of(frontends)
     if named not in ("", edition):
-        raise CommandLineError(f"--edition {named}: the edition of this store is {edition}")
+        raise CommandLineError(f"--edition {named} does not match the store's edition, {edition}")
     return edition
 
 
@@ -87,13 +106,9 @@ def run_client(arguments: argparse.Namespace, console: Console) -> int:
         raise LocalError(str(error)) from None
     finally:
         console.progress("")
-    console.table(LATENCY_HEAD, latency_rows(report.latencies()))
-    for line in report.lines():
-        console.line(line)
+    writer.show(console, *summary(report))
     if arguments.json:
-        Path(arguments.json).write_text(json.dumps(report.figures(), indent=1) + "\n", "utf-8")
+        writer.write_json(Path(arguments.json), report.figures())
     if arguments.csv:
-        with Path(arguments.csv).open("w", encoding="utf-8", newline="") as file:
-            rows = (request_row(request) for request in report.requests)
-            csv.writer(file).writerows([REQUEST_HEAD, *rows])
+        writer.write_csv(Path(arguments.csv), REQUEST_HEAD, map(request_row, report.requests))
     return 0 if report.good else 1

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import shutil
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
@@ -16,9 +15,9 @@ from typing import Any
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
 from emporium.lab.bench import cost_by_tier, systems_under_test
-from emporium.lab.bench.cost_by_tier import LOOK_UP, MODES, OPERATIONS, Evaluation
+from emporium.lab.bench.cost_by_tier import Evaluation
 from emporium.lab.report import evaluation as evaluation_report
-from emporium.lab.report import evaluation_plots
+from emporium.lab.report import evaluation_plots, writer
 from emporium.local.errors import LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.ops.config.arguments import whole_number, whole_numbers
@@ -32,37 +31,52 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "evaluate",
-        help="response times of search, lookup and buy, tier by tier",
-        description="Search, lookup and buy per tier, with and without a cache.",
+        help="measure latency by tier and cache mode",
+        description="Start a temporary store for each cache mode, measure the latency of search,"
+        " lookup and buy in each tier, and write a Markdown report with plots.",
     )
     parser.add_argument(
         "--clients",
         type=whole_numbers(1, MOST_CLIENTS),
         default=(1, 3, 5, 9),
         metavar="N,N",
-        help="numbers of clients at a time (1,3,5,9)",
+        help="numbers of concurrent clients to measure (default: 1,3,5,9)",
     )
     parser.add_argument(
-        "--requests", type=whole_number(4, 1_000_000), default=1000, metavar="N", help="each (1000)"
+        "--requests",
+        type=whole_number(4, 1_000_000),
+        default=1000,
+        metavar="N",
+        help="number of requests per measurement (default: %(default)s)",
     )
     parser.add_argument(
         "--output",
         default=DOCUMENT,
         metavar="FILE",
-        help=f"the document ({DOCUMENT}); the plots go into {IMAGES}/ beside it",
+        help=f"report file; plots go to {IMAGES}/ in the same directory (default: %(default)s)",
     )
-    parser.add_argument("--json", default="", metavar="FILE", help="write all figures there too")
     parser.add_argument(
-        "--bench", default="", metavar="FILE", help="add the figures of `bench --json FILE`"
+        "--json",
+        default="",
+        metavar="FILE",
+        help="also write the results to FILE as JSON (default: none)",
+    )
+    parser.add_argument(
+        "--bench",
+        default="",
+        metavar="FILE",
+        help="include the results of `emporium bench --json FILE` (default: none)",
     )
     parser.add_argument(
         "--sweep",
         dest="experiments",
         type=Path,
         metavar="DIR",
-        help="add the texts and plots of `sweep --output DIR`",
+        help="include the reports and plots of `emporium sweep --output DIR` (default: none)",
     )
-    parser.add_argument("--no-plots", action="store_true", help="needs no matplotlib")
+    parser.add_argument(
+        "--no-plots", action="store_true", help="skip the plots, which require matplotlib"
+    )
     parser.set_defaults(run=run_evaluate)
 
 
@@ -70,20 +84,21 @@ def run_evaluate(arguments: argparse.Namespace, console: Console) -> int:
     """Measure, print the tables, write the document and its plots. Raises LocalError."""
     bench = _read(arguments.bench) if arguments.bench else None
     sections = _sections(arguments.experiments) if arguments.experiments else []
-    console.line(f"This machine: {systems_under_test.machine_line()}")
+    console.line(f"Machine: {systems_under_test.machine_line()}")
     with stop_signals_interrupt():
         found = cost_by_tier.evaluate(arguments.clients, arguments.requests, console.line)
     show(console, found)
     if arguments.json:
-        _write(Path(arguments.json), json.dumps(asdict(found), indent=1) + "\n")
+        writer.write_json(Path(arguments.json), asdict(found))
     path = Path(arguments.output)
     if not arguments.no_plots:
         evaluation_plots.draw(found, path.parent / IMAGES)
-    _write(path, evaluation_report.document(found, IMAGES, bench, sections))
+    text = evaluation_report.document(found, IMAGES, bench, sections, plots=not arguments.no_plots)
+    writer.write_text(path, text)
     if sections:
         for plot in (arguments.experiments / IMAGES).glob("*.svg"):
-            shutil.copy(plot, path.parent / IMAGES)
-    console.line(f"Written: {path}")
+            writer.write_text(path.parent / IMAGES / plot.name, plot.read_text("utf-8"))
+    console.line(f"Wrote {path}")
     return 0
 
 
@@ -91,50 +106,18 @@ def _read(path: str) -> dict[str, Any]:
     try:
         content: dict[str, Any] = json.loads(Path(path).read_text("utf-8"))
     except (OSError, ValueError) as error:
-        raise LocalError(f"{path}: not readable: {error}") from None
+        raise LocalError(f"cannot read benchmark results from {path}: {error}") from None
     return content
 
 
 def _sections(folder: Path) -> list[str]:
     texts = [path.read_text("utf-8") for path in sorted(folder.glob("*.md"))]
     if not texts:
-        raise LocalError(f"{folder} has no text of `emporium sweep`")
+        raise LocalError(f"{folder} contains no report (*.md) from `emporium sweep`")
     return texts
-
-
-def _write(path: Path, text: str) -> None:
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(text, "utf-8")
 
 
 def show(console: Console, found: Evaluation) -> None:
     """Print all tables, in milliseconds."""
-    head = ("ms, mean", *(f"{count} at a time" for count in found.clients))
-    for operation in OPERATIONS:
-        for mode in MODES:
-            console.title(f"{operation}, cache mode {mode}")
-            cells = [found.cell(operation, mode, count) for count in found.clients]
-            rows = [
-                [tier, *("-" if value is None else f"{value:.3f}" for value in values)]
-                for tier, values in evaluation_report.tier_rows(operation, cells)
-            ]
-            if any(cell.failed for cell in cells):
-                rows.append(["failed requests", *(str(cell.failed) for cell in cells)])
-            console.table(head, rows)
-        if operation == LOOK_UP:
-            console.title("bare endpoint")
-            values = [f"{found.bare_ms[count]:.3f}" for count in found.clients]
-            console.table(head, [["client", *values]])
-    console.title("the lifetime of a copy, one client")
-    rows = [
-        [
-            lifetime.mode,
-            *(f"{each:.3f}" for each in (lifetime.before_ms, lifetime.buy_ms, lifetime.after_ms)),
-            f"{lifetime.before_copies:.0%}",
-            f"{lifetime.after_copies:.0%}",
-        ]
-        for lifetime in found.lifetimes
-    ]
-    columns = ("ms, median", "lookup before", "buy", "lookup after", "copies before", "after")
-    console.table(columns, rows)
+    writer.show(console, *evaluation_report.in_milliseconds(found))
     console.line()

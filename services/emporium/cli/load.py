@@ -26,24 +26,45 @@ LOOK_S = 0.5
 def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
-        "load", help="clients that buy and read in a running store until Ctrl-C"
+        "load",
+        help="generate steady load on a running store",
+        description="Send lookups and purchases to a running store at a steady rate. The exit code"
+        " is 1 if the outcome of a purchase is unknown or every read failed.",
     )
     add = parser.add_argument
     add_data(parser)
-    add_shop(parser, "the store of the data folder")
-    add("--clients", type=whole_number(1, MOST_CLIENTS), default=4, metavar="N", help="(4)")
+    add_shop(parser, "the store in the data directory")
+    add(
+        "--clients",
+        type=whole_number(1, MOST_CLIENTS),
+        default=4,
+        metavar="N",
+        help="number of concurrent clients (default: %(default)s)",
+    )
     add(
         "--rate",
         type=whole_number(1, MOST_RATE),
         metavar="N",
-        help=f"reads a second, of all clients together (default: {RATE_OF_ONE} of each)",
+        help=f"total lookups per second (default: {RATE_OF_ONE} per client)",
     )
-    add("--p", type=share, default=0.5, metavar="P", help="share of them followed by a buy (0.5)")
-    add("--seconds", type=whole_number(1, 86_400), metavar="N", help="stop by itself")
+    add(
+        "--p",
+        type=share,
+        default=0.5,
+        metavar="P",
+        help="probability that a purchase follows a lookup (default: %(default)s)",
+    )
+    add(
+        "--seconds",
+        type=whole_number(1, 86_400),
+        metavar="N",
+        help="stop after N seconds (default: run until Ctrl-C)",
+    )
     add(
         "--restock",
         action="store_true",
-        help="add pieces of items that are nearly sold out, with the operator's token",
+        help="restock items that are nearly sold out, using the operator token in the data"
+        " directory; ignored with --frontends",
     )
     add_json(parser)
     parser.set_defaults(run=run_load)
@@ -86,8 +107,8 @@ def run_load(arguments: argparse.Namespace, console: Console) -> int:
 
 def _line(figures: dict[str, float | int]) -> str:
     return (
-        f"{figures['purchases']} purchases, {figures['refused']} refused,"
+        f"{figures['purchases']} purchases, {figures['refused']} rejected,"
         f" {figures['unknown']} unknown; {figures['reads']} reads,"
         f" {figures['failed_reads']} failed;"
-        f" p50 {figures['p50_ms']:g} ms, p99 {figures['p99_ms']:g} ms"
+        f" purchase latency p50 {figures['p50_ms']:g} ms, p99 {figures['p99_ms']:g} ms"
     )

@@ -6,8 +6,6 @@ The exit code is 0 when all requests were answered, all orders verified and all 
 from __future__ import annotations
 
 import argparse
-import csv
-import json
 from dataclasses import replace
 from pathlib import Path
 
@@ -21,6 +19,7 @@ from emporium.lab.bench import parameter_sweep
 from emporium.lab.bench.parameter_sweep import KILLS, NONE, RANDOM, ParameterSweep
 from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError
 from emporium.lab.report import parameter_sweep as parameter_sweep_report
+from emporium.lab.report import writer
 from emporium.lab.workload.customer_arguments import (
     LARGEST_SEED,
     MOST_CLIENTS,
@@ -41,7 +40,9 @@ STOCK = 9_000_000
 def _caches(text: str) -> tuple[str, ...]:
     found = tuple(dict.fromkeys(text.split(",")))
     if not set(found) <= set(CACHE_MODES):
-        raise argparse.ArgumentTypeError(f"{text!r}: there are {', '.join(CACHE_MODES)}")
+        raise argparse.ArgumentTypeError(
+            f"invalid cache mode in {text!r}; choose from {', '.join(CACHE_MODES)}"
+        )
     return found
 
 
@@ -49,39 +50,47 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "sweep",
-        help="response times over the share of trades, with and without a cache, and under kills",
-        description="Customers visit fresh stores, or a running one with --frontends. Writes"
-        " tables, plots, and the answers to the course designs' questions.",
+        help="measure latency by trade probability and during failures",
+        description="Run simulated customers at several trade probabilities, with and without a"
+        " cache, and then while order replicas are killed. Writes a Markdown report, JSON, CSV and"
+        " plots. The exit code is 1 if a request failed, an order does not match or the replicas"
+        " differ.",
     )
     add = parser.add_argument
-    add_shop(parser, "fresh stores")
+    add_shop(parser, "start temporary stores")
     add(
         "--p",
         type=probabilities,
         default=(0.0, 0.2, 0.4, 0.6, 0.8),
         metavar="P,P",
-        help="probabilities of a trade (0,0.2,0.4,0.6,0.8)",
+        help="probabilities that a trade follows a lookup (default: 0,0.2,0.4,0.6,0.8)",
     )
-    add("--clients", type=whole_number(1, MOST_CLIENTS), default=5, metavar="N", help="(5)")
+    add(
+        "--clients",
+        type=whole_number(1, MOST_CLIENTS),
+        default=5,
+        metavar="N",
+        help="number of concurrent clients (default: %(default)s)",
+    )
     add(
         "--iterations",
         type=whole_number(1, MOST_ITERATIONS),
         default=200,
         metavar="N",
-        help="lookups of each client, for each setting (200)",
+        help="lookups per client for each probability and cache mode (default: %(default)s)",
     )
     add(
         "--cache",
         type=_caches,
         metavar="MODE,MODE",
-        help="cache modes to compare, a store for each (frontend,off)",
+        help="cache modes to compare, each in its own store (default: frontend,off)",
     )
     add(
         "--cache-items",
         type=whole_number(1, 1_000_000),
         default=0,
         metavar="N",
-        help="copies that a cache may hold (as the edition has it)",
+        help="maximum number of cache entries (default: set by the edition)",
     )
     add_mode(parser, "primary-backup")
     add(
@@ -89,13 +98,34 @@ def register(commands: Commands) -> None:
         type=whole_number(0, 60_000),
         default=0,
         metavar="N",
-        help="answer so much later where a replica is needed, as 003 does (0)",
+        help="simulated storage latency in ms (default: %(default)s)",
     )
-    add("--kill", choices=KILLS, help="order replicas to kill afterwards (random)")
-    add("--kills", type=whole_number(1, 1000), default=3, metavar="N", help="how many (3)")
-    add("--seed", type=whole_number(0, LARGEST_SEED), default=1, metavar="N", help="(1)")
-    add("--output", metavar="DIR", default="output/sweep", help="(output/sweep)")
-    add("--no-plots", action="store_true", help="needs no matplotlib")
+    add(
+        "--kill",
+        choices=KILLS,
+        help="order replicas to kill after the sweep (default: random; none with --frontends)",
+    )
+    add(
+        "--kills",
+        type=whole_number(1, 1000),
+        default=3,
+        metavar="N",
+        help="number of replica kills (default: %(default)s)",
+    )
+    add(
+        "--seed",
+        type=whole_number(0, LARGEST_SEED),
+        default=1,
+        metavar="N",
+        help="random seed for the workload and the kills (default: %(default)s)",
+    )
+    add(
+        "--output",
+        metavar="DIR",
+        default="output/sweep",
+        help="directory for the report files (default: %(default)s)",
+    )
+    add("--no-plots", action="store_true", help="skip the plots, which require matplotlib")
     parser.set_defaults(run=run_parameter_sweep)
 
 
@@ -107,22 +137,17 @@ def run_parameter_sweep(arguments: argparse.Namespace, console: Console) -> int:
     except (StoreError, DeadlinePassedError, FaultInjectionError, EditionError) as error:
         raise LocalError(str(error)) from None
     folder = Path(arguments.output)
-    folder.mkdir(parents=True, exist_ok=True)
     stem = folder / result.asked.edition
     document = parameter_sweep_report.document(result, plots=not arguments.no_plots)
-    stem.with_suffix(".md").write_text(document, "utf-8")
-    content = json.dumps(parameter_sweep_report.figures(result), indent=1)
-    stem.with_suffix(".json").write_text(content + "\n", "utf-8")
-    with stem.with_suffix(".csv").open("w", encoding="utf-8", newline="") as file:
-        rows = parameter_sweep_report.csv_rows(result)
-        csv.writer(file).writerows([parameter_sweep_report.CSV_HEAD, *rows])
+    rows = parameter_sweep_report.csv_rows(result)
+    writer.write_text(stem.with_suffix(".md"), document)
+    writer.write_json(stem.with_suffix(".json"), parameter_sweep_report.figures(result))
+    writer.write_csv(stem.with_suffix(".csv"), parameter_sweep_report.CSV_HEAD, rows)
     if not arguments.no_plots:
         parameter_sweep_report.draw(result, folder / parameter_sweep_report.IMAGES)
-    for question, answer in parameter_sweep_report.answers(result).items():
-        console.title(question)
-        console.line(answer)
+    writer.show(console, *parameter_sweep_report.conclusions(result))
     console.line()
-    console.line(f"Written: {stem}.md, .json, .csv")
+    console.line(f"Wrote {stem}.md, .json and .csv")
     return 0 if result.good else 1
 
 
@@ -133,9 +158,8 @@ def _requested(arguments: argparse.Namespace) -> ParameterSweep:
     changes = (arguments.cache, arguments.mode, arguments.store_delay_ms)
     if running and (any(changes) or arguments.kill not in (None, NONE)):
         raise CommandLineError(
-            "--cache, --mode, --store-delay-ms and --kill need fresh stores, not --frontends of a"
-            " running one",
-            "`emporium client` can run beside `emporium kill`",
+            "--cache, --mode, --store-delay-ms and --kill cannot be combined with --frontends",
+            "to test failures in a running store, use `emporium kill` while `emporium client` runs",
         )
     named = arguments.edition
     edition = edition_of(running, named) if running else named or DEFAULT

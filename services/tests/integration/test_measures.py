@@ -5,8 +5,10 @@ from __future__ import annotations
 
 import io
 import json
+import sys
 from contextlib import nullcontext
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -14,6 +16,7 @@ from emporium.cli import bench, evaluate
 from emporium.cli.console import Console
 from emporium.cli.main import build_parser
 from emporium.lab.bench import (
+    cost_by_tier,
     failover,
     one_request,
     overload,
@@ -24,6 +27,7 @@ from emporium.lab.bench import (
     viewers,
 )
 from emporium.lab.bench.throughput import Effort
+from emporium.lab.workload import generator
 
 pytestmark = pytest.mark.slow
 
@@ -34,11 +38,30 @@ def console() -> Console:
     return Console(io.StringIO(), colour=False)
 
 
+@pytest.fixture(scope="module")
+def uncached_store():
+    """A store with one replica in each group."""
+    with systems_under_test.store(1, "off") as cluster:
+        yield cluster
+
+
 @pytest.fixture
-def _small(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Use stores with one replica in each group, which start faster."""
-    whole = systems_under_test.store
-    monkeypatch.setattr(systems_under_test, "store", lambda _replicas, mode: whole(1, mode))
+def _small(uncached_store, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Use stores with one replica in each group, and share the one without a cache."""
+    start = systems_under_test.store
+    monkeypatch.setattr(
+        systems_under_test,
+        "store",
+        lambda _replicas, mode: nullcontext(uncached_store) if mode == "off" else start(1, mode),
+    )
+
+
+@pytest.fixture
+def _in_process(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Run the load generator without starting an interpreter for each task."""
+    monkeypatch.setattr(
+        systems_under_test, "generate", lambda task: generator.MODES[task["mode"]](task).run()
+    )
 
 
 def printed(console: Console) -> str:
@@ -52,50 +75,95 @@ def test_bench_compares_a_store_with_a_bare_endpoint(
     console: Console, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """In one short round of the uncached lookup both systems answer every request."""
-    monkeypatch.setattr(throughput, "QUICK", Effort(1, 0.3))
+    monkeypatch.setattr(throughput, "QUICK", Effort(1, 0.1))
     path = tmp_path / "bench.json"
     arguments = build_parser().parse_args(["bench", "uncached", "--quick", "--json", str(path)])
     assert bench.run_bench(arguments, console) == 0
     found = json.loads(path.read_text("utf-8"))
     assert [each["clients"] for each in found["rates"]] == list(throughput.CLIENTS)
     assert all(each["failed"] == 0 and each["ratio"]["median"] > 0 for each in found["rates"])
-    assert "uncached lookup: store, cache mode off" in printed(console)
+    assert found["rates"][0]["system"] in printed(console)
 
 
+@pytest.mark.acceptance
+@pytest.mark.usefixtures("_small", "_in_process")
+def test_evaluate_writes_its_document(console: Console, tmp_path: Path, monkeypatch) -> None:
+    """With eight requests of each kind, from one and two clients, all tables are written."""
+    monkeypatch.setattr(cost_by_tier, "PORTIONS", 2)
+    monkeypatch.setattr(cost_by_tier, "WARM", 1)
+    path = tmp_path / "docs" / "EVALUATION.md"
+    words = ["--clients", "1,2", "--requests", "8", "--output", str(path), "--no-plots"]
+    words += ["--json", str(tmp_path / "figures.json")]
+    arguments = build_parser().parse_args(["evaluate", *words])
+    assert evaluate.run_evaluate(arguments, console) == 0
+    figures = json.loads((tmp_path / "figures.json").read_text("utf-8"))
+    assert {cell["mode"] for cell in figures["cells"]} == {"off", "server", "frontend"}
+    assert all(cell["failed"] == 0 for cell in figures["cells"])
+    tiers = {cell["operation"]: set(cell["tiers_ms"]) for cell in figures["cells"][:9]}
+    assert {"frontend", "order"} <= tiers["buy"] <= {"frontend", "order", "catalog"}
+    lifetimes = {lifetime["mode"]: lifetime for lifetime in figures["lifetimes"]}
+    assert lifetimes["off"]["before_copies"] == 0
+    assert lifetimes["server"]["after_copies"] == lifetimes["frontend"]["after_copies"] == 0
+    slowest = max(cell["client_ms"] for cell in figures["cells"])
+    assert f"| {slowest / figures['bare_ms']['1']:.2f} |" in path.read_text("utf-8")
+    assert f"{slowest:.3f}" in printed(console)
+
+
+@pytest.mark.usefixtures("_small", "_in_process")
 def test_bench_measures_costs_overload_and_viewers(
     console: Console, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Of one store: a buy takes a sync of each leader, up to eight clients buy, and nine look."""
+    """Of one store: a buy takes a sync of each leader, up to eight clients buy, and nine look.
+    The viewers benchmark kills the only catalog replica, so this test uses the store last."""
     monkeypatch.setattr(bench, "QUICK_COST_BUYS", 20)
-    monkeypatch.setattr(process_costs, "IDLE_S", 1.0)
+    monkeypatch.setattr(process_costs, "IDLE_S", 0.3)
+    monkeypatch.setattr(process_costs, "WARM_BUYS", 20)
+    monkeypatch.setattr(overload, "QUICK_ROUNDS", 1)
     monkeypatch.setattr(overload, "CLIENTS", (1, 8))
     monkeypatch.setattr(overload, "WARM_S", 0.1)
     monkeypatch.setattr(overload, "POINT_S", 1.0)
     monkeypatch.setattr(viewers, "IDLE", 3)
     monkeypatch.setattr(viewers, "MOST", 9)
-    monkeypatch.setattr(viewers, "IDLE_S", 0.5)
-    monkeypatch.setattr(throughput, "QUICK", Effort(1, 0.3))
+    monkeypatch.setattr(viewers, "IDLE_S", 0.1)
+    monkeypatch.setattr(throughput, "QUICK", Effort(1, 0.1))
     path = tmp_path / "bench.json"
     words = ["bench", "cost", "overload", "viewers", "--quick", "--json", str(path)]
-    with systems_under_test.store(1, "off") as cluster:
-        monkeypatch.setattr(systems_under_test, "store", lambda *_: nullcontext(cluster))
-        assert bench.run_bench(build_parser().parse_args(words), console) == 0
+    assert bench.run_bench(build_parser().parse_args(words), console) == 0
     found = json.loads(path.read_text("utf-8"))
     costs = {(each["process"], each["clients"]): each for each in found["cost"]}
     assert costs["catalog-0", 1]["syncs"] >= 1
     assert costs["frontend-0", 9]["cpu_ms"] > 0
     assert [(each["clients"], each["failed"]) for each in found["overload"]] == [(1, 0), (8, 0)]
     assert "CPU of 3 idle viewers" in [each["name"][:21] for each in found["viewers"]]
-    assert "ms of CPU" in printed(console)
+    assert "catalog-0" in printed(console)
 
 
-def test_bench_measures_what_watching_costs(
-    console: Console, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Metrics, and traces that are off, as parts of one request."""
-    monkeypatch.setattr(one_request, "ROUNDS", 1)
-    assert bench.run_bench(build_parser().parse_args(["bench", "request"]), console) == 0
-    assert "of it, traces that are off" in printed(console)
+def test_bench_measures_what_watching_costs(console, tmp_path, monkeypatch) -> None:
+    """On a clock that ticks 1 µs per function call, metrics and tracing each cost a part of a
+    request, so each variant really omits its code."""
+    calls = 0
+
+    def count(_frame, event, _argument):
+        nonlocal calls
+        calls += event in {"call", "c_call"}
+
+    monkeypatch.setattr(one_request, "ROUNDS", 5)
+    monkeypatch.setattr(one_request, "REQUESTS", 4)
+    monkeypatch.setattr(one_request, "time", SimpleNamespace(thread_time=lambda: calls / 1e6))
+    arguments = build_parser().parse_args(["bench", "request", "--json", str(tmp_path / "out")])
+    previous = sys.getprofile()
+    sys.setprofile(count)
+    try:
+        assert bench.run_bench(arguments, console) == 0
+    finally:
+        sys.setprofile(previous)
+    found = json.loads((tmp_path / "out").read_text("utf-8"))["request"]
+    total, metrics, metrics_percent, tracing, tracing_percent = (each["value"] for each in found)
+    assert round(metrics) >= 1 and round(tracing) >= 1
+    assert metrics + tracing < total < calls / (5 * 4)
+    assert metrics_percent == pytest.approx(100 * metrics / total)
+    assert tracing_percent == pytest.approx(100 * tracing / total)
+    assert f"{total:.2f}" in printed(console)
 
 
 def test_bench_measures_the_gap_that_a_kill_leaves() -> None:
@@ -118,24 +186,3 @@ def test_bench_measures_a_store_that_has_sold_a_lot(console: Console, tmp_path: 
         assert found[name]["aim"].endswith(": met"), found[name]
     assert found["sales that it fetches"]["sales"] == 300_000
     assert (tmp_path / scale.PLOT).exists()
-
-
-@pytest.mark.long
-@pytest.mark.usefixtures("_small")
-def test_evaluate_writes_its_document(console: Console, tmp_path: Path) -> None:
-    """With eight requests of each kind, from one and two clients, all tables are written."""
-    path = tmp_path / "docs" / "EVALUATION.md"
-    words = ["--clients", "1,2", "--requests", "8", "--output", str(path), "--no-plots"]
-    words += ["--json", str(tmp_path / "figures.json")]
-    arguments = build_parser().parse_args(["evaluate", *words])
-    assert evaluate.run_evaluate(arguments, console) == 0
-    figures = json.loads((tmp_path / "figures.json").read_text("utf-8"))
-    assert {cell["mode"] for cell in figures["cells"]} == {"off", "server", "frontend"}
-    assert all(cell["failed"] == 0 for cell in figures["cells"])
-    tiers = {cell["operation"]: set(cell["tiers_ms"]) for cell in figures["cells"][:9]}
-    assert {"frontend", "order"} <= tiers["buy"] <= {"frontend", "order", "catalog"}
-    lifetimes = {lifetime["mode"]: lifetime for lifetime in figures["lifetimes"]}
-    assert lifetimes["off"]["before_copies"] == 0
-    assert lifetimes["server"]["after_copies"] == lifetimes["frontend"]["after_copies"] == 0
-    assert "## Where the time goes" in path.read_text("utf-8")
-    assert "the lifetime of a copy" in printed(console)

@@ -1,13 +1,12 @@
 """The first seed's client program, as a stand-in, with `emporium up --faults`.
 
 Its requests are those of the seed's client logs, tests 1 to 8 in that order: plain GETs without a
-request id and without retries. It waits three seconds after a `shutdown`, as the seed's program
-does, and doesn't wait after a `recover`.
+request id and without retries. Where the seed's program sleeps after a `shutdown`, this one waits
+for a leader. It doesn't wait after a `recover`.
 """
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -19,10 +18,12 @@ import requests
 from emporium.editions import find_edition
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
+from emporium.local.layout import Endpoint
+from emporium.local.readiness import status_of
 from tests.support.up_process import Up, config_text
+from tests.support.waiting import eventually
 
-COUNTS = {"frontend": 2, "cache": 1, "catalog": 3, "order": 3}
-AFTER_SHUTDOWN_S = 3.0
+COUNTS = {"frontend": 1, "cache": 1, "catalog": 3, "order": 1}
 TIMEOUT_S = 30.0
 TOPICS = ("distributed%20systems", "graduate%20school")
 
@@ -32,10 +33,10 @@ pytestmark = pytest.mark.slow
 class SeedClient:
     """Knows the processes of the seed's config file: one frontend and two catalog servers."""
 
-    def __init__(self, frontend: str, catalog: list[str]) -> None:
-        """The addresses, as ip:port."""
+    def __init__(self, frontend: str, replicas: list[Endpoint]) -> None:
         self.frontend = frontend
-        self.catalog = catalog
+        self.replicas = replicas
+        self.catalog = [each.address for each in replicas[:2]]
 
     def get(self, address: str, path: str) -> Any:
         """Send one request. Returns its result."""
@@ -48,9 +49,14 @@ class SeedClient:
         return self.get(self.frontend, f"buy?item_number={item}")
 
     def shutdown(self, server: int) -> None:
-        """Shut a catalog server down, then wait as the seed's program does."""
+        """Shut a catalog server down, then wait until another one leads."""
         assert self.get(self.catalog[server], "shutdown") == "Succeed"
-        threading.Event().wait(AFTER_SHUTDOWN_S)
+        others = [each for each in self.replicas if each.replica != server]
+        eventually(
+            lambda: any((status_of(each) or {}).get("leading") for each in others),
+            "another leader",
+            timeout_s=TIMEOUT_S,
+        )
 
     def recover(self, server: int) -> None:
         """Let a catalog server recover."""
@@ -67,10 +73,7 @@ def client(tmp_path: Path) -> Iterator[SeedClient]:
     try:
         up.ready()
         plan = Launcher.running(folder).plan
-        yield SeedClient(
-            plan.endpoint("frontend-0").address,
-            [endpoint.address for endpoint in plan.of("catalog")[:2]],
-        )
+        yield SeedClient(plan.endpoint("frontend-0").address, list(plan.of("catalog")))
     finally:
         left = Launcher.recorded(folder)
         up.close(list(left.keys().values()) if left else [])

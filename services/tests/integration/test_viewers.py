@@ -7,18 +7,15 @@ import signal
 import socket
 import threading
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
 from emporium.client.http_client import Recorded
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.workload.store import Store
-from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.readiness import status_of
-from tests.support.up_process import Up, config_text
 from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.slow
@@ -30,21 +27,18 @@ OTHERS = 20  # of each kind
 DEADLINE_S = 30.0
 
 
-@pytest.fixture
-def store(tmp_path: Path) -> Iterator[Launcher]:
+@pytest.fixture(scope="module")
+def cluster() -> Iterator[LocalCluster]:
     """A store with one frontend of the usual 16 threads."""
-    config, items = tmp_path / "config", tmp_path / "items"
-    config.write_text(config_text(COUNTS))
-    items.write_text("init,4,1000000,10,distributed systems,Enough for everybody\n")
-    folder = StoreFolder(tmp_path / "data")
-    words = ("--data", folder.root, "--config", config, "--items", items, "--no-restart")
-    up = Up(*map(str, words))
-    try:
-        up.ready()
-        yield Launcher.running(folder)
-    finally:
-        left = Launcher.recorded(folder)
-        up.close(list(left.keys().values()) if left is not None else [])
+    items = "init,4,1000000,10,distributed systems,Enough for everybody\n"
+    with LocalCluster.fresh(COUNTS, items=items, cache_mode="frontend", faults=False) as running:
+        yield running
+
+
+@pytest.fixture
+def store(cluster: LocalCluster) -> Launcher:
+    """The shared store. Tests kill one catalog replica, and the last test stops the frontend."""
+    return cluster.launcher
 
 
 class Viewer:
@@ -90,7 +84,7 @@ def purchases(launcher: Launcher) -> Iterator[list[int]]:
     failed: list[object] = []
 
     def buy() -> None:
-        store = Store(LocalCluster.running(launcher.folder).frontends())
+        store = Store([f"http://{each.address}" for each in launcher.plan.of("frontend")])
         try:
             while not stop.is_set():
                 bought = store.buy("4")
@@ -142,7 +136,7 @@ def test_far_more_viewers_than_threads_see_what_happens(store: Launcher) -> None
     eventually(lambda: (status_of(frontend) or {}).get("viewers") == 0, "nobody looks any more")
 
 
-@pytest.mark.long
+@pytest.mark.acceptance
 def test_a_slow_viewer_is_dropped_and_comes_back(store: Launcher) -> None:
     """Its places are free when it takes nothing any more. When it returns it is told what it has
     missed."""
@@ -150,7 +144,8 @@ def test_a_slow_viewer_is_dropped_and_comes_back(store: Launcher) -> None:
     with viewers(frontend, OTHERS, takes=2_048) as slow:
         for each in slow:
             each.sees(b"event: cluster\ndata: ")
-        store.kill("catalog-2", signal.SIGKILL)
+        if store.state("catalog-2") != "dead":
+            store.kill("catalog-2", signal.SIGKILL)
         gone = "the slow viewers' end"
         eventually(lambda: (status_of(frontend) or {}).get("viewers") == 0, gone, timeout_s=60)
         again = ASK.replace(b"\r\n\r\n", b"\r\nLast-Event-ID: 0\r\n\r\n")

@@ -18,6 +18,7 @@ from emporium.lab.bench import systems_under_test
 from emporium.lab.bench.measuring import mean_by_tier
 from emporium.lab.bench.systems_under_test import LOOKUP, Sample, SystemUnderTest
 from emporium.lab.cluster.local import LocalCluster
+from emporium.ops.terminal import plural
 
 Progress = Callable[[str], None]
 
@@ -104,12 +105,12 @@ def evaluate(clients: Sequence[int], requests: int, progress: Progress) -> Evalu
         cells: list[Cell] = []
         for count in clients:
             for operation in OPERATIONS:
-                progress(f"  {operation}, {count} at a time")
+                progress(f"  {operation}, {plural(count, 'client')}")
                 found = _operation(bare, clusters, operation, count, requests)
                 if operation == LOOK_UP:
                     bare_ms[count] = _mean_ms(found[BARE])
                 cells += [_cell(operation, mode, count, found[mode]) for mode in MODES]
-        progress("  the lifetime of a copy")
+        progress("  cache invalidation")
         lifetimes = _lifetimes(clusters, max(LEAST_ROUNDS, requests // ROUNDS_SHARE))
     return Evaluation(
         systems_under_test.machine(),

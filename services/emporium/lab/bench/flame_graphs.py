@@ -14,6 +14,8 @@ import sys
 import time
 from pathlib import Path
 
+import psutil
+
 from emporium.contracts.roles import GROUPS
 from emporium.lab.bench import systems_under_test
 from emporium.lab.bench.failover import primary
@@ -28,8 +30,7 @@ WARM_S = 3.0
 def _worker(cluster: LocalCluster, name: str) -> int:
     """The process that works under the gunicorn master `name`."""
     master = next(member.pid for member in cluster.members() if member.name == name)
-    children = Path(f"/proc/{master}/task/{master}/children").read_text("ascii")
-    return int(children.split()[0])
+    return psutil.Process(master).children()[0].pid
 
 
 def _record(pid: int, seconds: int, path: Path) -> subprocess.Popen[bytes]:
@@ -41,10 +42,16 @@ def _record(pid: int, seconds: int, path: Path) -> subprocess.Popen[bytes]:
 
 def main() -> int:
     """Draw the graphs."""
-    parser = argparse.ArgumentParser(description="Flame graphs of a store that sells.")
-    parser.add_argument("--clients", type=int, default=1, help="buyers at a time (1)")
-    parser.add_argument("--seconds", type=int, default=20, help="how long to sample (20)")
-    parser.add_argument("--output", type=Path, default=Path("output"), help="the folder (output)")
+    parser = argparse.ArgumentParser(description="Record flame graphs of a store under load.")
+    parser.add_argument(
+        "--clients", type=int, default=1, help="number of concurrent clients (default: 1)"
+    )
+    parser.add_argument(
+        "--seconds", type=int, default=20, help="sampling duration in seconds (default: 20)"
+    )
+    parser.add_argument(
+        "--output", type=Path, default=Path("output"), help="output directory (default: output)"
+    )
     arguments = parser.parse_args()
     arguments.output.mkdir(parents=True, exist_ok=True)
     with systems_under_test.store(3, "off") as cluster:

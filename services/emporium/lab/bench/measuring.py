@@ -1,5 +1,4 @@
-"""The arithmetic of measurements: medians with ranges, ratios, gaps, and the `Server-Timing`
-header.
+"""The arithmetic of measurements: medians with ranges, ratios, and the `Server-Timing` header.
 
 Pure. Two systems are compared round by round (A B A B ...), so that a slow moment of the machine
 affects both. A ratio is the median over the rounds.
@@ -7,11 +6,11 @@ affects both. A ratio is the median over the rounds.
 
 from __future__ import annotations
 
-import itertools
 import statistics
-import textwrap
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+
+from emporium.lab.downtime import longest_gap as longest_gap  # noqa: PLC0414
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,22 +43,8 @@ def ratios(numerators: Sequence[float], denominators: Sequence[float]) -> Spread
     """The ratio of each round to the same round of the other system. Raises ValueError for rounds
     that don't pair, and where the other system answered nothing."""
     if len(numerators) != len(denominators) or not all(denominators):
-        raise ValueError("each round needs both sides")
+        raise ValueError("each round needs a result from both systems")
     return spread(a / b for a, b in zip(numerators, denominators, strict=True))
-
-
-# --- gaps ---
-
-
-def longest_gap(times: Iterable[float], begin: float, end: float) -> float:
-    """The longest time without an event in [begin, end], in the unit of the times. An event before
-    `begin` and one after `end` bound the gaps at the edges; without one, the edge itself does."""
-    found = sorted(times)
-    first = max((time for time in found if time <= begin), default=begin)
-    last = min((time for time in found if time >= end), default=end)
-    inner = [time for time in found if first < time < last]
-    marks = [first, *inner, last]
-    return max((later - earlier for earlier, later in itertools.pairwise(marks)), default=0.0)
 
 
 # --- Server-Timing ---
@@ -115,21 +100,3 @@ class Aim:
     def verdict(self, value: float) -> str:
         """The aim with `met` or `not met`."""
         return f"{self.text}: {'met' if self.met(value) else 'not met'}"
-
-
-# --- Markdown ---
-
-WIDTH = 100
-
-
-def filled(text: str) -> str:
-    """A paragraph with filled lines."""
-    return textwrap.fill(
-        " ".join(text.split()), WIDTH, break_long_words=False, break_on_hyphens=False
-    )
-
-
-def markdown_table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
-    """The lines of a Markdown table; all columns but the first are aligned right."""
-    rule = ["---", *("---:" for _ in head[1:])]
-    return [f"| {' | '.join(cells)} |" for cells in (head, rule, *rows)]

@@ -50,10 +50,10 @@ def measure() -> list[ScaleFigure]:
         order = list(systems)[:: -1 if number % 2 else 1]
         rounds.append({name: _took_us(systems[name]) for name in order})
     whole = statistics.median(each[WHOLE] for each in rounds)
-    found = [ScaleFigure(WHOLE, whole, "µs")]
-    for name in list(systems)[1:]:
+    found = [ScaleFigure(WHOLE, whole, "µs", label="CPU time per request")]
+    for name, label in zip(list(systems)[1:], ("metrics", "disabled tracing"), strict=True):
         part = statistics.median(each[WHOLE] - each[name] for each in rounds)
-        found.append(ScaleFigure(f"of it, {name}", part, "µs"))
+        found.append(ScaleFigure(f"of it, {name}", part, "µs", label=f"spent on {label}"))
         found.append(ScaleFigure("", part / whole * 100, "%", SHARE if "traces" in name else None))
     return found
 

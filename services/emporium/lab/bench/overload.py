@@ -15,10 +15,11 @@ from typing import Any
 
 from emporium.lab.bench import systems_under_test
 from emporium.lab.bench.measuring import Aim
-from emporium.lab.bench.systems_under_test import GENERATOR_OF_MANY, generate
+from emporium.lab.bench.systems_under_test import generate
 from emporium.lab.report import plots
 from emporium.lab.workload.latencies import percentile
 from emporium.local.errors import LocalError
+from emporium.ops.terminal import plural
 
 CLIENTS = (1, 4, 9, 32, 128, 512)
 WARM_S, POINT_S = 3.0, 4.0  # longer than a request may wait, so that each point is a steady state
@@ -63,16 +64,20 @@ def measure(rounds: int, progress: Callable[[str], None]) -> list[LoadPoint]:
         for number in range(rounds):
             for clients in CLIENTS:
                 task = {
+                    "mode": "overload",
                     "address": address,
                     "requests_of": {"buy": systems_under_test.BOOKS},
                     "clients": clients,
                     "seconds": POINT_S,
                     "warm": WARM_S,
                 }
-                found = generate(task, GENERATOR_OF_MANY)
+                found = generate(task)
                 answers[clients].append(found)
                 sold = len(found["latencies_ms"]) / found["seconds"]
-                progress(f"  round {number + 1} of {rounds}, {clients} at a time: {sold:.0f}/s")
+                progress(
+                    f"  round {number + 1} of {rounds}, {plural(clients, 'client')}:"
+                    f" {sold:.0f} purchases/s"
+                )
     return curve(answers)
 
 
@@ -87,7 +92,7 @@ def curve(answers: dict[int, list[dict[str, Any]]]) -> list[LoadPoint]:
     for clients, found in answers.items():
         latencies = [each for one in found for each in one["latencies_ms"]]
         if not latencies:
-            raise LocalError(f"nothing was sold to {clients} clients")
+            raise LocalError(f"no purchase succeeded with {plural(clients, 'client')}")
         statuses = [one["statuses"] for one in found]
         refused = sum(each.get(REFUSED, 0) for each in statuses)
         answered = sum(sum(each.values()) for each in statuses)
@@ -114,16 +119,16 @@ def draw(points: list[LoadPoint], folder: Path) -> list[Path]:
 def _plot(pyplot: Any, points: list[LoadPoint]) -> Any:
     figure, axis = pyplot.subplots(figsize=(6, 3), layout="constrained")
     clients = [point.clients for point in points]
-    axis.plot(clients, [100 * point.ratio for point in points], marker="o", label="goodput")
-    axis.plot(clients, [100 * point.refused for point in points], marker="x", label="refused")
+    axis.plot(clients, [100 * point.ratio for point in points], marker="o", label="throughput")
+    axis.plot(clients, [100 * point.refused for point in points], marker="x", label="rejected")
     axis.set_xscale("log", base=2)
     axis.set_xticks(clients, [str(each) for each in clients])
     axis.set_xlabel("clients")
-    axis.set_ylabel("% of the peak, % of all answers")
+    axis.set_ylabel("throughput (% of peak)\nrejected (% of responses)")
     axis.set_ylim(0, 105)
     times = axis.twinx()
-    times.plot(clients, [point.p99_ms for point in points], "k--", label="99th percentile")
-    times.set_ylabel("ms")
+    times.plot(clients, [point.p99_ms for point in points], "k--", label="p99 latency")
+    times.set_ylabel("p99 latency (ms)")
     times.set_ylim(bottom=0)
     handles = [*axis.get_legend_handles_labels()[0], *times.get_legend_handles_labels()[0]]
     figure.legend(handles=handles, loc="outside upper center", ncols=3, frameon=False)

@@ -205,9 +205,9 @@ def kill_replicas(
             f"{victim} is a voter again",
         )
         kill = ReplicaKill(victim, victim == leader, killed, time.monotonic())
-        led = ", the leader," if kill.led else ""
+        led = " (leader)" if kill.led else ""
         absent_s = kill.healthy_s - killed
-        progress(f"  kill {number} of {asked.kills}: {victim}{led} is back after {absent_s:.1f} s")
+        progress(f"  kill {number} of {asked.kills}: {victim}{led} recovered in {absent_s:.1f} s")
         yield kill
 
 
@@ -227,5 +227,5 @@ def _compare_replicas(cluster: LocalCluster, file: str) -> Finding:
     if not finding.passed:
         return finding
     [files] = compare_orders_files(cluster.folder, names, file, running=True)
-    detail = f"{file} with {found[0].length} orders is {files.detail}"
+    detail = f"{file} ({found[0].length} orders): {files.detail}"
     return replace(files, detail=detail)

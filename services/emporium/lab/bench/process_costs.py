@@ -10,16 +10,20 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import asdict, astuple, dataclass
 from functools import partial
 from pathlib import Path
 from typing import Any
+
+import psutil
 
 from emporium.client.addresses import direct_request
 from emporium.lab.bench import systems_under_test
 from emporium.lab.bench.systems_under_test import SystemUnderTest
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.errors import LocalError
+from emporium.ops.terminal import plural
 
 CLIENTS = (1, 9)
 IDLE_S = 5.0
@@ -70,8 +74,8 @@ class ProcessCost:
 def measure(buys: int, progress: Callable[[str], None]) -> list[ProcessCost]:
     """The costs in a fresh store of 3 replicas, by number of clients. Raises LocalError."""
     if not (_PROC / "self/schedstat").exists():
-        raise LocalError("the cost by process needs Linux's /proc with schedstat")
-    progress("Cost of a buy: starting a store")
+        raise LocalError("the cost benchmark requires Linux with /proc/PID/schedstat")
+    progress("Cost per purchase: starting a store")
     found = []
     with systems_under_test.store(3, "off") as cluster:
         address = systems_under_test.frontends_of(cluster)[0]
@@ -80,7 +84,7 @@ def measure(buys: int, progress: Callable[[str], None]) -> list[ProcessCost]:
         idle, seconds = during(cluster, lambda: time.sleep(IDLE_S))
         idle = {name: usage.over(seconds) for name, usage in idle.items()}
         for clients in CLIENTS:
-            progress(f"  {buys} buys, {clients} at a time")
+            progress(f"  {buys} purchases, {plural(clients, 'client')}")
             buy = partial(systems_under_test.measure, store, clients, requests=buys)
             used, seconds = during(cluster, buy)
             for name, usage in used.items():
@@ -118,15 +122,14 @@ def _usage(leader: int, health: str) -> Usage:
 
 
 def _tasks(leader: int) -> list[Path]:
-    """The threads of a process group."""
+    """The /proc directories of all threads of a process and its children. psutil itself has
+    neither nanosecond CPU times nor context switches per thread."""
     found: list[Path] = []
-    for process in _PROC.glob("[0-9]*"):
-        try:
-            stat = (process / "stat").read_text("utf-8", "replace")
-            if int(stat.rpartition(")")[2].split()[2]) == leader:
-                found += (process / "task").iterdir()
-        except OSError:
-            continue
+    with suppress(psutil.NoSuchProcess):
+        master = psutil.Process(leader)
+        for process in (master, *master.children(recursive=True)):
+            with suppress(OSError):
+                found += (_PROC / str(process.pid) / "task").iterdir()
     return found
 
 

@@ -51,11 +51,14 @@ def programs() -> Path:
     missing += [] if shutil.which("redis-server") else ["redis-server"]
     if missing:
         raise LocalError(
-            f"the comparison needs {' and '.join(missing)}",
+            f"the comparison requires {' and '.join(missing)}",
             f"on Debian and Ubuntu: apt-get install {' '.join(missing)}",
         )
     if not all(map(importlib.util.find_spec, ("psycopg2", "redis"))):
-        raise LocalError("the comparison needs psycopg2 and redis", "`make bench-rivals` has them")
+        raise LocalError(
+            "the comparison requires psycopg2 and redis",
+            "run `make bench-rivals`, which installs them",
+        )
     return initdb.parent
 
 
@@ -157,7 +160,7 @@ def _shop(database: str, cache: int) -> Iterator[str]:
         deadline = time.monotonic() + START_S
         while get_json(HOST, port, "/v1/items/1")[0] != HTTPStatus.OK:
             if time.monotonic() > deadline:
-                raise LocalError("the shop of PostgreSQL and Redis doesn't answer")
+                raise LocalError(f"the PostgreSQL baseline did not start within {START_S:g} s")
             time.sleep(POLL_S)
         yield f"{HOST}:{port}"
 
@@ -165,7 +168,7 @@ def _shop(database: str, cache: int) -> Iterator[str]:
 def compare(effort: Effort, progress: Callable[[str], None]) -> Iterator[Figure]:
     """Purchases here over those of the rivals, by number of clients. Raises LocalError."""
     bin_dir = programs()
-    progress("Rivals: starting PostgreSQL, Redis, a bare endpoint and a store")
+    progress("Baselines: starting PostgreSQL, Redis, a bare endpoint and a store")
     cache = free_base(HOST, (0,))
     redis = ("redis-server", "--bind", HOST, "--port", str(cache), "--save", "")
     with ExitStack() as stack:

@@ -19,11 +19,12 @@ from emporium.client.http_client import Recorded
 from emporium.contracts.roles import GROUPS
 from emporium.lab.bench import systems_under_test
 from emporium.lab.bench.failover import PAUSE_S, primary, wait_healthy
-from emporium.lab.bench.measuring import Aim, longest_gap
+from emporium.lab.bench.measuring import Aim
 from emporium.lab.bench.systems_under_test import SystemUnderTest
 from emporium.lab.bench.throughput import BUYS, FULL, Effort, figure, in_turn
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.cluster.port import MemberStatus, wait_until, with_status
+from emporium.lab.downtime import longest_gap
 from emporium.lab.report import plots
 from emporium.lab.workload.store import Store
 from emporium.local.errors import LocalError
@@ -52,6 +53,25 @@ MEMORY, RESTART = "memory of a replica, at most", "restart of a replica"
 LATENCY: Final = "latency of a buy, to an empty store"
 PLOTTED: Final = (MEMORY, RESTART, LATENCY)
 PLOT: Final = "scale.svg"
+LABELS: Final = {
+    MEMORY: "peak replica memory",
+    RESTART: "replica restart time",
+    LATENCY: "purchase latency relative to an empty store",
+    "buys, to an empty store": "throughput relative to an empty store",
+    "disk for a sale and replica": "disk usage per sale and replica",
+    "long steps while customers buy, sold store": "steps over 50 ms under load, large store",
+    "long steps while customers buy, empty store": "steps over 50 ms under load, empty store",
+    f"a replica {BEHIND:,} entries behind": f"catch-up time for {BEHIND:,} entries",
+    f"a replica {QUICK_BEHIND:,} entries behind": f"catch-up time for {QUICK_BEHIND:,} entries",
+    "restart of all, until the first buy": "time from full restart to first purchase",
+    "an empty replica returns": "replica rebuild time",
+    "sales that it fetches": "sales copied during the rebuild",
+    "buys meanwhile, to those before": "relative throughput during the rebuild",
+    "changes of the leader meanwhile": "leader changes during the rebuild",
+    "longest time without a buy meanwhile": "write downtime during the backup",
+    "steps with more than 50 ms of processor time": "steps with more than 50 ms of CPU time",
+    "steps in all": "total steps",
+}
 _MEASURED: Final = """
 import resource, subprocess, sys
 code = subprocess.run(sys.argv[1:]).returncode
@@ -69,6 +89,7 @@ class ScaleFigure:
     unit: str
     aim: Aim | None = None
     sales: int = 0  # of the store
+    label: str = ""  # shown instead of `name`, which identifies the figure in JSON
 
     @property
     def verdict(self) -> str:
@@ -85,13 +106,13 @@ def run(sales: int, effort: Effort, progress: Progress, write: WriteStore) -> li
     """Measure a store with `sales` sales, whose data folder `write` makes. Raises LocalError and
     DeadlinePassedError."""
     figures = _figures(sales, effort, progress, write)
-    return [replace(each, sales=sales) for each in figures]
+    return [replace(each, sales=sales, label=LABELS.get(each.name, "")) for each in figures]
 
 
 def _figures(
     sales: int, effort: Effort, progress: Progress, write: WriteStore
 ) -> Iterator[ScaleFigure]:
-    progress(f"Scale: writing a store with {sales:,} sales")
+    progress(f"Scale: generating a store with {sales:,} sales")
     counts = {"frontend": 1, **dict.fromkeys(GROUPS, 3)}
     with (
         systems_under_test.store(3, "server") as empty,
@@ -185,7 +206,7 @@ def _catch_up(cluster: LocalCluster, entries: int, progress: Progress) -> float:
     seconds."""
     wait_healthy(cluster)
     leader, name = primary(cluster, "catalog"), _backup(cluster)
-    progress(f"  {name} misses {entries:,} entries")
+    progress(f"  pausing {name} for {entries:,} entries")
 
     last = _settled_commit(cluster, leader) + entries
     buyers = systems_under_test.BackgroundBuyers(
@@ -197,7 +218,7 @@ def _catch_up(cluster: LocalCluster, entries: int, progress: Progress) -> float:
         wait_until(
             lambda: _status(cluster, leader).commit >= last,
             PATIENCE_S + entries / 50,
-            f"{entries} entries",
+            f"{entries} entries are committed",
         )
         buyers.kill()
         last = _settled_commit(cluster, leader)
@@ -218,7 +239,7 @@ def _restart(cluster: LocalCluster, progress: Progress) -> ScaleFigure:
     """Kill a backup and start it again."""
     wait_healthy(cluster)
     name = _backup(cluster)
-    progress(f"  {name} restarts")
+    progress(f"  restarting {name}")
     cluster.kill(name)
     seconds = _returns(cluster, name, PATIENCE_S)
     return ScaleFigure(RESTART, seconds, "s", _most(3, "s"))
@@ -238,7 +259,7 @@ def _settled_commit(cluster: LocalCluster, leader: str) -> int:
         found.append(_status(cluster, leader).commit)
         return found[-1] == found[-2] > 0
 
-    wait_until(same, PATIENCE_S, f"{leader} has nothing to do", poll_s=1.0)
+    wait_until(same, PATIENCE_S, f"{leader} is idle", poll_s=1.0)
     return found[-1]
 
 
@@ -250,24 +271,24 @@ def _status(cluster: LocalCluster, name: str) -> MemberStatus:
 
 def _returns(cluster: LocalCluster, name: str, patience_s: float) -> float:
     """Start a dead replica. Returns the seconds until it is a voter that serves."""
-    wait_until(lambda: cluster.launcher.state(name) == "dead", PATIENCE_S, f"{name} has ended")
+    wait_until(lambda: cluster.launcher.state(name) == "dead", PATIENCE_S, f"{name} has exited")
     began = time.monotonic()
     cluster.launcher.start(name)
-    wait_until(lambda: _status(cluster, name).healthy, patience_s, f"{name} serves again")
+    wait_until(lambda: _status(cluster, name).healthy, patience_s, f"{name} is healthy")
     return time.monotonic() - began
 
 
 def _restart_all(cluster: LocalCluster, progress: Progress) -> ScaleFigure:
     """Kill all replicas and start them again."""
     names = [each.name for each in cluster.replicas()]
-    progress("  all replicas restart")
+    progress("  restarting all replicas")
     cluster.kill_all(names)
     for name in names:
         wait_until(lambda name=name: cluster.launcher.state(name) == "dead", PATIENCE_S, name)  # type: ignore[misc]
     began = time.monotonic()
     for name in names:
         cluster.launcher.start(name)
-    wait_until(lambda: _buys(cluster), PATIENCE_S, "a buy")
+    wait_until(lambda: _buys(cluster), PATIENCE_S, "a purchase succeeds")
     seconds = time.monotonic() - began
     return ScaleFigure("restart of all, until the first buy", seconds, "s", _most(10, "s"))
 
@@ -287,12 +308,14 @@ def _return_without_disk(
     wait_healthy(cluster)
     preferred = cluster.replicas("catalog")[0].name
     # After the restart of all, another one may lead for some seconds, and give the leadership back.
-    wait_until(lambda: primary(cluster, "catalog") == preferred, PATIENCE_S, f"{preferred} leads")
+    wait_until(
+        lambda: primary(cluster, "catalog") == preferred, PATIENCE_S, f"{preferred} is the leader"
+    )
     name, epoch = _backup(cluster), _epoch(cluster)
     buyers = _customers(cluster)
     try:
         time.sleep(BEFORE_S)
-        progress(f"  {name} returns without its disk")
+        progress(f"  rebuilding {name} from an empty disk")
         # Deleted with the store: here, all replicas would wait for the disk that they share.
         cluster.kill(name)
         cluster.folder.replica(name).rename(cluster.folder.root / "lost disk")
@@ -344,7 +367,7 @@ def _customers(cluster: LocalCluster) -> systems_under_test.BackgroundBuyers:
 
 def _command(root: Path, data: Path, progress: Progress, *words: str) -> Iterator[ScaleFigure]:
     """Time a command, and how much memory it needs. Raises LocalError."""
-    progress(f"  emporium {words[0]}")
+    progress(f"  running emporium {words[0]}")
     began = time.monotonic()
     memory = _run([*words, "--data", str(data)], root / "output of a command")
     seconds = time.monotonic() - began
@@ -361,7 +384,7 @@ def _run(words: list[str], output: Path) -> float:
         code = subprocess.run(arguments, env=environment, stdout=file, check=False).returncode
     text = output.read_text("utf-8", "replace")
     if code:
-        raise LocalError(f"emporium {words[0]} failed: exit code {code}\n{text[-2_000:]}")
+        raise LocalError(f"emporium {words[0]} failed with exit code {code}\n{text[-2_000:]}")
     return peak_bytes(int(text.split()[-1])) / MIB
 
 
@@ -381,7 +404,7 @@ def _plot(pyplot: Any, figures: Sequence[ScaleFigure]) -> Any:
             axis.axhline(found[0].aim.bound, color="grey", linestyle="--")
         axis.set_xscale("log")
         axis.set_ylim(0, 1.1 * max(values))
-        axis.set_title(name, fontsize=9)
-        axis.set_xlabel("sales")
-        axis.set_ylabel(found[0].unit)
+        axis.set_title(LABELS[name], fontsize=9)
+        axis.set_xlabel("stored sales")
+        axis.set_ylabel("ratio" if name == LATENCY else found[0].unit)
     return whole

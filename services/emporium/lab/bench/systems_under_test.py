@@ -27,7 +27,6 @@ from emporium.local.readiness import POLL_S, get_json
 from emporium.ops.terminal import plural
 
 GENERATOR = "emporium.lab.workload.generator"
-GENERATOR_OF_MANY = "emporium.lab.workload.many_clients"
 BARE = "emporium.lab.bench.bare_app"
 START_S = 15.0
 STOP_S = 10.0
@@ -102,7 +101,7 @@ def generate(task: dict[str, Any], generator: str = GENERATOR) -> dict[str, Any]
     except subprocess.CalledProcessError as error:
         raise LocalError(f"the load generator failed: {error.stderr[-400:]}") from None
     except subprocess.TimeoutExpired:
-        raise LocalError(f"the load generator doesn't end within {TASK_S:g} s") from None
+        raise LocalError(f"the load generator did not finish within {TASK_S:g} s") from None
     result: dict[str, Any] = json.loads(done.stdout)
     return result
 
@@ -119,7 +118,7 @@ def measure(system: SystemUnderTest, clients: int, **options: Any) -> Sample:
     result = generate(task | options)
     sample = Sample(result["seconds"], result["latencies_ms"], result["failed"], result["timings"])
     if not sample.latencies_ms:
-        raise LocalError(f"{system.name}: none of {sample.failed} requests was answered")
+        raise LocalError(f"{system.name}: all {sample.failed} requests failed")
     return sample
 
 
@@ -152,7 +151,9 @@ class BackgroundBuyers:
             output, _ = self._process.communicate("stop\n", timeout=START_S + STOP_S)
         except subprocess.TimeoutExpired:
             self.kill()
-            raise LocalError("the load generator doesn't stop") from None
+            raise LocalError(
+                f"the load generator did not stop within {START_S + STOP_S:g} s"
+            ) from None
         result: dict[str, Any] = json.loads(output)
         return result
 
@@ -183,7 +184,7 @@ def bare_endpoint(threads: int = 16) -> Iterator[str]:
         deadline = time.monotonic() + START_S
         while not get_json(HOST, port, LOOKUP)[0]:
             if process.poll() is not None or time.monotonic() > deadline:
-                raise LocalError("the bare endpoint doesn't start")
+                raise LocalError("the bare endpoint failed to start")
             time.sleep(POLL_S)
         yield f"{HOST}:{port}"
 

@@ -14,6 +14,7 @@ from emporium.lab.bench import systems_under_test
 from emporium.lab.bench.measuring import Aim, Spread, ratios, spread
 from emporium.lab.bench.systems_under_test import LOOKUP, Sample, SystemUnderTest
 from emporium.lab.workload.latencies import percentile
+from emporium.ops.terminal import plural
 
 Progress = Callable[[str], None]
 
@@ -85,7 +86,7 @@ def in_turn(
             warm = WARM if number == 0 else 1
             sample = systems_under_test.measure(system, clients, seconds=effort.seconds, warm=warm)
             found[system.name].append(sample)
-        progress(f"  round {number + 1} of {effort.rounds}, {clients} at a time")
+        progress(f"  round {number + 1} of {effort.rounds}, {plural(clients, 'client')}")
     return found
 
 
@@ -152,7 +153,7 @@ def uncached_lookups(effort: Effort, progress: Progress) -> Iterator[Figure]:
 def buys(effort: Effort, progress: Progress) -> Iterator[Figure]:
     """Durable buys: by number of replicas, when the order group has recorded them, too, and without
     group commit."""
-    progress("Buy: starting a bare endpoint and four stores")
+    progress("Purchases: starting a bare endpoint and four stores")
     one, three = "1 replica", "3 replicas"
     recorded, alone = "3 replicas, recorded", "3 replicas, no group commit"
     with systems_under_test.all_of(

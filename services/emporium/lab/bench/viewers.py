@@ -58,7 +58,7 @@ class Audience:
                 sock: socket.socket = key.data
                 data = sock.recv(1 << 16)
                 if not data:
-                    raise LocalError("the frontend has ended a stream of events")
+                    raise LocalError("the frontend closed an event stream")
                 if words and words in self._tails[sock] + data:
                     seen.setdefault(sock, time.monotonic())
                 self._tails[sock] = data[-len(words) :] if words else b""
@@ -68,7 +68,9 @@ class Audience:
         """When the first and the last one saw these words. Raises LocalError."""
         times = self.read(PATIENCE_S, words)
         if len(times) < len(self._tails):
-            raise LocalError(f"{len(times)} of {len(self._tails)} viewers saw {words.decode()}")
+            raise LocalError(
+                f"only {len(times)} of {len(self._tails)} viewers received {words.decode()!r}"
+            )
         return times[0], times[-1]
 
     def close(self) -> None:
@@ -88,19 +90,46 @@ def measure(progress: Callable[[str], None]) -> Iterator[ScaleFigure]:
         with contextlib.closing(Audience(address, IDLE)) as viewers:
             viewers.everybody_sees(FIRST)
             watched = _cpu_share(cluster, lambda: viewers.read(IDLE_S))
-        yield ScaleFigure("CPU of a frontend without viewers", alone, "% of a core")
-        yield ScaleFigure(f"CPU of {IDLE} idle viewers, beyond that", watched - alone, "%", SHARE)
+        yield ScaleFigure(
+            "CPU of a frontend without viewers",
+            alone,
+            "% of a core",
+            label="CPU usage without viewers",
+        )
+        yield ScaleFigure(
+            f"CPU of {IDLE} idle viewers, beyond that",
+            watched - alone,
+            "%",
+            SHARE,
+            label=f"additional CPU usage with {IDLE} idle viewers",
+        )
         progress(f"  {MOST} viewers")
         before, began = _memory(cluster), time.monotonic()
         with contextlib.closing(Audience(address, MOST)) as viewers:
             _, last = viewers.everybody_sees(FIRST)
-            yield ScaleFigure(f"{MOST} connect, until all see the cluster", last - began, "s")
+            yield ScaleFigure(
+                f"{MOST} connect, until all see the cluster",
+                last - began,
+                "s",
+                label=f"time until {MOST} new viewers have the first event",
+            )
             backup = cluster.launcher.plan.of("catalog")[-1]
             cluster.kill(backup.name)
             first, last = viewers.everybody_sees(CHANGE % backup.replica)
-            yield ScaleFigure("a change, from the first viewer to the last", last - first, "s")
+            yield ScaleFigure(
+                "a change, from the first viewer to the last",
+                last - first,
+                "s",
+                label="event delay between the first and last viewer",
+            )
             more = (_memory(cluster) - before) / MIB
-            yield ScaleFigure(f"memory of {MOST} viewers", more, "MiB", BOUND)
+            yield ScaleFigure(
+                f"memory of {MOST} viewers",
+                more,
+                "MiB",
+                BOUND,
+                label=f"additional memory with {MOST} viewers",
+            )
 
 
 def _cpu_share(cluster: LocalCluster, work: Callable[[], object]) -> float:

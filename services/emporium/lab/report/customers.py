@@ -7,6 +7,15 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
+from emporium.lab.report import writer
+from emporium.lab.report.document import (
+    Block,
+    Bullets,
+    DataTable,
+    Document,
+    Paragraph,
+    verdict_line,
+)
 from emporium.lab.workload.latencies import LatencySummary
 from emporium.ops.terminal import plural
 
@@ -99,8 +108,8 @@ class CustomerReport:
         return [
             f"success rate: {self.success_rate:.2%} of {count} in {self.seconds:.1f} s",
             f"orders: verified {self.verified} of {self.orders}"
-            + (f"; {plural(refused, 'purchase')} refused" if refused else ""),
-            f"noticed: {noticed or 'no'}",
+            + (f"; {plural(refused, 'purchase')} rejected" if refused else ""),
+            f"failures noticed: {noticed or 'none'}",
             *self.mismatches[:SHOWN],
         ]
 
@@ -148,3 +157,24 @@ def request_row(request: CustomerRequest) -> list[str]:
         str(request.status or ""),
         " ".join(request.noticed),
     ]
+
+
+def summary(report: CustomerReport) -> list[Block]:
+    """The latency table and the result of one run."""
+    table = DataTable(LATENCY_HEAD, latency_rows(report.latencies()))
+    return [table, *map(Paragraph, report.lines())]
+
+
+def document(edition: str, reports: Mapping[float, CustomerReport]) -> str:
+    """The Markdown report of one run for each trade probability."""
+    rows = [
+        [f"{p:.0%}", *row]
+        for p, report in reports.items()
+        for row in latency_rows(report.latencies())
+    ]
+    blocks: list[Block] = [
+        DataTable(["p", *LATENCY_HEAD], rows),
+        Bullets([f"p = {p:.0%}: {'; '.join(report.lines())}" for p, report in reports.items()]),
+        verdict_line(passed=all(report.good for report in reports.values())),
+    ]
+    return writer.markdown(Document(f"Emporium customers: edition {edition}", blocks))

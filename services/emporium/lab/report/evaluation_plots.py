@@ -1,4 +1,4 @@
-"""The plots of docs/EVALUATION.md, as SVG files that are the same for the same figures."""
+"""The plots of `emporium evaluate`."""
 
 from __future__ import annotations
 
@@ -17,7 +17,13 @@ from emporium.lab.bench.cost_by_tier import (
     SERVER,
     Evaluation,
 )
-from emporium.lab.report.evaluation import COPIES_PLOT, RESPONSE_PLOT, TIERS_PLOT, shares
+from emporium.lab.report.evaluation import (
+    COPIES_PLOT,
+    MODE_NAMES,
+    RESPONSE_PLOT,
+    TIERS_PLOT,
+    shares,
+)
 from emporium.lab.report.plots import legend_above, save
 from emporium.ops.terminal import plural
 
@@ -29,7 +35,7 @@ TIER_COLOURS = {
     "order": "#f58231",
     "catalog": "#9a6324",
 }
-UNIT = "times a bare answer"
+UNIT = "latency (bare endpoint = 1)"
 
 
 def draw(found: Evaluation, folder: Path) -> list[Path]:
@@ -47,7 +53,7 @@ def _response(pyplot: Any, found: Evaluation) -> Any:
                 for count in found.clients
             ]
             axis.plot(
-                found.clients, values, marker="o", color=COLOURS[mode], label=f"cache mode {mode}"
+                found.clients, values, marker="o", color=COLOURS[mode], label=MODE_NAMES[mode]
             )
         if operation == LOOK_UP:
             bare = [found.bare_ms[count] / found.unit_ms for count in found.clients]
@@ -65,11 +71,11 @@ def _tiers(pyplot: Any, found: Evaluation) -> Any:
     count = min(found.clients)
     bars = [(LOOK_UP, mode) for mode in MODES] + [(BUY, OFF), (BUY, SERVER)]
     parts = [shares(found.cell(operation, mode, count)) for operation, mode in bars]
-    names = [f"{operation}, {mode}" for operation, mode in bars]
+    names = [f"{operation}, {MODE_NAMES[mode]}" for operation, mode in bars]
     figure, axis = pyplot.subplots(figsize=(9, 2.8), layout="constrained")
     _stack(axis, names, parts, found.unit_ms)
     axis.invert_yaxis()
-    axis.set_xlabel(f"{UNIT}; {plural(count, 'client')}")
+    axis.set_xlabel(f"{UNIT}, {plural(count, 'client')}")
     legend_above(figure, axis)
     return figure
 
@@ -94,7 +100,7 @@ def _copies(pyplot: Any, found: Evaluation) -> Any:
             for each in (lifetime.before_ms, lifetime.buy_ms, lifetime.after_ms)
         ]
         positions = [index + (number - 1) * width for index in range(len(values))]
-        axis.bar(positions, values, width, color=COLOURS[mode], label=f"cache mode {mode}")
+        axis.bar(positions, values, width, color=COLOURS[mode], label=MODE_NAMES[mode])
     axis.set_xticks(range(3), ["lookup before", "buy", "lookup after"])
     axis.set_ylabel(UNIT)
     legend_above(figure, axis)

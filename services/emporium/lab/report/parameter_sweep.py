@@ -10,15 +10,10 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from emporium.lab.bench.measuring import filled, markdown_table
 from emporium.lab.bench.parameter_sweep import KILL_P, ParameterSweepResult
-from emporium.lab.report.customers import (
-    KINDS,
-    LATENCY_HEAD,
-    LOOKUP,
-    CustomerReport,
-    latency_rows,
-)
+from emporium.lab.report import writer
+from emporium.lab.report.customers import KINDS, LATENCY_HEAD, LOOKUP, CustomerReport, latency_rows
+from emporium.lab.report.document import Block, DataTable, Document, Paragraph, Plot, Section, Span
 from emporium.lab.report.plots import legend_above, save
 from emporium.ops.terminal import plural
 
@@ -27,6 +22,8 @@ IMAGES = "images"
 FORMATS = ("svg", "png")
 COLOURS = ("#3cb44b", "#9a6324", "#4363d8")
 KIND_COLOURS = dict(zip(KINDS, ("#3cb44b", "#f58231", "#4363d8"), strict=True))
+FASTER, SLOWER = "Caching helps", "Caching adds latency"
+NEGLIGIBLE, INCONCLUSIVE = "The effect is negligible", "The sample is too small"
 HARDLY = 0.05
 """A smaller difference of two mean times is none."""
 WINDOW_S = 0.1
@@ -66,10 +63,9 @@ def _caching(result: ParameterSweepResult) -> str:
             for point, pair in zip(points, times, strict=True)
         ]
         found.append(
-            f"{_helps(own, without, error)}: with cache mode {cache} lookups take"
-            f" {_saved(own, without)} time, {own:.1f} ms in place of {without:.1f} ms. By the"
-            " probability of a trade, with the share of lookups that a copy answered:"
-            f" {', '.join(by_p)}."
+            f"{_helps(own, without, error)}: with cache mode {cache}, lookups take"
+            f" {_saved(own, without)} time ({own:.1f} ms, compared with {without:.1f} ms)."
+            f" By trade probability, with the hit rate in parentheses: {', '.join(by_p)}."
             f"{_hits_and_misses([point.report for point in points])}"
         )
     return " ".join(found)
@@ -96,8 +92,8 @@ def _helps(own: float, without: float, error: float) -> str:
     can be chance."""
     small, chance = HARDLY * without, 2 * error
     if abs(own - without) < max(small, chance):
-        return "Hardly" if chance <= small else "Too few lookups to tell"
-    return "It helps" if own < without else "It doesn't help"
+        return NEGLIGIBLE if chance <= small else INCONCLUSIVE
+    return FASTER if own < without else SLOWER
 
 
 def _hits_and_misses(reports: Sequence[CustomerReport]) -> str:
@@ -106,7 +102,7 @@ def _hits_and_misses(reports: Sequence[CustomerReport]) -> str:
     if not hits or not misses:
         return ""
     hit, miss = statistics.fmean(hits), statistics.fmean(misses)
-    return f" A copy answered in {hit:.1f} ms, the catalog in {miss:.1f} ms."
+    return f" On average, a hit took {hit:.1f} ms and a miss took {miss:.1f} ms."
 
 
 def _saved(own: float, without: float) -> str:
@@ -122,11 +118,11 @@ def _noticed(result: ParameterSweepResult) -> str:
     slowest = max(request.latency_ms for request in report.requests)
     noticed = ", ".join(f"{times} x {kind}" for kind, times in report.noticed.items())
     return (
-        f"{f'Yes: {noticed}' if noticed else 'No'}. {plural(len(result.kills), 'kill')} of order"
-        f" replicas, {led} of them of the leader; {plural(len(report.requests), 'request')} with"
-        f" {plural(result.asked.visits.tries, 'try', 'tries')} each, {report.failed} failed;"
-        f" {report.verified} of {report.orders} orders verified. The slowest answer took"
-        f" {slowest:.0f} ms."
+        f"{f'Yes: {noticed}' if noticed else 'No'}. During"
+        f" {plural(len(result.kills), 'order replica kill')} ({led} of the leader),"
+        f" {report.failed} of {plural(len(report.requests), 'request')} failed with"
+        f" {plural(result.asked.visits.tries, 'attempt')} each, and {report.verified} of"
+        f" {report.orders} orders were verified. The maximum latency was {slowest:.0f} ms."
     )
 
 
@@ -142,10 +138,9 @@ def _same(result: ParameterSweepResult) -> str:
 def document(result: ParameterSweepResult, *, plots: bool = True) -> str:
     """The Markdown text: a section that can stand alone. With `plots` it shows those of `draw`."""
     visits, shape = result.asked.visits, result.machine
-    dots = f"A dot is the slowest request of {WINDOW_S:g} s; the" if plots else "The"
 
-    def image(text: str, name: str) -> list[str]:
-        return [f"![{text}]({IMAGES}/{result.asked.edition}-{name}.svg)", ""] if plots else []
+    def image(text: str, name: str) -> list[Plot]:
+        return [Plot(text, f"{IMAGES}/{result.asked.edition}-{name}.svg")] if plots else []
 
     delay = result.asked.store_delay_ms
     command = f"emporium sweep --edition {result.asked.edition}"
@@ -158,36 +153,35 @@ def document(result: ParameterSweepResult, *, plots: bool = True) -> str:
             points = [point for point in result.points if point.cache == cache]
             cells = [mean_ms(point.report, kind) for point in points]
             rows.append([f"{kind}, cache {cache}", *(f"{ms:.1f}" if ms else "-" for ms in cells)])
-    lines = [
-        f"## Trades, caches and failures: edition {result.asked.edition}",
-        "",
-        filled(f"""Written by `{command}`:
-            {plural(visits.clients, "client")} with {visits.iterations} lookups each for every
-            setting. A trade follows a lookup with probability p; at the end each client reads its
-            orders. {_sizes(result)} The milliseconds are means on a machine of
-            {shape["cores"]} cores with all processes on it; only ratios carry over."""),
-        "",
-        *image("Response times over p", "latency"),
-        *markdown_table(["ms", *(f"p = {p:.0%}" for p in ps)], rows),
-        "",
+    method = f""". Each setting runs {plural(visits.clients, "client")} with
+        {plural(visits.iterations, "lookup")} per client. A trade follows a lookup with probability
+        p, and each client verifies its orders at the end. {_sizes(result)} All processes share
+        {shape["cores"]} cores, so only the ratios apply to other machines."""
+    blocks: list[Block] = [
+        Paragraph(("Generated by ", Span(command, "code"), method)),
+        *image("Latency by trade probability", "latency"),
+        DataTable(["Mean latency (ms)", *(f"p = {p:.0%}" for p in ps)], rows),
     ]
     if result.kills:
-        lines += [
-            filled(f"""While the clients go on with p = {KILL_P:.0%}, order replicas get a kill -9
-                and are started again. {dots} clients check their orders at the end."""),
-            "",
-            *image("Response times during kills", "kills"),
+        blocks += [
+            Paragraph(f"""Order replicas are then killed with SIGKILL and restarted while the
+                clients run with p = {KILL_P:.0%}."""),
+            *image("Latency during replica failures", "kills"),
         ]
-    for question, answer in answers(result).items():
-        lines += [filled(f"**{question}** {answer}"), ""]
-    return "\n".join(lines)
+    title = f"Caching and failures: edition {result.asked.edition}"
+    return writer.markdown(Document("", [Section(title, [*blocks, *conclusions(result)])]))
+
+
+def conclusions(result: ParameterSweepResult) -> list[Section]:
+    """A section for each of the `answers`."""
+    return [Section(question, [Paragraph(text)]) for question, text in answers(result).items()]
 
 
 def _sizes(result: ParameterSweepResult) -> str:
     """Sentences about a cache that was given a size, and about a slow store."""
     items, asked = len(result.asked.items.splitlines()), result.asked
-    cache = f"A cache holds {asked.cache_items} of {items} items." if asked.cache_items else ""
-    delay = f"Each answer of a replica takes {asked.store_delay_ms} ms longer."
+    cache = f"The cache holds {asked.cache_items} of {items} items." if asked.cache_items else ""
+    delay = f"The simulated storage latency is {asked.store_delay_ms} ms."
     return f"{cache} {delay if asked.store_delay_ms else ''}"
 
 
@@ -239,9 +233,9 @@ def _over_p(pyplot: Any, result: ParameterSweepResult) -> Any:
             shares = [100 * point.p for point in points]
             axis.plot(shares, values, marker="o", color=colour, label=f"cache {cache}")
         axis.set_title(kind)
-        axis.set_xlabel("p, probability of a trade (%)")
+        axis.set_xlabel("trade probability (%)")
         axis.set_ylim(0, 1.1 * axis.get_ylim()[1])  # whole dots
-    axes[0].set_ylabel("ms, mean")
+    axes[0].set_ylabel("mean latency (ms)")
     legend_above(figure, axes[0])
     return figure
 
@@ -258,13 +252,13 @@ def _over_time(pyplot: Any, result: ParameterSweepResult) -> Any:
         times = [window * WINDOW_S for window in slowest]
         axis.plot(times, slowest.values(), ".", markersize=3, color=colour, label=kind)
     for number, kill in enumerate(result.kills):
-        labels = ("killed", "healthy again") if number == 0 else (None, None)
+        labels = ("killed", "recovered") if number == 0 else (None, None)
         axis.axvline(kill.killed_s, color="#e6194b", label=labels[0], zorder=0)
         axis.axvline(kill.healthy_s, color="#808080", ls="--", label=labels[1], zorder=0)
         name = f" {kill.name}{' (leader)' if kill.led else ''}"
         axis.annotate(name, (kill.killed_s, 1), xycoords=("data", "axes fraction"), va="top")
     axis.set_yscale("log")
-    axis.set_xlabel("seconds")
-    axis.set_ylabel(f"ms, slowest in {WINDOW_S:g} s")
+    axis.set_xlabel("time (s)")
+    axis.set_ylabel(f"max latency per {WINDOW_S:g} s (ms)")
     legend_above(figure, axis)
     return figure

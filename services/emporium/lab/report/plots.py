@@ -27,7 +27,8 @@ def save(plots: Mapping[str, Callable[[Any], Any]], folder: Path) -> list[Path]:
         matplotlib = importlib.import_module("matplotlib")
     except ImportError:
         raise LocalError(
-            "the plots need matplotlib", "install it beside emporium, or give --no-plots"
+            "plots require matplotlib",
+            "install matplotlib, or pass --no-plots (for `bench`, omit --plots)",
         ) from None
     matplotlib.use("Agg")
     pyplot = importlib.import_module("matplotlib.pyplot")

@@ -23,37 +23,55 @@ def add_customers(parser: argparse.ArgumentParser) -> None:
     """Add the options of `customers_of`."""
     add = parser.add_argument
     default = CustomerSettings()
-    add("--clients", type=whole_number(1, MOST_CLIENTS), default=1, metavar="N", help="(1)")
+    add(
+        "--clients",
+        type=whole_number(1, MOST_CLIENTS),
+        default=1,
+        metavar="N",
+        help="number of concurrent clients (default: %(default)s)",
+    )
     add(
         "--iterations",
         type=whole_number(1, MOST_ITERATIONS),
         default=default.iterations,
         metavar="N",
-        help="lookups of each client (100)",
+        help="number of lookups per client (default: %(default)s)",
     )
-    add("--sell-share", type=share, metavar="S", help="of the trades; stocks only (0.5)")
+    add(
+        "--sell-share",
+        type=share,
+        metavar="S",
+        help="fraction of trades that sell, in editions that allow selling (default: 0.5)",
+    )
     add(
         "--quantity",
         type=whole_range(1, MOST_QUANTITY),
         default=default.quantities,
         metavar="N-M",
-        help="pieces of a trade (1-10)",
+        help="range of the quantity per trade (default: 1-10)",
     )
     add(
         "--pause-ms",
         type=whole_number(0, 3_600_000),
         default=0,
         metavar="N",
-        help="between iterations (0)",
+        help="pause between iterations in ms (default: %(default)s)",
     )
     add(
         "--tries",
         type=whole_number(1, 1000),
         default=default.tries,
         metavar="N",
-        help="of a request; 1 shows whether the store hides its failures (5)",
+        help="maximum attempts per request; use 1 to test whether the store masks failures"
+        " (default: %(default)s)",
     )
-    add("--seed", type=whole_number(0, LARGEST_SEED), default=1, metavar="N", help="(1)")
+    add(
+        "--seed",
+        type=whole_number(0, LARGEST_SEED),
+        default=1,
+        metavar="N",
+        help="random seed for the choice of items and trades (default: %(default)s)",
+    )
 
 
 def customers_of(arguments: argparse.Namespace, p: float, edition: str = "") -> CustomerSettings:

@@ -12,8 +12,8 @@ import json
 import random
 import threading
 import time
-from collections.abc import Callable, Sequence
-from concurrent.futures import ThreadPoolExecutor, wait
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 from urllib.parse import quote
@@ -21,14 +21,9 @@ from urllib.parse import quote
 from emporium.client import responses
 from emporium.client.http_client import Client, HttpAnswer, StoreError
 from emporium.client.orders import BUY, SELL
-from emporium.client.shops import Shop, read_answer, shop_of
-from emporium.lab.report.customers import (
-    LOOKUP,
-    ORDER,
-    PURCHASE,
-    CustomerReport,
-    CustomerRequest,
-)
+from emporium.client.shops import read_answer, shop_of
+from emporium.lab.report.customers import LOOKUP, ORDER, PURCHASE, CustomerReport, CustomerRequest
+from emporium.lab.workload.engine import Behavior, Iteration, LoadEngine
 from emporium.ops.random_ids import new_request_id
 
 GOOD = (200, 201)
@@ -58,53 +53,85 @@ class _Visit:
     """What all customers of a run share."""
 
     def __init__(
-        self, settings: CustomerSettings, show: Callable[[str], None] | None = None
+        self,
+        frontends: Sequence[str],
+        settings: CustomerSettings,
+        show: Callable[[str], None] | None,
     ) -> None:
+        self.shop = shop_of(settings.edition or edition_of(frontends))
+        with Client(frontends, retry_s=START_S) as client:
+            self.items = [found.item for found in client.items()]
+        if not self.items:
+            raise StoreError("the store has no items")
+        if settings.sell_share and not self.shop.side:
+            raise StoreError(
+                f"the sell share must be 0, not {settings.sell_share:g}:"
+                " this edition does not allow selling"
+            )
         self.settings = settings
         self.show = show
         self.showing = threading.Lock()
         self.began = time.monotonic()
-        self.closing = threading.Event()  # no further iteration
-        self.interrupted = threading.Event()  # no further request
+        self.aborted = False  # skip the remaining order checks
+        self.mismatches: list[str] = []
+        self._frontends = frontends
+        self._errors: list[Exception] = []
+        self.engine = LoadEngine[CustomerRequest](
+            settings.seed, lambda _name, error: self._errors.append(error)
+        )
+
+    @contextmanager
+    def session(self, number: int, chance: random.Random) -> Iterator[Iteration]:
+        """A customer looks up and trades, and finally checks its orders."""
+        with Client(self._frontends, first=number) as store:
+            customer = _Customer(number, store, chance, self)
+            yield customer.look_up
+            customer.check_orders()
+
+    def watch(self, progress: Callable[[str], None]) -> None:
+        """Report progress until all customers have finished."""
+        line = "{requests} requests, {orders} orders, {verified} verified"
+        while self.engine.wait(PROGRESS_S):
+            progress(line.format_map(self.engine.counts()))
+
+    def report(self) -> CustomerReport:
+        """The results. Raises the first exception that ended a customer."""
+        if self._errors:
+            raise self._errors[0]
+        counts, seconds = self.engine.counts(), time.monotonic() - self.began
+        requests = sorted(self.engine.samples(), key=lambda request: request.began_s)
+        return CustomerReport(
+            requests, counts["orders"], counts["verified"], self.mismatches, seconds, self.began
+        )
 
 
 class _Customer:
     """One customer, in a thread of its own."""
 
-    def __init__(
-        self, number: int, store: Client, shop: Shop, items: Sequence[str], visit: _Visit
-    ) -> None:
-        self.report = CustomerReport(began=visit.began)
+    def __init__(self, number: int, store: Client, chance: random.Random, visit: _Visit) -> None:
         self._number = number
         self._store = store
-        self._shop = shop
-        self._items = items
+        self._chance = chance
         self._visit = visit
+        self._shop = visit.shop
         self._settings = visit.settings
-        usual = SELL_SHARE if shop.side else 0.0
+        usual = SELL_SHARE if visit.shop.side else 0.0
         self._sell_share = usual if visit.settings.sell_share is None else visit.settings.sell_share
-        self._chance = random.Random(f"{visit.settings.seed}-{number}")
         self._orders: list[tuple[str, dict[str, Any]]] = []  # the request id and the order
 
-    def run(self, iterations: int) -> None:
-        """Look up and trade `iterations` times (0: until the store closes), then check all
-        orders."""
-        done = 0
-        while not self._visit.closing.is_set() and (done < iterations or not iterations):
-            self._look_up()
-            self._visit.closing.wait(self._settings.pause_s)
-            done += 1
+    def check_orders(self) -> None:
+        """Compare each remembered order with the store's."""
         for request_id, order in self._orders:
-            if not self._visit.interrupted.is_set():
+            if not self._visit.aborted:
                 self._check(request_id, order)
-        self._store.close()
 
-    def _look_up(self) -> None:
-        name = self._chance.choice(self._items)
+    def look_up(self) -> None:
+        """Look up a random item, and trade it with probability p."""
+        name = self._chance.choice(self._visit.items)
         status, found = self._ask(LOOKUP, "GET", f"{self._shop.items}{quote(name)}")
         shown = str(found.get("quantity"))
         if status and (found.get("name") != name or not shown.isdecimal()):
-            self.report.mismatches.append(f"looked up {name}, and the store has {found or status}")
+            self._visit.mismatches.append(f"expected item {name}, got {found or status}")
         stock = int(shown) if shown.isdecimal() else 0
         sells = self._chance.random() < self._sell_share
         quantity = self._chance.randint(*self._settings.quantities)
@@ -120,15 +147,15 @@ class _Customer:
         status, found = self._ask(PURCHASE, "POST", self._shop.orders, request_id, body)
         if status in GOOD:
             self._orders.append((request_id, {"number": found.get("number"), **order}))
-            self.report.orders += 1
+            self._visit.engine.record(orders=1)
 
     def _check(self, request_id: str, order: dict[str, Any]) -> None:
         path = f"{self._shop.orders}/{order['number']}"
         status, found = self._ask(ORDER, "GET", path, request_id)
         if all(str(found.get(key)).lower() == str(order[key]).lower() for key in order):
-            self.report.verified += 1
+            self._visit.engine.record(verified=1)
         elif status:
-            self.report.mismatches.append(f"bought {order}, and the store has {found or status}")
+            self._visit.mismatches.append(f"expected order {order}, got {found or status}")
 
     def _ask(
         self,
@@ -159,9 +186,10 @@ class _Customer:
                 self._store.next_frontend(answer)
         latency_ms = (time.monotonic() - began) * 1000
         began_s = began - self._visit.began
-        self.report.requests.append(
-            CustomerRequest(self._number, kind, began_s, latency_ms, status, tuple(noticed), cached)
+        request = CustomerRequest(
+            self._number, kind, began_s, latency_ms, status, tuple(noticed), cached
         )
+        self._visit.engine.record(request, requests=1)
         if self._visit.show:  # after the measurement: a slow terminal is not the store's latency
             sent = f"{method} {path} {json.dumps(body)}" if body else f"{method} {path}"
             with self._visit.showing:
@@ -196,50 +224,24 @@ def run(
     many iterations that takes. With `checks_when_interrupted` a first KeyboardInterrupt only ends
     the lookups: the customers check their orders, and there is a report. `show` receives a line for
     each response or failed attempt. Raises StoreError."""
-    shop = shop_of(settings.edition or edition_of(frontends))
-    with Client(frontends, retry_s=START_S) as client:
-        items = [found.item for found in client.items()]
-    if not items:
-        raise StoreError("the store has no items")
-    if settings.sell_share and not shop.side:
-        raise StoreError("customers of this edition only buy; a sell share needs stocks")
-    visit = _Visit(settings, show)
-    customers = [
-        _Customer(number, Client(frontends, first=number), shop, items, visit)
-        for number in range(settings.clients)
-    ]
-
-    def watch() -> None:
-        while wait(futures, PROGRESS_S).not_done:
-            progress(_progress(customers))
-
+    visit = _Visit(frontends, settings, show)
     iterations = 0 if meanwhile else settings.iterations
-    with ThreadPoolExecutor(settings.clients) as pool:
-        futures = [pool.submit(customer.run, iterations) for customer in customers]
+    behavior = Behavior(visit.session, settings.pause_s, iterations=iterations)
+    try:
+        visit.engine.start(behavior, settings.clients)
+        if meanwhile:
+            meanwhile()
+            visit.engine.stop()
         try:
-            if meanwhile:
-                meanwhile()
-                visit.closing.set()
-            try:
-                watch()
-            except KeyboardInterrupt:
-                if not checks_when_interrupted:
-                    raise
-                visit.closing.set()
-                watch()
-        except BaseException:
-            visit.interrupted.set()
-            raise
-        finally:
-            visit.closing.set()
-        for future in futures:
-            future.result()
-    seconds = time.monotonic() - visit.began
-    return CustomerReport.merged([customer.report for customer in customers], seconds)
-
-
-def _progress(customers: Sequence[_Customer]) -> str:
-    requests = sum(len(customer.report.requests) for customer in customers)
-    orders = sum(customer.report.orders for customer in customers)
-    verified = sum(customer.report.verified for customer in customers)
-    return f"{requests} requests, {orders} orders, {verified} verified"
+            visit.watch(progress)
+        except KeyboardInterrupt:
+            if not checks_when_interrupted:
+                raise
+            visit.engine.stop()
+            visit.watch(progress)
+    except BaseException:
+        visit.aborted = True
+        visit.engine.stop()
+        visit.engine.wait()
+        raise
+    return visit.report()

@@ -1,41 +1,35 @@
-"""The load generator of all measurements: a process of its own, with kept connections.
+"""The fast load generator, used by the benchmarks: one thread and keep-alive connections.
 
-`python -m emporium.lab.workload.generator` reads a task, one JSON object, from standard input and
-writes the result to standard output. It imports little but the standard library, so that it starts
-quickly and costs the same for every system.
+`python -m emporium.lab.workload.generator` reads a task from the first line of standard input and
+writes the result to standard output, both as JSON. It imports little beyond the standard library,
+so it starts quickly. Each client has one request in flight. The task's `mode` selects a class in
+`MODES`, which describes the other fields. For example:
 
-`{"mode": "measure", "address": "127.0.0.1:8000", "requests_of": {"get": ["/lookup?item_number=1"]},
-"clients": 9, "seconds": 2, "warm": 20}` sends requests one after another from each client and
-returns latencies and failures; `"requests": 1000` instead of seconds sets their number.
-
-`{"mode": "buy", "addresses": [...], "requests_of": {"buy": ["1"]}, "clients": 4}` buys until a line
-(or the end) comes on standard input, each purchase under one request id until its outcome is known,
-at the next frontend after a failure. It returns the times of all successful buys on the clock of
-`time.monotonic`, which all processes of a machine share.
-
-`{"mode": "cycle", "address": ..., "rounds": 200}` measures the lifetime of a copy with one client:
-a lookup that fills it, one that it answers, a buy that invalidates it, and the lookup after that.
+    {"mode": "measure", "address": "127.0.0.1:8000", "clients": 9, "seconds": 2, "warm": 20,
+     "requests_of": {"get": ["/lookup?item_number=1"]}}
 """
 
 from __future__ import annotations
 
-import http.client
 import itertools
 import json
 import sys
 import threading
 import time
+from collections import Counter
+from contextlib import ExitStack, closing
 from typing import Any
 
+from emporium.lab.workload import event_loop
+from emporium.lab.workload.connection import LoadConnection, LoadRequest
+from emporium.lab.workload.event_loop import TICK_S, Steps, sleep
 from emporium.ops.random_ids import new_request_id
 
 TIMEOUT_S = 10.0
 BUY_TIMEOUT_S = 6.0  # above the frontends' own limit of 5 s
 PAUSE_S = 0.005  # after a failure, to spare a store without a primary
+RECONNECT_S = 0.02
 GOOD = (200, 201)
-
-LoadRequest = tuple[str, str, bytes | None, dict[str, str]]
-"""Method, path, body, headers."""
 
 
 def get(path: str) -> LoadRequest:
@@ -48,31 +42,6 @@ def buy(item: str) -> LoadRequest:
     body = json.dumps({"item": item, "quantity": 1}).encode()
     headers = {"Content-Type": "application/json", "Idempotency-Key": new_request_id()}
     return "POST", "/v1/orders", body, headers
-
-
-class LoadConnection:
-    """A kept connection."""
-
-    def __init__(self, address: str, timeout_s: float) -> None:
-        """To `address` (host:port); connects with the first request."""
-        self._http = http.client.HTTPConnection(address, timeout=timeout_s)
-
-    def send(self, request: LoadRequest, header: str = "Server-Timing") -> tuple[int, str]:
-        """The status and one header of an answer that was read to its end; status 0 without an
-        answer."""
-        method, path, body, headers = request
-        try:
-            self._http.request(method, path, body, headers)
-            answer = self._http.getresponse()
-            answer.read()
-        except (OSError, http.client.HTTPException):
-            self._http.close()
-            return 0, ""
-        return answer.status, answer.getheader(header) or ""
-
-    def close(self) -> None:
-        """Close the connection."""
-        self._http.close()
 
 
 class RequestSequence:
@@ -90,147 +59,178 @@ class RequestSequence:
         return self._make(next(self._arguments))
 
 
-class Measure:
-    """Clients that send one request after the other."""
+class _Mode:
+    """A task and the connections opened for it."""
 
     def __init__(self, task: dict[str, Any]) -> None:
-        """`task` as in the module's text."""
         self._task = task
-        self._clients = int(task["clients"])
-        self._start = threading.Barrier(self._clients + 1)
-        self._left = itertools.count(int(task.get("requests", 0)), -1)
-        self._seconds = float(task.get("seconds", 0.0))
-        self._results: list[tuple[list[float], list[str], int]] = []
+        self._connections = ExitStack()
 
     def run(self) -> dict[str, Any]:
-        """Latencies in ms, failures, seconds from the first request to the last answer."""
-        threads = [
-            threading.Thread(target=self._client, args=(number,)) for number in range(self._clients)
-        ]
-        for thread in threads:
-            thread.start()
-        self._start.wait()
-        began = time.monotonic()
-        for thread in threads:
-            thread.join()
+        """Run the task and return its result."""
+        with self._connections:
+            return self._run()
+
+    def _run(self) -> dict[str, Any]:
+        raise NotImplementedError
+
+    def _connection(self, timeout_s: float, address: str = "") -> LoadConnection:
+        connection = LoadConnection(address or self._task["address"], timeout_s)
+        return self._connections.enter_context(closing(connection))
+
+    def _sources(self) -> list[RequestSequence]:
+        numbers = range(int(self._task["clients"]))
+        return [RequestSequence(self._task["requests_of"], number) for number in numbers]
+
+
+class Measure(_Mode):
+    """Measures for `seconds`, or for `requests` in total, after `warm` requests per client.
+
+    Returns the duration, the number of failures, and the latencies of successful requests, with
+    their `Server-Timing` headers if `timings` is set.
+    """
+
+    def _run(self) -> dict[str, Any]:
+        clients = [(self._connection(TIMEOUT_S), source) for source in self._sources()]
+        event_loop.run(itertools.starmap(self._warm_up, clients))
+        result: dict[str, Any] = {"latencies_ms": [], "timings": [], "failed": 0}
+        left = itertools.count(int(self._task.get("requests", 0)), -1)
+        seconds, began = float(self._task.get("seconds", 0.0)), time.monotonic()
+
+        def client(connection: LoadConnection, source: RequestSequence) -> Steps[None]:
+            while time.monotonic() < began + seconds if seconds else next(left) > 0:
+                response = yield from connection.exchange(source.next())
+                if response.status not in GOOD:
+                    result["failed"] += 1
+                    continue
+                result["latencies_ms"].append(connection.latency_ms)
+                if self._task.get("timings"):
+                    result["timings"].append(response.header("Server-Timing"))
+
+        event_loop.run(itertools.starmap(client, clients))
+        return {"seconds": time.monotonic() - began, **result}
+
+    def _warm_up(self, connection: LoadConnection, source: RequestSequence) -> Steps[None]:
+        for _ in range(int(self._task.get("warm", 0))):
+            yield from connection.exchange(source.next())
+
+
+class ManyClients(_Mode):
+    """Counts the responses that arrive during `seconds`, after `warm` seconds of load.
+
+    Clients honor `Retry-After`. Returns the latencies of successful requests, the responses by
+    status (0 for a lost connection), and the fraction of a core that the generator used.
+    Raises OSError if the server is unreachable at the start.
+    """
+
+    def _run(self) -> dict[str, Any]:
+        warm, seconds = float(self._task["warm"]), float(self._task["seconds"])
+        clients = [(self._connection(warm + seconds + TIMEOUT_S), each) for each in self._sources()]
+        latencies: list[float] = []
+        statuses: Counter[int] = Counter()
+
+        def connect_all() -> Steps[None]:
+            for connection, _ in clients:
+                yield from connection.connect()
+
+        event_loop.run([connect_all()])
+        began, used = time.monotonic(), time.process_time()
+        end = began + warm + seconds
+
+        def client(connection: LoadConnection, source: RequestSequence) -> Steps[None]:
+            while time.monotonic() < end:
+                try:
+                    yield from connection.connect()
+                except OSError:
+                    yield from sleep(RECONNECT_S)
+                    continue
+                response = yield from connection.exchange(source.next())
+                now = time.monotonic()
+                if began + warm <= now < end:
+                    statuses[response.status] += 1
+                    if response.status in GOOD:
+                        latencies.append(connection.latency_ms)
+                if pause_s := response.retry_after_s if response.status else RECONNECT_S:
+                    yield from sleep(min(pause_s, end - now))
+
+        event_loop.run(itertools.starmap(client, clients), end + TIMEOUT_S)
         return {
-            "seconds": time.monotonic() - began,
-            "latencies_ms": [each for result in self._results for each in result[0]],
-            "timings": [each for result in self._results for each in result[1]],
-            "failed": sum(result[2] for result in self._results),
+            "seconds": seconds,
+            "latencies_ms": latencies,
+            "cpu": (time.process_time() - used) / (time.monotonic() - began),
+            "statuses": {str(status): count for status, count in statuses.items()},
         }
 
-    def _client(self, number: int) -> None:
-        connection = LoadConnection(self._task["address"], TIMEOUT_S)
-        source = RequestSequence(self._task["requests_of"], number)
-        for _ in range(int(self._task.get("warm", 0))):
-            connection.send(source.next())
-        latencies: list[float] = []
-        timings: list[str] = []
-        failed = 0
-        self._start.wait()
-        end = time.monotonic() + self._seconds if self._seconds else 0.0
-        while self._goes_on(end):
+
+class ContinuousBuyers(_Mode):
+    """Buys, `pause` seconds apart, until standard input delivers another line or ends.
+
+    A failed purchase is retried with the same idempotency key at the next of `addresses`. Returns
+    the times of successes and failures on `time.monotonic`, which all local processes share.
+    """
+
+    def _run(self) -> dict[str, Any]:
+        stdin = threading.Thread(target=sys.stdin.readline, daemon=True)
+        stdin.start()
+        successes: list[float] = []
+        failures: list[tuple[float, int]] = []
+
+        def client(at: int, source: RequestSequence) -> Steps[None]:
+            frontends = [self._connection(BUY_TIMEOUT_S, each) for each in self._task["addresses"]]
             request = source.next()
-            began = time.perf_counter()
-            status, timing = connection.send(request)
-            took = time.perf_counter() - began
-            if status in GOOD:
-                latencies.append(round(took * 1000, 4))
-                timings.append(timing)
-            else:
-                failed += 1
-        connection.close()
-        self._results.append((latencies, timings if self._task.get("timings") else [], failed))
-
-    def _goes_on(self, end: float) -> bool:
-        return time.monotonic() < end if end else next(self._left) > 0
-
-
-class ContinuousBuyers:
-    """Clients that buy all the time and record the times of successes and failures."""
-
-    def __init__(self, task: dict[str, Any]) -> None:
-        """`task` as in the module's text."""
-        self._task = task
-        self._stop = threading.Event()
-        self._successes: list[float] = []
-        self._failures: list[tuple[float, int]] = []
-
-    def run(self) -> dict[str, Any]:
-        """The times of successful buys, and of failed tries with their status."""
-        threads = [
-            threading.Thread(target=self._client, args=(number,), daemon=True)
-            for number in range(int(self._task["clients"]))
-        ]
-        for thread in threads:
-            thread.start()
-        sys.stdin.readline()
-        self._stop.set()
-        for thread in threads:
-            thread.join(2 * BUY_TIMEOUT_S)
-        return {"successes": self._successes, "failures": self._failures}
-
-    def _client(self, number: int) -> None:
-        addresses = self._task["addresses"]
-        connections = [LoadConnection(address, BUY_TIMEOUT_S) for address in addresses]
-        source = RequestSequence(self._task["requests_of"], number)
-        at = number
-        while not self._stop.is_set():
-            request = source.next()
-            while not self._stop.is_set():
-                status, _ = connections[at % len(connections)].send(request)
+            while stdin.is_alive():
+                response = yield from frontends[at % len(frontends)].exchange(request)
                 now = time.monotonic()
-                if status in GOOD:
-                    self._successes.append(now)
-                    break
-                self._failures.append((now, status))
-                at += 1
-                self._stop.wait(PAUSE_S)
-            self._stop.wait(float(self._task.get("pause", 0.0)))
-        for connection in connections:
-            connection.close()
+                if response.status in GOOD:
+                    successes.append(now)
+                    request, pause_s = source.next(), float(self._task.get("pause", 0.0))
+                else:
+                    failures.append((now, response.status))
+                    at, pause_s = at + 1, PAUSE_S
+                while (left_s := now + pause_s - time.monotonic()) > 0 and stdin.is_alive():
+                    yield from sleep(min(left_s, TICK_S))
+
+        event_loop.run(itertools.starmap(client, enumerate(self._sources())))
+        return {"successes": successes, "failures": failures}
 
 
-class Cycle:
-    """One client that looks a book up, buys it, and looks it up again."""
+class Cycle(_Mode):
+    """Fills the cache, then times a lookup, a purchase and another lookup, `rounds` times.
 
-    def __init__(self, task: dict[str, Any]) -> None:
-        """`task` as in the module's text."""
-        self._task = task
-        self._latencies: dict[str, list[float]] = {"hit": [], "buy": [], "after": []}
+    Returns the latencies of the three steps and the cache hits of both lookups.
+    """
 
-    def run(self) -> dict[str, Any]:
-        """Latencies in ms of the lookup before, the buy and the lookup after, and the number of
-        lookups before and after that a copy answered."""
-        connection = LoadConnection(self._task["address"], TIMEOUT_S)
-        lookup = get("/lookup?item_number=1")
+    def _run(self) -> dict[str, Any]:
+        connection, lookup = self._connection(TIMEOUT_S), get("/lookup?item_number=1")
+        latencies: dict[str, list[float]] = {"hit": [], "buy": [], "after": []}
         hits = {"hit": 0, "after": 0}
-        for _ in range(int(self._task["rounds"])):
-            connection.send(lookup)
-            for name, request in (("hit", lookup), ("buy", buy("1")), ("after", lookup)):
-                began = time.perf_counter()
-                status, cache = connection.send(request, "Cache-Status")
-                took = time.perf_counter() - began
-                if status in GOOD:
-                    self._latencies[name].append(round(took * 1000, 4))
-                if name in hits:
-                    hits[name] += "; hit" in cache
-        connection.close()
-        return {"latencies_ms": self._latencies, "copies": hits}
+
+        def client() -> Steps[None]:
+            for _ in range(int(self._task["rounds"])):
+                yield from connection.exchange(lookup)
+                for name, request in (("hit", lookup), ("buy", buy("1")), ("after", lookup)):
+                    response = yield from connection.exchange(request)
+                    if response.status in GOOD:
+                        latencies[name].append(connection.latency_ms)
+                    if name in hits:
+                        hits[name] += "; hit" in response.header("Cache-Status")
+
+        event_loop.run([client()])
+        return {"latencies_ms": latencies, "copies": hits}
 
 
-MODES: dict[str, type[Measure | ContinuousBuyers | Cycle]] = {
+MODES: dict[str, type[_Mode]] = {
     "measure": Measure,
+    "overload": ManyClients,
     "buy": ContinuousBuyers,
     "cycle": Cycle,
 }
 
 
-def main() -> None:
-    """Do the task on standard input."""
+def main(mode: str = "") -> None:
+    """Run the task on standard input. `mode` overrides the task's own."""
     task = json.loads(sys.stdin.readline())
-    json.dump(MODES[task["mode"]](task).run(), sys.stdout)
+    json.dump(MODES[mode or task["mode"]](task).run(), sys.stdout)
 
 
 if __name__ == "__main__":

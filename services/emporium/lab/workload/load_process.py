@@ -34,7 +34,7 @@ class LoadProcess:
         """Replace the load by one with so many clients, unless they are there; 0: none. Raises
         LocalError."""
         if not 0 <= clients <= MOST_CLIENTS:
-            raise LocalError(f"clients is {clients}; allowed: 0 to {MOST_CLIENTS}")
+            raise LocalError(f"clients must be an integer from 0 to {MOST_CLIENTS}, got {clients}")
         with self._lock:
             if clients == self.clients:
                 return

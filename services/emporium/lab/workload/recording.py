@@ -11,15 +11,18 @@ from __future__ import annotations
 import random
 import threading
 import time
-from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import partial
 
 from emporium.client.http_client import Recorded, StoreError, Unknown
 from emporium.client.orders import BUY, SELL
 from emporium.lab.checkers.history import Recorder
 from emporium.lab.cluster.port import wait_until
+from emporium.lab.downtime import Downtime
 from emporium.lab.scenarios.items import LOAD_ITEMS, SCARCE_ITEM
+from emporium.lab.workload.engine import Behavior, Iteration, LoadEngine
 from emporium.lab.workload.store import ClientLog, Store
 
 SCARCE_SHARE = 0.02
@@ -76,43 +79,33 @@ class Load:
         self._recorder = recorder
         self._log = log
         self._sell_share = self.settings.sell_share if sells else 0.0
-        self._stop = threading.Event()
-        self._lock = threading.Lock()
-        self._threads: list[threading.Thread] = []
-        self._counts: Counter[str] = Counter()  # by field of LoadCounts
-        self._last_success = 0.0
-        self._longest_gap_s = 0.0
+        self._engine = LoadEngine[None](self.settings.seed, self._failed)
+        self._gap_lock = threading.Lock()
+        self._downtime = Downtime(0.0)
+        self._running = False
 
     def start(self) -> None:
         """Start all clients."""
-        self._last_success = time.monotonic()
-        for index in range(self.settings.buyers):
-            self._run(f"buyer{index}", index, self._buy)
-        for index in range(self.settings.readers):
-            self._run(f"reader{index}", index, self._read)
-
-    def _run(self, name: str, index: int, act: object) -> None:
-        thread = threading.Thread(target=self._client, args=(name, index, act), name=name)
-        thread.daemon = True
-        thread.start()
-        self._threads.append(thread)
+        self._downtime, self._running = Downtime(time.monotonic()), True
+        for role, act, clients, pause_s in (
+            ("buyer", self._buy, self.settings.buyers, self.settings.buy_pause_s),
+            ("reader", self._read, self.settings.readers, self.settings.read_pause_s),
+        ):
+            behavior = Behavior(partial(self._session, role, act), pause_s, jitter=True)
+            self._engine.start(behavior, clients, role)
 
     def stop(self) -> None:
         """Let every client finish its call. A client that doesn't end is an error."""
-        self._mark_gap()  # now: the duration of the clients' last calls is no gap
-        self._stop.set()
-        for thread in self._threads:
-            thread.join(JOIN_S)
-            if thread.is_alive():
-                self.errors.append(f"{thread.name} doesn't end")
-        self._threads = []
+        self._mark_gap(last=True)  # the duration of the clients' last calls is no gap
+        self._engine.stop()
+        stuck = self._engine.wait(JOIN_S)
+        self.errors += [f"{name} did not stop within {JOIN_S:g} s" for name in stuck]
 
     def counts(self) -> LoadCounts:
         """The results so far."""
-        with self._lock:
-            gap = time.monotonic() - self._last_success if self._threads else 0.0
-            longest = max(self._longest_gap_s, gap)
-            return LoadCounts(longest, **self._counts)
+        with self._gap_lock:
+            longest = self._downtime.longest(time.monotonic() if self._running else None)
+            return LoadCounts(longest, **self._engine.counts())
 
     def wait_acknowledged(self, more: int, deadline_s: float, since: int = -1) -> None:
         """Wait until `more` purchases were acknowledged since the count `since` (default: now).
@@ -121,63 +114,56 @@ class Load:
         wait_until(
             lambda: self.counts().acknowledged >= start + more,
             deadline_s,
-            f"{more} more purchases of the background load are acknowledged",
+            f"{more} more background purchases are acknowledged",
         )
 
-    def _client(self, name: str, index: int, act: object) -> None:
-        chance = random.Random(f"{self.settings.seed}-{name}")
-        store = Store(
+    @contextmanager
+    def _session(
+        self,
+        role: str,
+        act: Callable[[Store, random.Random], None],
+        number: int,
+        chance: random.Random,
+    ) -> Iterator[Iteration]:
+        with Store(
             self._frontends,
-            name=name,
-            first=index,
+            name=f"{role}{number}",
+            first=number,
             recorder=self._recorder,
             log=self._log,
             retry_s=self.settings.deadline_s,
-        )
-        try:
-            while not self._stop.is_set():
-                pause = act(store, chance)  # type: ignore[operator]
-                self._stop.wait(chance.uniform(0, 2 * pause))
-        except Exception as error:  # noqa: BLE001 (a client's error must be reported)
-            self.errors.append(f"{name}: {type(error).__name__}: {error}")
-        finally:
-            store.close()
+        ) as store:
+            yield partial(act, store, chance)
+
+    def _failed(self, name: str, error: Exception) -> None:
+        self.errors.append(f"{name}: {type(error).__name__}: {error}")
 
     @staticmethod
     def _choose(chance: random.Random) -> str:
         return SCARCE_ITEM if chance.random() < SCARCE_SHARE else chance.choice(LOAD_ITEMS)
 
-    def _buy(self, store: Store, chance: random.Random) -> float:
+    def _buy(self, store: Store, chance: random.Random) -> None:
         item, quantity = self._choose(chance), chance.randint(*self.settings.quantities)
         side = SELL if chance.random() < self._sell_share else BUY
         result = store.buy(item, quantity=quantity, side=side)
         if isinstance(result, Recorded):
             self._mark_gap()
-            sold_back = "sold_back" if side == SELL else ""
-            self._count("acknowledged", sold_back, "repeated" if result.repeated else "")
+            self._engine.record(acknowledged=1, sold_back=side == SELL, repeated=result.repeated)
         else:
-            self._count("unknown" if isinstance(result, Unknown) else "refused")
-        return self.settings.buy_pause_s
+            unknown = isinstance(result, Unknown)
+            self._engine.record(unknown=unknown, refused=not unknown)
 
-    def _read(self, store: Store, chance: random.Random) -> float:
+    def _read(self, store: Store, chance: random.Random) -> None:
         try:
             read = store.lookup(self._choose(chance))
         except StoreError:
-            self._count("failed_reads")
+            self._engine.record(failed_reads=1)
         else:
-            self._count("reads", "cached_reads" if read.cached else "")
-        return self.settings.read_pause_s
+            self._engine.record(reads=1, cached_reads=read.cached)
 
-    def _count(self, *names: str) -> None:
-        with self._lock:
-            self._counts.update(filter(None, names))
-
-    def _mark_gap(self) -> None:
-        """End a gap: a purchase has succeeded, or the load stops. After its stop no client tries
-        any more."""
-        if self._stop.is_set():
-            return
-        with self._lock:
-            now = time.monotonic()
-            self._longest_gap_s = max(self._longest_gap_s, now - self._last_success)
-            self._last_success = now
+    def _mark_gap(self, *, last: bool = False) -> None:
+        """End the current gap, because a purchase succeeded or (`last`) the load is stopping."""
+        with self._gap_lock:
+            if self._running:
+                self._downtime.record(time.monotonic())
+                self._running = not last

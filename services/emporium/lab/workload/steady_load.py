@@ -9,14 +9,14 @@ from __future__ import annotations
 
 import contextlib
 import random
-import threading
 import time
-from collections import Counter, deque
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
 from emporium.client.http_client import Client, Recorded, Refused, StoreError
+from emporium.lab.workload.engine import Behavior, Iteration, LoadEngine
 from emporium.lab.workload.latencies import LatencySummary
 
 LATENCIES: Final = 10_000
@@ -50,51 +50,35 @@ class SteadyLoad:
         self._frontends = list(frontends)
         with Client(frontends) as client:
             self._items = [each.item for each in client.items()]
-        self._stop = threading.Event()
-        self._lock = threading.Lock()
-        self._counts: Counter[str] = Counter()
-        self._took_ms: deque[float] = deque(maxlen=LATENCIES)
-        self._threads = [
-            threading.Thread(target=self._client, args=(number,), name=f"load{number}", daemon=True)
-            for number in range(settings.clients)
-        ]
+        self._engine = LoadEngine[float](settings.seed, max_samples=LATENCIES)
 
     def start(self) -> None:
         """Start all clients."""
-        for thread in self._threads:
-            thread.start()
+        pause_s = self.settings.clients / self.settings.rate
+        behavior = Behavior(self._session, pause_s, jitter=True, keep_rate=True)
+        self._engine.start(behavior, self.settings.clients)
 
     def stop(self) -> None:
         """Stop. Purchases whose outcome isn't known by then count as unknown."""
-        self._stop.set()
-        end = time.monotonic() + STOP_S
-        for thread in self._threads:
-            thread.join(max(0.0, end - time.monotonic()))
-        with self._lock:
-            self._counts["unknown"] += sum(thread.is_alive() for thread in self._threads)
+        self._engine.stop()
+        self._engine.record(unknown=len(self._engine.wait(STOP_S)))
 
     def figures(self) -> dict[str, float | int]:
         """The counts so far, and the latencies of purchases in ms."""
         names = ("purchases", "refused", "unknown", "reads", "failed_reads")
-        with self._lock:
-            found: dict[str, float | int] = {name: self._counts[name] for name in names}
-            latencies = LatencySummary.of(list(self._took_ms), 0)
+        counts, latencies = self._engine.counts(), LatencySummary.of(self._engine.samples(), 0)
+        found: dict[str, float | int] = {name: counts[name] for name in names}
         return found | {
             name: round(getattr(latencies, name), 1) for name in ("p50_ms", "p99_ms", "max_ms")
         }
 
-    def _client(self, number: int) -> None:
-        chance = random.Random(f"{self.settings.seed}-{number}")
-        pause_s = self.settings.clients / self.settings.rate
+    @contextlib.contextmanager
+    def _session(self, number: int, chance: random.Random) -> Iterator[Iteration]:
         with (
             Client(self._frontends, first=number, retry_s=READ_S) as reader,
             Client(self._frontends, first=number, retry_s=PURCHASE_S) as buyer,
         ):
-            while not self._stop.is_set():
-                began = time.monotonic()
-                self._visit(reader, buyer, chance)
-                spent_s = time.monotonic() - began
-                self._stop.wait(max(0.0, chance.uniform(0, 2 * pause_s) - spent_s))
+            yield partial(self._visit, reader, buyer, chance)
 
     def _visit(self, reader: Client, buyer: Client, chance: random.Random) -> None:
         """Read an item, perhaps buy one."""
@@ -102,18 +86,17 @@ class SteadyLoad:
         try:
             stock = reader.lookup(item).stock
         except StoreError:
-            self._count("failed_reads")
+            self._engine.record(failed_reads=1)
             return
-        self._count("reads")
+        self._engine.record(reads=1)
         if stock < LOW_STOCK and self.settings.restock_token:
             self._restock(item)
         if chance.random() < self.settings.p:
             began = time.monotonic()
             result = buyer.buy(item)
             bought, refused = isinstance(result, Recorded), isinstance(result, Refused)
-            self._count("purchases" if bought else "refused" if refused else "unknown")
-            with self._lock:
-                self._took_ms.append((time.monotonic() - began) * 1000)
+            outcome = "purchases" if bought else "refused" if refused else "unknown"
+            self._engine.record((time.monotonic() - began) * 1000, **{outcome: 1})
 
     def _restock(self, item: str) -> None:
         """Another client may do the same at the same time; then there is a little more."""
@@ -123,7 +106,3 @@ class SteadyLoad:
             contextlib.suppress(StoreError),  # between two leaderships: the next read tries again
         ):
             operator.change(item, restock=RESTOCK, deadline_s=0)
-
-    def _count(self, name: str) -> None:
-        with self._lock:
-            self._counts[name] += 1

@@ -146,7 +146,7 @@ class Store(Client):
             cents = round(float(book["cost"]) * 100)
             read = ReadItem(number, title, topic, cents, int(book["stock"]), -1, cached)
         except (KeyError, TypeError, ValueError) as error:
-            raise StoreError(f"item {item}: unreadable answer {body}: {error}") from error
+            raise StoreError(f"item {item}: invalid response {body}: {error}") from error
         return self._record_read(read)
 
     def _record_read(self, read: ReadItem) -> ReadItem:

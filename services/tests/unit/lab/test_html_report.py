@@ -12,8 +12,8 @@ import pytest
 from emporium.admin.findings import Finding
 from emporium.client.orders import BUY
 from emporium.lab.checkers.history import OK, Operation, now_ns
-from emporium.lab.report.html_report import page
 from emporium.lab.report.results import Report, ScenarioResult
+from emporium.lab.report.scenarios import page
 from emporium.lab.scenarios.run_timeline import RunTimeline
 
 

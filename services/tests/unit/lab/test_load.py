@@ -22,7 +22,7 @@ def test_the_last_calls_are_no_gap(monkeypatch: pytest.MonkeyPatch) -> None:
     def buy(_store: Store, item: str, **_: Any) -> Recorded:
         calls[0] += 1
         if calls[0] > 1:  # the second purchase is answered long after the end
-            assert load._stop.wait(10)
+            assert load._engine._stopping.wait(10)
             clock[0] += 60.0
         clock[0] += 1.0
         return Recorded("k" * 16, calls[0], item, 1, "buy", repeated=False)

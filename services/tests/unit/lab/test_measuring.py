@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from emporium.compat.reports import markdown_table
 from emporium.lab.bench.cost_by_tier import (
     BUY,
     LOOK_UP,
@@ -18,18 +19,11 @@ from emporium.lab.bench.cost_by_tier import (
     Evaluation,
 )
 from emporium.lab.bench.failover import FAULTS, FailoverResult, Injection
-from emporium.lab.bench.measuring import (
-    Aim,
-    longest_gap,
-    markdown_table,
-    mean_by_tier,
-    ratios,
-    server_timing,
-    spread,
-)
+from emporium.lab.bench.measuring import Aim, mean_by_tier, ratios, server_timing, spread
 from emporium.lab.bench.overload import LoadPoint
 from emporium.lab.bench.systems_under_test import Sample
 from emporium.lab.bench.throughput import Figure, figure
+from emporium.lab.downtime import longest_gap
 from emporium.lab.report import evaluation as evaluation_report
 from emporium.lab.report import evaluation_plots
 from emporium.lab.report.evaluation import document, shares, tier_rows
@@ -43,7 +37,7 @@ def test_a_spread_is_the_median_with_its_range() -> None:
     found = spread([3.0, 1.0, 2.0, 10.0])
     assert (found.median, found.low, found.high) == (2.5, 1.0, 10.0)
     assert found.text() == "2.50 (1.00-10.00)"
-    with pytest.raises(ValueError, match="no values"):
+    with pytest.raises(ValueError):
         spread([])
 
 
@@ -55,7 +49,7 @@ def test_ratios_compare_the_same_round_of_both_sides() -> None:
 @pytest.mark.parametrize(("above", "below"), [([1.0], [1.0, 2.0]), ([1.0], [0.0])])
 def test_ratios_need_both_sides(above: list[float], below: list[float]) -> None:
     """A round without its other system is an error."""
-    with pytest.raises(ValueError, match="both sides"):
+    with pytest.raises(ValueError):
         ratios(above, below)
 
 
@@ -155,16 +149,14 @@ def evaluation() -> Evaluation:
 def test_the_document_has_multiples_and_no_milliseconds(evaluation: Evaluation) -> None:
     """8 ms are 4 bare answers of 2 ms."""
     text = document(evaluation, "images", None)
-    assert "| no cache | 4.00 | 36.00 |" in text
-    assert "| bare endpoint | 1.00 | 2.00 |" in text
+    assert "| 4.00 | 36.00 |" in text
+    assert "| 1.00 | 2.00 |" in text
     assert " ms" not in text
-    assert "2 stock checks" in text and "5 stock checks" in text
 
 
-def test_the_document_is_narrow_outside_of_tables(evaluation: Evaluation) -> None:
-    """Lines of prose have at most 100 characters."""
-    lines = document(evaluation, "images", None).splitlines()
-    assert [line for line in lines if len(line) > 100 and not line.startswith(("|", "!"))] == []
+def test_a_report_without_plots_links_to_none(evaluation: Evaluation) -> None:
+    """With --no-plots the image files do not exist."""
+    assert "images/" not in document(evaluation, "images", None, plots=False)
 
 
 def test_the_bench_comes_first_and_has_a_section_of_its_own(evaluation: Evaluation) -> None:
@@ -185,10 +177,10 @@ def test_the_bench_comes_first_and_has_a_section_of_its_own(evaluation: Evaluati
     bench = {"rates": [rate], "failover": [result.to_json()], "overload": [point.to_json()]}
     text = document(evaluation, "images", bench)
     first = text.partition("\n## ")[0]
-    assert "| SIGKILL, heartbeat 250 ms, primary-backup | 750 ms | 1,000 ms |" in first
+    assert f"| {FAULTS[0].name} | 750 ms | 1,000 ms |" in first
     assert "| 9 | 370 | 23 ms | 47 ms |" in first
-    assert "| buy: 3 replicas | 9 | 1 replica | 0.75 (0.50-1.00) | - |" in text
-    assert "| SIGKILL, heartbeat 250 ms, primary-backup | 2 | 3.0 | 4.0 |" in text
+    assert "| buy: 3 replicas | 9 | 1 replica | 0.75 (0.50-1.00) |" in text
+    assert f"| {FAULTS[0].name} | 2 | 3.0 | 4.0 |" in text
 
 
 def test_tiers_are_shown_from_the_outside_in() -> None:

@@ -1,0 +1,67 @@
+"""The released `emporium.bench.many_clients`: the fast load generator in its `overload` mode."""
+
+from __future__ import annotations
+
+import socket
+import time
+from typing import NamedTuple
+
+from emporium.lab.workload import generator
+from emporium.lab.workload.connection import READ_BYTES, encode, parse
+from emporium.lab.workload.generator import ManyClients, RequestSequence
+
+__all__ = ["GENERATOR_OF_MANY", "LoadAnswer", "LoadClient", "ManyClients", "main"]
+
+GENERATOR_OF_MANY = "emporium.bench.many_clients"
+
+
+class LoadAnswer(NamedTuple):
+    """A response's status and `Retry-After`, and whether it closes the connection."""
+
+    status: int
+    pause_s: float
+    closes: bool
+
+
+class LoadClient:
+    """A blocking connection for callers with their own selector. Its methods raise OSError."""
+
+    def __init__(self, address: tuple[str, int], requests: RequestSequence) -> None:
+        self.began = 0.0
+        self._address = address
+        self._requests = requests
+        self._received = b""
+        self.socket = socket.create_connection(address, generator.TIMEOUT_S)
+
+    def connect(self) -> None:
+        """Reconnect after `close`."""
+        if self.socket.fileno() < 0:
+            self.socket = socket.create_connection(self._address, generator.TIMEOUT_S)
+
+    def close(self) -> None:
+        """Close the connection."""
+        self.socket.close()
+
+    def send(self) -> None:
+        """Send the next request."""
+        self.began, self._received = time.monotonic(), b""
+        self.socket.sendall(encode(self._requests.next(), "{}:{}".format(*self._address)))
+
+    def receive(self) -> LoadAnswer | None:
+        """Read once. Returns None while the response is incomplete."""
+        data = self.socket.recv(READ_BYTES)
+        self._received += data
+        response = parse(self._received, ended=not data)
+        if response is None:
+            return None
+        self._received = b""
+        return LoadAnswer(response.status, response.retry_after_s, response.closes)
+
+
+def main() -> None:
+    """Run the task on standard input."""
+    generator.main("overload")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,119 @@
+"""The recording load generator: threads, pacing, stopping and results.
+
+Its clients use the SDK, with retries and frontend failover. `recording`, `steady_load` and
+`customers` each supply a `Behavior`. Benchmarks use the faster `generator` instead.
+"""
+
+from __future__ import annotations
+
+import random
+import threading
+import time
+from collections import Counter, deque
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+from dataclasses import dataclass
+from typing import Generic, TypeVar
+
+T = TypeVar("T")
+Iteration = Callable[[], None]
+
+
+@dataclass(frozen=True, slots=True)
+class Behavior:
+    """What a client does, and how often.
+
+    `session` receives the client's number and its seeded random generator. It opens connections,
+    yields the function to repeat, and finishes any remaining work on exit.
+    """
+
+    session: Callable[[int, random.Random], AbstractContextManager[Iteration]]
+    pause_s: float = 0.0
+    jitter: bool = False  # draw each pause uniformly from 0 to twice `pause_s`
+    keep_rate: bool = False  # subtract the duration of the iteration from the pause
+    iterations: int = 0  # 0: until stopped
+
+
+class LoadEngine(Generic[T]):
+    """Runs each client in a thread and collects counters and samples of type `T`."""
+
+    def __init__(
+        self,
+        seed: int,
+        on_error: Callable[[str, Exception], None] | None = None,
+        max_samples: int | None = None,
+    ) -> None:
+        """An exception ends its client and goes to `on_error`, or else to `threading.excepthook`.
+        With `max_samples`, only the newest samples are kept."""
+        self._seed = seed
+        self._on_error = on_error
+        self._stopping = threading.Event()
+        self._changed = threading.Condition()
+        self._running: list[str] = []
+        self._counts: Counter[str] = Counter()
+        self._samples: deque[T] = deque(maxlen=max_samples)
+
+    def start(self, behavior: Behavior, clients: int, prefix: str = "") -> None:
+        """Start clients, named by `prefix` and number. The name is part of a client's seed."""
+        for number in range(clients):
+            name = f"{prefix}{number}"
+            thread = threading.Thread(
+                target=self._client, args=(behavior, number, name), name=f"load-{name}", daemon=True
+            )
+            with self._changed:  # a thread that fails to start is never waited for
+                thread.start()
+                self._running.append(name)
+
+    def stop(self) -> None:
+        """Let each client finish its current iteration and its session, without waiting."""
+        self._stopping.set()
+
+    def wait(self, timeout_s: float | None = None) -> list[str]:
+        """Wait for the clients to finish. Returns the names of those still running."""
+        with self._changed:
+            self._changed.wait_for(lambda: not self._running, timeout_s)
+            return list(self._running)
+
+    def record(self, sample: T | None = None, **counts: int) -> None:
+        """Store a sample and add to counters."""
+        with self._changed:
+            self._counts.update({name: int(count) for name, count in counts.items()})
+            if sample is not None:
+                self._samples.append(sample)
+
+    def counts(self) -> Counter[str]:
+        """A snapshot of the counters."""
+        with self._changed:
+            return self._counts.copy()
+
+    def samples(self) -> list[T]:
+        """A snapshot of the samples, oldest first."""
+        with self._changed:
+            return list(self._samples)
+
+    def _client(self, behavior: Behavior, number: int, name: str) -> None:
+        chance = random.Random(f"{self._seed}-{name}")
+        try:
+            with behavior.session(number, chance) as iteration:
+                self._repeat(iteration, behavior, chance)
+        except Exception as error:
+            if self._on_error is None:
+                raise
+            self._on_error(name, error)
+        finally:
+            with self._changed:
+                self._running.remove(name)
+                self._changed.notify_all()
+
+    def _repeat(self, iteration: Iteration, behavior: Behavior, chance: random.Random) -> None:
+        done = 0
+        while not self._stopping.is_set() and (
+            done < behavior.iterations or not behavior.iterations
+        ):
+            began = time.monotonic()
+            iteration()
+            done += 1
+            pause_s = behavior.pause_s * (chance.uniform(0, 2) if behavior.jitter else 1)
+            if behavior.keep_rate:
+                pause_s -= time.monotonic() - began
+            self._stopping.wait(max(0.0, pause_s))
