@@ -47,7 +47,9 @@ class CacheService:
             case DropCopies(item=item):
                 return CopiesDropped(tuple(self.drop(item)))
             case _:
-                return Malformed("payload", f"a cache knows no {type(payload).__name__}")
+                return Malformed(
+                    "payload", f"the cache does not support {type(payload).__name__} requests"
+                )
 
     def put(self, fill: PutCache) -> Stored | Malformed:
         """Store a fill whose key is that of its value, unless the lease holder refuses it."""
@@ -57,7 +59,7 @@ class CacheService:
             case ItemList(topic=topic) if fill.key == topic_key(topic):
                 index = fill.value.commit_index
             case _:
-                return Malformed("key", "the key and the value of the fill don't fit")
+                return Malformed("key", "the cache entry's key does not match its value")
         self._log_activity(fill)
         return Stored(self._copies.put(fill.key, fill.value, index, fill.session))
 

@@ -258,7 +258,9 @@ class CatalogService:
             case fx.OVERLOADED:
                 return HeldReply(Overloaded())
             case fx.TOO_LARGE:
-                return HeldReply(Malformed("command", "is too large for one entry of the log"))
+                return HeldReply(
+                    Malformed("command", "the command exceeds the log entry size limit")
+                )
             case _:
                 return HeldReply(OutcomeUnknown(request_id))
 
@@ -348,7 +350,7 @@ class CatalogService:
             case QueryTopic():
                 page = self.state.inventory.page(query.topic, query.after, query.limit)
                 if page is None:
-                    return Malformed("after", f"{query.after} is no item of this list")
+                    return Malformed("after", f"item {query.after} is not in this list")
                 views = [view_of(item, applied) for item in page[0]]
                 return ItemList(query.topic, tuple(views), applied, page[1])
             case FindOutcome(request_id=request_id):

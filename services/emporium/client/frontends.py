@@ -57,7 +57,7 @@ class FrontendPool:
         grow to match. `direct` ignores proxy variables and .netrc even for a remote address."""
         given = [frontends] if isinstance(frontends, str) else frontends
         if not given:
-            raise ValueError("frontends: at least one is needed")
+            raise ValueError("frontends must contain at least one address")
         self._frontends = [addresses.base_url(frontend) for frontend in given]
         self._current = first % len(self._frontends)
         self._authorization = f"Bearer {token}" if token else ""

@@ -259,7 +259,7 @@ class Client(FrontendPool):
 
         answer, reason = self._repeat(take, "GET", path)
         if answer is None:
-            raise NoAnswerError(f"no answer to {path} in time; the last try: {reason}")
+            raise NoAnswerError(f"the request to {path} timed out; last attempt: {reason}")
         return answer
 
     # --- an operator's change ---
@@ -299,7 +299,7 @@ class Client(FrontendPool):
             raise NoAnswerError(f"item {item} was not changed: {reason}")
         if answer is None or (is_open and responses.is_invalid(answer)):
             raise NoAnswerError(
-                f"item {item} may or may not have been changed (request id {key}): {reason}"
+                f"item {item} may or may not have been changed (idempotency key {key}): {reason}"
             )
         if answer.status != HTTPStatus.OK:
             raise StoreError(f"item {item} was not changed: {responses.detail_of(answer)}")
@@ -323,7 +323,7 @@ def _item(fields: Mapping[str, Any], *, cached: bool) -> ReadItem:
             cached,
         )
     except (KeyError, TypeError, ValueError) as error:
-        raise StoreError(f"unreadable item {fields}: {error}") from error
+        raise StoreError(f"invalid item in the response {fields}: {error}") from error
 
 
 def _order(fields: Mapping[str, Any]) -> Order:

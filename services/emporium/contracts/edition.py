@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 OPENAPI: Final = "openapi.yaml"
 COURSE: Final = "course"
-"""The dialect that every edition has: its routes as docs/API.md shows them."""
+"""The dialect that every edition has: its routes as docs/EDITIONS.md shows them."""
 
 
 @dataclass(frozen=True, slots=True)

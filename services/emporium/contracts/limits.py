@@ -33,7 +33,7 @@ def text_problem(field: str, value: str) -> Malformed | None:
     if not 0 < len(value) <= TEXT_LIMIT:
         return Malformed(field, f"must have 1 to {TEXT_LIMIT} characters")
     if not is_text(value, TEXT_LIMIT):  # else it could break a line of the activity log
-        return Malformed(field, f"must be {RULE}")
+        return Malformed(field, f"must be a string {RULE}")
     return None
 
 
@@ -70,7 +70,7 @@ def purchase_problem(asked: PurchaseFields, sides: Sequence[str] = SIDES) -> Mal
     if not 0 < asked.quantity <= QUANTITY_LIMIT:
         return Malformed("quantity", f"must be from 1 to {QUANTITY_LIMIT}")
     if asked.side not in sides:
-        return Malformed("side", f"must be {' or '.join(sides)} in this shop")
+        return Malformed("side", f"must be {' or '.join(sides)} in this edition")
     return None
 
 
@@ -80,7 +80,7 @@ def change_problem(change: ChangeItem) -> Malformed | None:
     if problem is not None:
         return problem
     if change.price is None and change.restock is None:
-        return Malformed("price", "a change needs a price, a restock or both")
+        return Malformed("price", "price or restock is required")
     if change.price is not None and not 0 <= change.price <= PRICE_LIMIT:
         return Malformed("price", f"must be from 0 to {PRICE_LIMIT} cents")
     if change.restock is not None and abs(change.restock) > QUANTITY_LIMIT:

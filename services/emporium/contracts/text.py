@@ -18,7 +18,7 @@ NO_TEXT: Final = "\\x00-\\x1f\\x7f-\\x9f\\u2028\\u2029"
 """For the brackets of a regular expression. It lacks the surrogates, which UTF-8 can't carry."""
 PATTERN: Final = f"^[^{NO_TEXT}]*$"
 """For JSON Schema."""
-RULE: Final = "without control characters and line breaks"
+RULE: Final = "without control characters or line breaks"
 _FORBIDDEN: Final = re.compile(f"[{NO_TEXT}\ud800-\udfff]")
 _ESCAPED: Final = re.compile(f"[{NO_TEXT}\ud800-\udfff\u202a-\u202e\u2066-\u2069]")
 _NAMED: Final = {"\n": "\\n", "\t": "\\t", "\r": "\\r"}

@@ -44,17 +44,19 @@ def find_edition(name: str, design: str = "", dialect: str = COURSE) -> Edition:
     module = f"{__name__}.{name}" if name in OURS else name
     if not _NAME.fullmatch(name) or not _is_edition(module):
         known = ", ".join(OURS)
-        raise EditionError(f"there is no edition {name[:40]!r}; this version has: {known}")
+        raise EditionError(f"unknown edition {name[:40]!r}; available editions: {known}")
     try:
         edition: Edition = import_module(module).edition(design)
     except LookupError:
         known = ", ".join(each for each, of in designs().items() if of == name) or "none"
         raise EditionError(
-            f"edition {name} has no design {design[:20]!r}; it has: {known}"
+            f"edition {name} has no preset {design[:20]!r}; available presets: {known}"
         ) from None
     if dialect not in edition.dialects:
         known = ", ".join(edition.dialects)
-        raise EditionError(f"edition {name} has no dialect {dialect[:20]!r}; it has: {known}")
+        raise EditionError(
+            f"edition {name} has no dialect {dialect[:20]!r}; available dialects: {known}"
+        )
     edition.dialect = dialect
     return edition
 

@@ -78,22 +78,22 @@ def parse_config(text: str, name: str = "config") -> tuple[ConfiguredProcess, ..
     for where, line in _lines(text, name):
         process = _process(line, where)
         if any((each.host, each.port) == (process.host, process.port) for each in processes):
-            raise FileError(f"{where}: address: {process.host}:{process.port} is there twice")
+            raise FileError(f"{where}: address: {process.host}:{process.port} is a duplicate")
         processes.append(process)
     if not processes:
-        raise FileError(f"{name}: no type,ip:port line in it")
+        raise FileError(f"{name}: expected at least one line of the form type,ip:port")
     return tuple(processes)
 
 
 def _process(line: str, where: str) -> ConfiguredProcess:
     role, _, address = (part.strip(BLANKS) for part in line.partition(","))
     if role not in ROLES:
-        raise FileError(f"{where}: type: {role[:40]!r} is none of {', '.join(ROLES)}")
+        raise FileError(f"{where}: type: {role[:40]!r} must be one of {', '.join(ROLES)}")
     host, colon, port = address.rpartition(":")
     if not colon or not _is_host(host):
-        raise FileError(f"{where}: address: {address[:60]!r} is no ip:port")
+        raise FileError(f"{where}: address: {address[:60]!r} must have the form ip:port")
     if not re.fullmatch(r"[0-9]{1,5}", port) or not 1 <= int(port) <= _LAST_PORT:
-        raise FileError(f"{where}: port: {port[:20]!r} is no number from 1 to {_LAST_PORT}")
+        raise FileError(f"{where}: port: {port[:20]!r} must be an integer from 1 to {_LAST_PORT}")
     return ConfiguredProcess(role, host.strip("[]"), int(port), where)
 
 

@@ -20,8 +20,8 @@ def text_as_cents(text: str) -> int:
     than LARGEST_CENTS."""
     match = _AMOUNT.fullmatch(text)
     if match is None:
-        raise ValueError(f"{text[:20]!r} is no amount such as 10 or 10.50")
+        raise ValueError(f"{text[:20]!r} is not an amount such as 10 or 10.50")
     cents = int(match.group(1)) * 100 + int((match.group(2) or "").ljust(2, "0"))
     if cents > LARGEST_CENTS:
-        raise ValueError(f"{text} is more than {cents_as_text(LARGEST_CENTS)}")
+        raise ValueError(f"{text} exceeds the maximum amount of {cents_as_text(LARGEST_CENTS)}")
     return cents

@@ -46,7 +46,7 @@ def _initial_items(
     try:
         edition.items = _read_items(settings, edition)
     except ValueError as error:
-        cause = f"the items can't be used: {error}"
+        cause = f"invalid item file: {error}"
         _log.warning(cause)
 
         def fail() -> NoReturn:

@@ -55,7 +55,7 @@ Status = Callable[[], dict[str, object]]
 def build(settings: FrontendSettings, edition: Edition) -> Flask:
     """The running frontend behind its app. Raises SettingsError, FatalError."""
     if settings.cache_mode == "server" and not settings.cache:
-        raise SettingsError("EMPORIUM_CACHE is not set, and the cache mode is server")
+        raise SettingsError("EMPORIUM_CACHE is required when the cache mode is server")
     connections = build_connections(settings)
     view = _view(settings)
     cluster = _cluster(view, connections, _picker(settings, view))
@@ -230,7 +230,7 @@ def _unready(cluster: ClusterClient) -> str:
         return "shutting down"
     for role in GROUPS:
         if cluster.leader(role) is None:
-            return f"no {role} replica leads, as far as is known here"
+            return f"the {role} group has no known leader"
     return ""
 
 

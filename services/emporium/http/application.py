@@ -213,14 +213,14 @@ def _answer_error(error: Exception) -> Response:
     if isinstance(error, HTTPException):
         return _http_problem(error)
     _log.error("a request failed", exc_info=error)
-    return problem(errors.EmporiumError("something here is broken; the log has more"))
+    return problem(errors.EmporiumError("an internal error occurred; see the server log"))
 
 
 def _paths() -> str:
     """The beginnings of all paths: who asks for those of another edition or role sees it."""
     first = {rule.rule.split("/")[1] for rule in current_app.url_map.iter_rules()}
     known = sorted(f"/{each}" for each in first if each and "<" not in each)
-    return f"no such path; there are: {', '.join(known)}"
+    return f"no such path; available paths: {', '.join(known)}"
 
 
 def _http_problem(error: HTTPException) -> Response:

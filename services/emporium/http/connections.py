@@ -96,7 +96,7 @@ class ClientSocket:
         if not self._unsent:
             self.since = now
         elif self.late(now):
-            raise TimeoutError(errno.ETIMEDOUT, "the client doesn't take its answer")
+            raise TimeoutError(errno.ETIMEDOUT, "the client did not read the response in time")
         self._count(len(rest))
         self._unsent.append(rest)
 
@@ -125,7 +125,7 @@ class ClientSocket:
     def _count(cls, more: int) -> None:
         with cls._lock:
             if more > 0 and cls._all + more > UNSENT_BYTES:
-                raise OSError(errno.ENOBUFS, "too much is waiting to be taken")
+                raise OSError(errno.ENOBUFS, "the response buffer is full")
             cls._all += more
 
     def shutdown(self, how: int) -> None:

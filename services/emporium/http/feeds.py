@@ -85,7 +85,9 @@ class Feed:
         Overloaded when there are too many already."""
         with self._lock:
             if len(self._viewers) >= self._most:
-                raise Overloaded(RETRY_AFTER_MS, f"{self._most} viewers are connected already")
+                raise Overloaded(
+                    RETRY_AFTER_MS, f"the limit of {self._most} event streams is reached"
+                )
             missed = 0 if after is None else self._missed(after)
             until = self._clock.now_ms() + LOOKING_MS
             viewer = Viewer(self, self._published - missed, until)

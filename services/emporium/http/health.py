@@ -85,7 +85,9 @@ def page(path: str, health: Health, metrics: Metrics) -> Page:
             body = json.dumps(dict(health.status()), default=str).encode()
             return Page(HTTPStatus.OK, "application/json", body + b"\n")
         case _:
-            return _refusal(HTTPStatus.NOT_FOUND, "there are /healthz /readyz /metrics /status")
+            return _refusal(
+                HTTPStatus.NOT_FOUND, "available paths: /healthz /readyz /metrics /status"
+            )
 
 
 def _refusal(status: HTTPStatus, detail: str) -> Page:
@@ -113,7 +115,9 @@ class _Handler(BaseHTTPRequestHandler):
                 answer = page(self.path, self.server.health, self.server.metrics)
         except Exception:  # noqa: BLE001 logged; a probe must have an answer
             _log.exception("the health port failed", extra=logs.fields(path=self.path))
-            answer = _refusal(HTTPStatus.INTERNAL_SERVER_ERROR, "see the log")
+            answer = _refusal(
+                HTTPStatus.INTERNAL_SERVER_ERROR, "an internal error occurred; see the server log"
+            )
         self._write(answer)
 
     do_HEAD = do_GET  # noqa: N815 (the base's form)
@@ -127,7 +131,7 @@ class _Handler(BaseHTTPRequestHandler):
         )  # else a request without a version gets no head
         if status is HTTPStatus.NOT_IMPLEMENTED:
             methods = "GET, HEAD"
-            refusal = _refusal(HTTPStatus.METHOD_NOT_ALLOWED, f"there are {methods}")
+            refusal = _refusal(HTTPStatus.METHOD_NOT_ALLOWED, f"allowed methods: {methods}")
             self._write(refusal, ("Allow", methods))
         else:
             detail = explain or message or status.description

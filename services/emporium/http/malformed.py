@@ -46,7 +46,7 @@ def parse_head(cfg: Any, client: Any, head: bytes) -> Head:
         status = next((s for kind, s in _STATUS if isinstance(error, kind)), HTTPStatus.BAD_REQUEST)
         raise RequestRefused(status, str(error) or type(error).__name__) from error
     if unreader.take_buffered():
-        raise RequestRefused(HTTPStatus.BAD_REQUEST, "the head ends before its empty line")
+        raise RequestRefused(HTTPStatus.BAD_REQUEST, "unexpected data after the request headers")
     return request
 
 

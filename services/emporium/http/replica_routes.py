@@ -29,9 +29,9 @@ from emporium.ops import errors
 
 MOST_CUTS: Final = 16
 _NAME: Final = re.compile(r"(frontend|cache|catalog|order)-[0-9]{1,4}|\*")
-_NAME_RULE: Final = "must be a name such as catalog-1, or *"
+_NAME_RULE: Final = "must be a process name such as catalog-1, or *"
 _VOTER: Final = re.compile("[0-4]")
-_VOTER_RULE: Final = "must be the id of a replica, from 0 to 4"
+_VOTER_RULE: Final = "must be a replica id from 0 to 4"
 _FAULT_FIELDS: Final = ("to", "loss", "delay_ms", "duplicate", "cut")
 
 
@@ -113,7 +113,7 @@ def blueprint(
         web.parameters()
         digest, _ = replica.ask(ask_digest, timeout_ms)
         if not isinstance(digest, msgspec.Struct):
-            raise errors.NotServing("the replica gave no digest")
+            raise errors.NotServing("the replica did not return its state digest")
         return web.answer(msgspec.structs.asdict(digest), 200, {"Cache-Control": "no-store"})
 
     @routes.get("/v1/faults")
@@ -207,9 +207,9 @@ def _rules(document: dict[str, Any]) -> list[dict[str, Any]]:
     cut = document.get("cut")
     if isinstance(cut, list):
         if len(document) > 1:
-            raise errors.BadRequest("cut", "a list of cuts stands alone")
+            raise errors.BadRequest("cut", "a `cut` list cannot be combined with other fields")
         if not 0 < len(cut) <= MOST_CUTS:
-            raise errors.BadRequest("cut", f"cut needs 1 to {MOST_CUTS} names")
+            raise errors.BadRequest("cut", f"cut must list 1 to {MOST_CUTS} process names")
         return [{"to": web.formed("cut", name, _NAME, _NAME_RULE), "cut": True} for name in cut]
     web.formed("to", document.get("to"), _NAME, _NAME_RULE)
     return [document]

@@ -130,7 +130,7 @@ class RequestBuffer:
         while (end := data.find(b"\n", self._seen)) >= 0:
             self._seen = end + 1
             if end == self._line or data[end - 1] != _CRLF[0]:
-                raise RequestRefused(400, "each line of the head must end with CR LF")
+                raise RequestRefused(400, "the request line and each header must end with CRLF")
             length = end - 1 - self._line
             self._check_line(length)
             if length == 0 and self._lines == 0 and self._line > 0:
@@ -146,13 +146,13 @@ class RequestBuffer:
 
     def _check_line(self, length: int) -> None:
         if self._lines == 0 and length > REQUEST_LINE_BYTES:
-            raise RequestRefused(414, f"the request line has more than {REQUEST_LINE_BYTES} bytes")
+            raise RequestRefused(414, f"the request line exceeds {REQUEST_LINE_BYTES} bytes")
         if self._lines > 0 and length + 2 > HEADER_BYTES:
-            raise RequestRefused(431, f"a header has more than {HEADER_BYTES} bytes")
+            raise RequestRefused(431, f"a header exceeds {HEADER_BYTES} bytes")
         if self._lines > HEADER_FIELDS + 1 or (self._lines > HEADER_FIELDS and length > 0):
-            raise RequestRefused(431, f"there are more than {HEADER_FIELDS} headers")
+            raise RequestRefused(431, f"the request has more than {HEADER_FIELDS} headers")
         if self._seen > HEAD_BYTES:
-            raise RequestRefused(431, f"the head has more than {HEAD_BYTES} bytes")
+            raise RequestRefused(431, f"the request line and headers exceed {HEAD_BYTES} bytes")
 
     def _take_head(self) -> None:
         head = self._parse(bytes(self.data[: self._seen]))
@@ -182,14 +182,12 @@ class RequestBuffer:
             line_end = data.find(b"\n", max(at, self._seen), at + SIZE_LINE_BYTES)
             if line_end < 0:
                 if len(data) - at >= SIZE_LINE_BYTES:
-                    raise RequestRefused(
-                        400, f"a chunk's size has more than {SIZE_LINE_BYTES} bytes"
-                    )
+                    raise RequestRefused(400, f"a chunk size line exceeds {SIZE_LINE_BYTES} bytes")
                 self._seen = len(data)
                 break
             line = _SIZE_LINE.fullmatch(data, at, line_end + 1)
             if line is None:
-                raise RequestRefused(400, "a chunk's size is malformed")
+                raise RequestRefused(400, "a chunk size line is malformed")
             size, start = int(line[1], 16), line_end + 1
             if size == 0:
                 self._trailers, at = True, start
@@ -200,7 +198,7 @@ class RequestBuffer:
             else:
                 self._check_chunk(size, start - at)
                 if data[start + size : start + size + 2] != _CRLF:
-                    raise RequestRefused(400, "a chunk isn't as long as its size says")
+                    raise RequestRefused(400, "a chunk does not match its declared size")
                 self.body += data[start : start + size]
                 self._raw += start + size + 2 - at
                 at = start + size + 2
@@ -213,7 +211,7 @@ class RequestBuffer:
     def _check_chunk(self, size: int, framing: int) -> None:
         most = MOST_FRAMING * self._longest
         if len(self.body) + size > self._longest or self._raw + size + framing > most:
-            raise RequestRefused(413, f"a body has at most {self._longest} bytes")
+            raise RequestRefused(413, f"the body exceeds {self._longest} bytes")
 
     def _read_trailers(self) -> bool:
         """Read the fields after the body: they must be well formed, and are ignored."""
@@ -225,7 +223,7 @@ class RequestBuffer:
         self._seen = len(data)
         if end < 0:
             if len(data) >= TRAILER_BYTES:
-                raise RequestRefused(431, f"the trailers have more than {TRAILER_BYTES} bytes")
+                raise RequestRefused(431, f"the trailers exceed {TRAILER_BYTES} bytes")
             return False
         lines = bytes(data[:end]).split(_CRLF)
         names = [found[1].lower() for line in lines if (found := _TRAILER.fullmatch(line))]
@@ -245,15 +243,15 @@ def _length_of(head: Head, longest_body: int) -> int | None:
     if codings:
         if lengths or len(codings) > 1 or codings[0].lower() != "chunked":
             raise RequestRefused(
-                400, "the body needs one Content-Length or Transfer-Encoding: chunked"
+                400, "the body requires either one Content-Length or Transfer-Encoding: chunked"
             )
         if head.version < (1, 1):
-            raise RequestRefused(400, "HTTP/1.0 has no Transfer-Encoding")
+            raise RequestRefused(400, "HTTP/1.0 does not support Transfer-Encoding")
         return None
     if not lengths:
         return 0
     if len(lengths) > 1 or not _DIGITS.fullmatch(lengths[0]):
-        raise RequestRefused(400, "Content-Length must be one number")
+        raise RequestRefused(400, "Content-Length must be a single non-negative integer")
     if int(lengths[0]) > longest_body:
-        raise RequestRefused(413, f"a body has at most {longest_body} bytes")
+        raise RequestRefused(413, f"the body exceeds {longest_body} bytes")
     return int(lengths[0])

@@ -17,7 +17,7 @@ def given(fields: Mapping[str, object]) -> str:
     """The caller's request id; empty without one. Raises BadRequest, also for two that differ."""
     key, field = request.headers.get(KEY_HEADER), fields.get("request_id")
     if key is not None and field is not None and key != field:
-        raise errors.BadRequest("request_id", f"request_id and {KEY_HEADER} differ")
+        raise errors.BadRequest("request_id", f"request_id and {KEY_HEADER} must be equal")
     if key is not None:
         return web.request_id(KEY_HEADER, key)
     return "" if field is None else web.request_id("request_id", field)

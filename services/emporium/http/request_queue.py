@@ -167,7 +167,7 @@ class Line:
                 self._enqueue(request)
                 raise Queued
         REQUEST_LOAD.refuse(reason)
-        raise Overloaded(detail="all permits are taken")
+        raise Overloaded(detail="too many concurrent requests")
 
     def __exit__(
         self,

@@ -54,7 +54,7 @@ class OneWorkerArbiter(Arbiter):  # type: ignore[misc]
     def manage_workers(self) -> None:
         """Start the worker once; end with it."""
         if self._spawned and not self.WORKERS:
-            raise HaltServer("the worker has ended", FatalError.exit_code)
+            raise HaltServer("the worker exited", FatalError.exit_code)
         super().manage_workers()
         self._spawned = True
 
@@ -158,9 +158,9 @@ def options(found: settings.Settings) -> dict[str, Any]:
 def check(cfg: Any) -> None:
     """Check the settings that must not change (PROTOCOL 5.2). Raises SettingsError."""
     if cfg.workers != 1:
-        raise SettingsError(f"one gunicorn worker is needed, not {cfg.workers}")
+        raise SettingsError(f"gunicorn must run exactly one worker, got {cfg.workers}")
     if cfg.max_requests or cfg.reload or cfg.preload_app:
-        raise SettingsError("max_requests, reload and preload_app of gunicorn must be off")
+        raise SettingsError("gunicorn's max_requests, reload and preload_app must be disabled")
 
 
 def check_files(threads: int) -> None:
@@ -168,12 +168,14 @@ def check_files(threads: int) -> None:
     files = descriptors.raise_limit()
     if files < descriptors.LEAST:
         least = descriptors.LEAST
-        raise SettingsError(f"the limit of open files (ulimit -n) is {files}: {least} are needed")
+        raise SettingsError(
+            f"the open file limit (ulimit -n) is {files}; it must be at least {least}"
+        )
     connections = descriptors.shares().public
     if threads >= connections:
         raise SettingsError(
-            f"EMPORIUM_THREADS is {threads}: the limit of open files (ulimit -n) of {files}"
-            f" leaves {connections} connections, and more than threads are needed"
+            f"EMPORIUM_THREADS is {threads}; it must be below the {connections} connections that"
+            f" the open file limit (ulimit -n) of {files} allows"
         )
 
 

@@ -42,7 +42,7 @@ JSON: Final = "application/json"
 CHANGES: Final = "emporium.changes"
 """Marks a GET that changes something."""
 _ID_FORM: Final = re.compile(r"[A-Za-z0-9._:-]{16,128}")
-ID_RULE: Final = "needs 16 to 128 characters out of A-Z a-z 0-9 . _ : -"
+ID_RULE: Final = "must be 16 to 128 characters from A-Z a-z 0-9 . _ : -"
 
 
 class Counted(Protocol):
@@ -107,7 +107,9 @@ def allow_purchase(limits: Limits, request_id: str) -> None:
     wait_ms = limits.purchases.charge(request.remote_addr or "", request_id)
     if wait_ms:
         most = limits.purchases.per_minute
-        raise errors.TooMany(math.ceil(wait_ms), f"one client may ask for {most} a minute")
+        raise errors.TooMany(
+            math.ceil(wait_ms), f"the rate limit is {most} purchases per minute per client"
+        )
 
 
 def answer(
@@ -138,16 +140,16 @@ def form_fields(query: bytes, *known: str) -> dict[str, str]:
     if not query:
         return {}
     if len(query) > LONGEST_QUERY:
-        raise errors.TooLarge(f"the query has more than {LONGEST_QUERY} bytes")
+        raise errors.TooLarge(f"the query string exceeds {LONGEST_QUERY} bytes")
     pairs = _pairs(query)
     found = dict(pairs)
     for name in found:
         if name not in known:
-            allowed = ", ".join(known) or "none here"
-            raise errors.BadRequest(name[:64], f"no such parameter; there are: {allowed}")
+            allowed = ", ".join(known) or "none"
+            raise errors.BadRequest(name[:64], f"unknown parameter; allowed parameters: {allowed}")
     if len(found) != len(pairs):
         twice = next(n for n in found if sum(name == n for name, _ in pairs) > 1)
-        raise errors.BadRequest(twice, f"{twice} is there more than once")
+        raise errors.BadRequest(twice, f"duplicate parameter {twice}")
     return found
 
 
@@ -162,7 +164,9 @@ def _pairs(query: bytes) -> tuple[tuple[str, str], ...]:
             max_num_fields=MOST_PARAMETERS,
         )
     except ValueError:
-        raise errors.BadRequest("query", "the query isn't name=value&... in UTF-8") from None
+        raise errors.BadRequest(
+            "query", f"the query string must be at most {MOST_PARAMETERS} name=value pairs in UTF-8"
+        ) from None
     return tuple(pairs)
 
 
@@ -176,7 +180,7 @@ def path_after(prefix: str, field: str, decoded: str) -> str:
         request.environ["PATH_INFO"].encode("latin-1").decode()
         rest = urllib.parse.unquote_plus(rest, errors="strict")
     except UnicodeError:
-        raise errors.BadRequest(field, f"{field} isn't UTF-8") from None
+        raise errors.BadRequest(field, f"{field} is not valid UTF-8") from None
     return rest if found else decoded.replace("+", " ")
 
 
@@ -189,7 +193,7 @@ def json_body(*known: str) -> dict[str, Any]:
 def body(*kinds: str) -> bytes:
     """The body, whose type is one of `kinds`. Raises the errors for 413 and 415."""
     if request.mimetype not in kinds:
-        raise UnsupportedMediaType(f"the body must be {' or '.join(filter(None, kinds))}")
+        raise UnsupportedMediaType(f"Content-Type must be {' or '.join(filter(None, kinds))}")
     if request.headers.get("Content-Encoding", "identity").lower() != "identity":
         raise UnsupportedMediaType("the body must not be compressed")
     return _body()
@@ -203,13 +207,13 @@ def json_fields(content: bytes, *known: str) -> dict[str, Any]:
         document = json.loads(text, object_pairs_hook=_object, parse_constant=_no_constant)
     except (ValueError, RecursionError) as error:
         if isinstance(error, _Repeated):
-            raise errors.BadRequest(str(error), f"{error} is there more than once") from None
-        raise errors.BadRequest("body", "the body isn't valid JSON") from None
+            raise errors.BadRequest(str(error), f"duplicate field {error}") from None
+        raise errors.BadRequest("body", "the body is not valid JSON") from None
     if not isinstance(document, dict):
         raise errors.BadRequest("body", "the body must be a JSON object")
     for name in document:
         if name not in known:
-            raise errors.BadRequest(name[:64], f"no such field; there are: {', '.join(known)}")
+            raise errors.BadRequest(name[:64], f"unknown field; allowed fields: {', '.join(known)}")
     return document
 
 
@@ -221,7 +225,7 @@ def _body() -> bytes:
         return request.get_data(cache=False)
     body: bytes = request.environ["wsgi.input"].read(limit + 1)
     if len(body) > limit:
-        raise RequestEntityTooLarge(f"a body has at most {limit} bytes")
+        raise RequestEntityTooLarge(f"the body exceeds {limit} bytes")
     return body
 
 
@@ -236,7 +240,7 @@ def refuse_head() -> None:
 def refuse_foreign_pages() -> None:
     """Raises Forbidden for a request that another site's page has sent."""
     if header := cross_site.foreign_page(request.environ):
-        raise errors.Forbidden(f"{header} says that another site's page sends this")
+        raise errors.Forbidden(f"cross-site writes are not allowed (see the {header} header)")
 
 
 def changes_something() -> None:
@@ -256,7 +260,7 @@ def has_body() -> bool:
 def no_body() -> None:
     """Raises BadRequest when the request has a body."""
     if has_body():
-        raise errors.BadRequest("body", "this route takes no body")
+        raise errors.BadRequest("body", "this route does not accept a body")
 
 
 class _Repeated(ValueError):
@@ -272,7 +276,7 @@ def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
 
 
 def _no_constant(name: str) -> None:
-    raise ValueError(f"{name} is no JSON")
+    raise ValueError(f"{name} is not valid JSON")
 
 
 # --- fields ---
@@ -282,7 +286,7 @@ def whole_number(field: str, text: str, low: int, high: int) -> int:
     """The number in `text`: digits, with a minus sign where `low` allows it. Raises BadRequest."""
     if re.fullmatch(r"-?[0-9]{1,16}", text) and low <= int(text) <= high:
         return int(text)
-    raise errors.BadRequest(field, f"{field} must be a whole number from {low} to {high}")
+    raise errors.BadRequest(field, f"{field} must be an integer from {low} to {high}")
 
 
 def json_number(field: str, value: object, low: int, high: int) -> int:
@@ -290,14 +294,14 @@ def json_number(field: str, value: object, low: int, high: int) -> int:
     number = value if isinstance(value, int | float) and not isinstance(value, bool) else None
     if number is not None and low <= number <= high and number == int(number):
         return int(number)
-    raise errors.BadRequest(field, f"{field} must be a whole number from {low} to {high}")
+    raise errors.BadRequest(field, f"{field} must be an integer from {low} to {high}")
 
 
 def words(field: str, value: object, longest: int) -> str:
     """1 to `longest` characters of text. Raises BadRequest."""
     if isinstance(value, str) and is_text(value, longest):
         return value
-    raise errors.BadRequest(field, f"{field} needs 1 to {longest} characters, {RULE}")
+    raise errors.BadRequest(field, f"{field} must be 1 to {longest} characters, {RULE}")
 
 
 def formed(field: str, value: object, form: re.Pattern[str], rule: str) -> str:
@@ -335,4 +339,4 @@ def is_operator(limits: Limits) -> bool:
 def require_operator(limits: Limits) -> None:
     """Raises Unauthorized for a caller who is no operator."""
     if not is_operator(limits):
-        raise errors.Unauthorized("this route needs an operator's bearer token")
+        raise errors.Unauthorized("this route requires the operator token as a bearer token")

@@ -112,7 +112,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
         try:
             return RequestThreads(self.cfg.threads, self._work)
         except RuntimeError as error:
-            leave_at_once(f"{self.cfg.threads} threads are needed: {error}", FatalError.exit_code)
+            leave_at_once(f"cannot start {self.cfg.threads} threads: {error}", FatalError.exit_code)
 
     # --- the graceful shutdown ---
 
@@ -258,7 +258,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
         line = self._lines.get(conn.request_line)  # a retry before its end would be refused, too
         how = {"close": close, "retry_after_ms": line.wait_ms if line is not None else 0.0}
         status = HTTPStatus.SERVICE_UNAVAILABLE
-        self._write_problem(conn, status, "too many requests wait", **how)
+        self._write_problem(conn, status, "the request queue is full", **how)
         conn.buffered.next()
         self._answered(conn, keep=not close)
 
@@ -283,7 +283,9 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
         REQUEST_LOAD.begun()
         if SYSTEM.now_ms() - conn.handed_over > self._patience_ms:
             REQUEST_LOAD.refuse("no-thread")
-            self._write_problem(conn, HTTPStatus.SERVICE_UNAVAILABLE, "no thread was free in time")
+            self._write_problem(
+                conn, HTTPStatus.SERVICE_UNAVAILABLE, "the request timed out in the queue"
+            )
             return False
         request = conn.buffered.head
         request.body = io.BytesIO(conn.buffered.body)

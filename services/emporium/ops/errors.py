@@ -65,7 +65,7 @@ class SettingsError(EmporiumError):
     """A setting is missing, unknown or out of bounds; the text names it and what is allowed."""
 
     slug = "settings"
-    title = "A setting can't be used"
+    title = "Invalid setting"
     definite = True
 
 
@@ -77,7 +77,7 @@ class RequestError(EmporiumError):
 
     status = 400
     slug = "bad-request"
-    title = "The request can't be done"
+    title = "Request rejected"
     definite = True
     request_id = ""
 
@@ -94,7 +94,7 @@ class RequestError(EmporiumError):
 class BadRequest(RequestError):
     """The request is malformed; `field` names the wrong part."""
 
-    title = "The request is malformed"
+    title = "Invalid request"
 
     def __init__(self, field: str, detail: str = "") -> None:
         """Name the field, then say what is wrong with it."""
@@ -111,7 +111,7 @@ class Unauthorized(RequestError):
 
     status = 401
     slug = "unauthorized"
-    title = "An operator's token is needed"
+    title = "Operator token required"
 
 
 class Forbidden(RequestError):
@@ -119,7 +119,7 @@ class Forbidden(RequestError):
 
     status = 403
     slug = "forbidden"
-    title = "Not allowed"
+    title = "Forbidden"
 
 
 class NotFound(RequestError):
@@ -143,7 +143,7 @@ class VotersBusy(RequestError):
 
     status = 409
     slug = "voters-busy"
-    title = "The voters can't be changed yet"
+    title = "Membership change not possible yet"
 
 
 class TooLarge(RequestError):
@@ -151,7 +151,7 @@ class TooLarge(RequestError):
 
     status = 413
     slug = "too-large"
-    title = "The request is too large"
+    title = "Request too large"
 
 
 class Misdirected(RequestError):
@@ -159,7 +159,7 @@ class Misdirected(RequestError):
 
     status = 421
     slug = "misdirected"
-    title = "Another replica leads"
+    title = "Not the leader"
 
     def __init__(self, hint: int = -1, epoch: int = 0, detail: str = "") -> None:
         """Keep the id of the replica that leads (-1: not known) and its epoch."""
@@ -177,7 +177,7 @@ class Conflict(RequestError):
 
     status = 422
     slug = "conflict"
-    title = "The request id was used for another purchase"
+    title = "Idempotency key already used for a different request"
 
 
 class FaultRefused(RequestError):
@@ -185,7 +185,7 @@ class FaultRefused(RequestError):
 
     status = 409
     slug = "fault-refused"
-    title = "This can't be done here"
+    title = "Action not available"
 
 
 class SwitchoverRefused(RequestError):
@@ -193,7 +193,7 @@ class SwitchoverRefused(RequestError):
 
     status = 409
     slug = "switchover-refused"
-    title = "This replica doesn't lead"
+    title = "Switchover failed"
 
 
 class NoMajority(RequestError):
@@ -201,7 +201,7 @@ class NoMajority(RequestError):
 
     status = 422
     slug = "no-majority"
-    title = "No majority of the voters would be alive"
+    title = "Membership change would lose the majority"
 
 
 class TooMany(RequestError):
@@ -225,7 +225,7 @@ class ServiceError(EmporiumError):
 
     status = 503
     slug = "not-serving"
-    title = "Not available now"
+    title = "Service unavailable"
     retry_after_ms: int = failures.RETRY_AFTER_MS
 
 
@@ -252,7 +252,7 @@ class OutcomeUnknown(ServiceError):
     """The request may or may not have been done: repeat it under the same `request_id`."""
 
     slug = "outcome-unknown"
-    title = "The outcome isn't known"
+    title = "Outcome unknown"
 
     def __init__(self, request_id: str, detail: str = "") -> None:
         """Keep the request id, the one way to find the outcome."""
@@ -272,14 +272,14 @@ class TimedOut(CallError):
     """No answer within the deadline."""
 
     slug = "timed-out"
-    title = "No answer in time"
+    title = "Request timed out"
 
 
 class Unreachable(CallError):
     """No stream to the replica, or the stream broke. Definite when nothing was `sent`."""
 
     slug = "unreachable"
-    title = "A replica can't be reached"
+    title = "Replica unreachable"
 
     def __init__(self, detail: str = "", *, sent: bool = True) -> None:
         """`sent` is False only when not one byte of the call can have left."""
@@ -291,7 +291,7 @@ class Abandoned(CallError):
     """Given up in flight, because there is a newer leader to ask or the process stops."""
 
     slug = "abandoned"
-    title = "Given up in flight"
+    title = "Request abandoned"
 
 
 # --- fatal errors ---
@@ -302,7 +302,7 @@ class FatalError(EmporiumError):
     (PROTOCOL 5.3)."""
 
     slug = "fatal"
-    title = "The process must stop"
+    title = "Fatal error"
     exit_code: ClassVar[int] = 3  # gunicorn's WORKER_BOOT_ERROR, which halts its master too
 
 
@@ -310,28 +310,28 @@ class DataFolderInUse(FatalError):
     """Another process holds the lock of the data folder (PROTOCOL 5.4)."""
 
     slug = "data-folder-in-use"
-    title = "The data folder is in use"
+    title = "Data directory in use"
 
 
 class JournalError(FatalError):
     """A write or an fsync failed: what is on the disk isn't known (PROTOCOL 1.7)."""
 
     slug = "journal"
-    title = "The journal can't be written"
+    title = "Journal write failed"
 
 
 class DiskFull(JournalError):
     """No space left; the journal is intact and the replica comes back as a voter."""
 
     slug = "disk-full"
-    title = "The disk is full"
+    title = "Disk full"
 
 
 class Corrupt(JournalError):
     """A record, a checksum or the chain is broken, or the format is newer than this version."""
 
     slug = "corrupt"
-    title = "The journal is broken"
+    title = "Journal corrupt"
 
 
 def of_failure(answer: object) -> EmporiumError | None:

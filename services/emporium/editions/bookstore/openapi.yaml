@@ -4,19 +4,19 @@ paths:
   /search:
     get:
       operationId: search
-      summary: Search
+      summary: List the books of a topic
       parameters: [{$ref: "#/components/parameters/SearchTopic"}]
       responses: {"200": {$ref: "#/components/responses/Books"}}
   /search/{topic}:
     get:
       operationId: searchPath
-      summary: Search
+      summary: List the books of a topic
       parameters: [{$ref: "#/components/parameters/TopicInPath"}]
       responses: {"200": {$ref: "#/components/responses/Books"}}
   /lookup:
     get:
       operationId: lookUp
-      summary: One book
+      summary: Get a book
       parameters: [{$ref: "#/components/parameters/ItemNumber"}]
       responses:
         "200": {$ref: "#/components/responses/Book"}
@@ -24,7 +24,7 @@ paths:
   /lookup/{number}:
     get:
       operationId: lookUpPath
-      summary: One book
+      summary: Get a book
       parameters: [{$ref: "#/components/parameters/BookNumber"}]
       responses:
         "200": {$ref: "#/components/responses/Book"}
@@ -34,8 +34,8 @@ paths:
       operationId: buy
       summary: Buy one book
       description: &repeated >-
-        Proxies, browsers and HTTP libraries repeat a GET whose response was lost. Without an
-        Idempotency-Key or request_id, each repetition buys another book. Send a key, or use
+        Proxies, browsers and HTTP libraries retry a GET whose response was lost. Without an
+        Idempotency-Key or request_id, each retry buys another book. Send a key, or use
         POST /v1/orders.
       parameters:
         - $ref: "#/components/parameters/ItemNumber"
@@ -63,38 +63,38 @@ components:
       in: query
       required: true
       schema: {$ref: "#/components/schemas/TopicName"}
-      description: Exactly this topic
+      description: The topic, matched exactly
     TopicInPath:
       name: topic
       in: path
       required: true
       schema: {$ref: "#/components/schemas/TopicName"}
-      description: Exactly this topic; + is a space
+      description: The topic, matched exactly; + stands for a space
     ItemNumber:
       name: item_number
       in: query
       required: true
       schema: {$ref: "#/components/schemas/ItemId"}
-      description: A book's number
+      description: The book's item number
     BookNumber:
       name: number
       in: path
       required: true
       schema: {$ref: "#/components/schemas/ItemId"}
-      description: A book's number
+      description: The book's item number
   responses:
     Books:
-      description: Books of the topic
+      description: The books of the topic
       headers: {Link: {$ref: "#/components/headers/Link"}}
       content: {application/json: {schema: {$ref: "#/components/schemas/BookList"}}}
     Book:
       description: The book
       content: {application/json: {schema: {$ref: "#/components/schemas/BookFound"}}}
     Bought:
-      description: Success or Failed
+      description: Success, or Failed if the book is sold out or does not exist
       content: {application/json: {schema: {$ref: "#/components/schemas/BookBought"}}}
     MaybeBought:
-      description: Unknown, with the request id to ask with
+      description: The store is unavailable, or the outcome is unknown; retry with the returned request_id
       headers: {Retry-After: {$ref: "#/components/headers/Retry-After"}}
       content:
         application/json: {schema: {$ref: "#/components/schemas/BookBought"}}

@@ -100,7 +100,7 @@ def _looked_up(answer: object) -> Response:
         case CacheMiss(session=session):
             return web.answer({"result": None, "session": session}, 200, NO_STORE)
         case _:
-            raise errors.NotServing("the cache gave no answer")
+            raise errors.NotServing("unexpected response from the cache")
 
 
 def _stored(answer: object) -> Response:
@@ -125,9 +125,11 @@ def _book(item: str, res: object, index: int) -> ItemView:
     """A book in the form of `lookup`. Raises BadRequest."""
     names = {"item_number", "cost", "stock", "title", "type"}
     if not isinstance(res, dict) or set(res) != names:
-        raise errors.BadRequest("res", f"res must have exactly {', '.join(sorted(names))}")
+        raise errors.BadRequest(
+            "res", f"res must have exactly these fields: {', '.join(sorted(names))}"
+        )
     if res["item_number"] != item:
-        raise errors.BadRequest("res", "res must be the book with this item_number")
+        raise errors.BadRequest("res", "res.item_number must equal item_number")
     try:
         price = text_as_cents(str(res["cost"]))
     except ValueError as error:
@@ -151,5 +153,5 @@ def _books(topic: str, res: object, index: int) -> tuple[ItemView, ...]:
         for each in res
     )
     if any(book.topic != topic for book in books):
-        raise errors.BadRequest("res", "every book in res must have this topic as its type")
+        raise errors.BadRequest("res", "the type of every book in res must equal topic")
     return books

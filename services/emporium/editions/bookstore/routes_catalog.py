@@ -55,7 +55,7 @@ def _add_queries(routes: Blueprint, dependencies: ReplicaDependencies) -> None:
         wanted = QueryTopic(topic, "linearizable", after)
         found, timings = dependencies.replica.ask(wanted, dependencies.timeout_ms)
         if not isinstance(found, ItemList):
-            raise errors.NotServing("the replica gave no list")
+            raise errors.NotServing("unexpected response from the catalog replica")
         headers = replica_routes.timing_headers(timings)
         headers |= web.link_to_rest("/query_by_topic", topic=topic, after=found.next)
         return web.answer({"result": titles(found.items)}, 200, headers)
@@ -70,7 +70,7 @@ def _add_queries(routes: Blueprint, dependencies: ReplicaDependencies) -> None:
         if isinstance(found, ItemMissing):
             raise errors.NotFound(f"there is no book {item}")
         if not isinstance(found, ItemFound):
-            raise errors.NotServing("the replica gave no book")
+            raise errors.NotServing("unexpected response from the catalog replica")
         headers = replica_routes.timing_headers(timings)
         return web.answer({"result": book(found.view)}, 200, headers)
 
@@ -123,10 +123,9 @@ def _change(given: dict[str, object]) -> ChangeItem:
         if not _STOCK.fullmatch(stock) or abs(int(stock)) > QUANTITY_LIMIT:
             raise errors.BadRequest(
                 "stock",
-                f"stock must be na, or pieces to add (or, negative, take away), at"
-                f" most {QUANTITY_LIMIT}",
+                f"stock must be na or an integer from -{QUANTITY_LIMIT} to {QUANTITY_LIMIT}",
             )
         restock = int(stock)
     if price is None and restock is None:
-        raise errors.BadRequest("cost", "an update needs a cost, a stock or both")
+        raise errors.BadRequest("cost", "cost or stock is required")
     return ChangeItem(item, price, restock, request_ids.given(given) or new_request_id())

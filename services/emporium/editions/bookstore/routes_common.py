@@ -15,7 +15,7 @@ from emporium.http import documents, request_ids, web
 from emporium.http.web import KEY_HEADER
 
 SUCCESS, FAILED, UNKNOWN = "Success", "Failed", "Unknown"
-_ITEM_RULE: Final = "must be a book's number"
+_ITEM_RULE: Final = "must be a book's item number, such as 1"
 
 
 def book(view: ItemView) -> dict[str, object]:

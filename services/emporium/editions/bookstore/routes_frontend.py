@@ -104,5 +104,5 @@ def _wanted(name: str, *known: str) -> tuple[str, dict[str, str]]:
     """The parameter that a route can't do without, and all of them. Raises BadRequest."""
     query = web.parameters(*known)
     if name not in query:
-        raise errors.BadRequest(name, f"{name} is missing")
+        raise errors.BadRequest(name, f"{name} is required")
     return query[name], query

@@ -81,7 +81,7 @@ def checked_choices(chosen: Mapping[str, object]) -> dict[str, str]:
         if field is None:
             raise ValueError(f"unknown field {name!r}; the fields are {', '.join(FIELDS)}")
         if not isinstance(column, str) or not column.strip():
-            raise ValueError(f"{name} needs the name of a column, got {column!r}")
+            raise ValueError(f"{name} must be a column name, got {column!r}")
         result[field] = column
     return result
 
@@ -120,7 +120,9 @@ def positions(
         others = {index for index, name in enumerate(rest) if _PRICE_WORDS.search(name.lower())}
         _one(header, "price", sorted({found["price"], *others}))
     if re.search(r"(?i)(?<![a-z])(cents|pence)\b|¢", header[found["price"]]):
-        raise ValueError(f"{header[found['price']]}: prices must be in whole units, such as 10.50")
+        raise ValueError(
+            f"{header[found['price']]}: prices must be amounts such as 10.50, not cents"
+        )
     return {field: found[field] for field in FIELDS if field in found}
 
 

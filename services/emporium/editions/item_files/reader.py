@@ -44,7 +44,7 @@ def parse(text: str, name: str, options: ReadOptions) -> ItemFile:
         raise FileError(f"{name}:{error}") from None
     if not report.items:
         causes = f" (skipped: {', '.join(report.skipped)})" if report.skipped else ""
-        raise FileError(f"{name}: no item in it{causes}")
+        raise FileError(f"{name}: no items found{causes}")
     if options.stock is not None:
         report.columns.pop("stock", None)
     return report
@@ -59,7 +59,9 @@ def _drafts(lines: list[str], options: ReadOptions, report: ItemFile) -> Iterato
     for start in starts:
         if init_lines.START.match(lines[start]):
             if options.columns:
-                raise CellError(FileCell("", start + 1, ""), "init lines have no columns to choose")
+                raise CellError(
+                    FileCell("", start + 1, ""), "--column does not apply to init lines"
+                )
             return init_lines.drafts(lines, start, report)
         for separator in SEPARATORS:
             try:
@@ -110,7 +112,7 @@ def _validated(
                 " underscores, starting with a letter or digit",
             )
         if (first := first_lines.setdefault(item.text, item.line)) != item.line:
-            raise CellError(item, f"{item.text} is there twice (also on line {first})")
+            raise CellError(item, f"duplicate id {item.text} (also on line {first})")
         quantity = options.stock
         if quantity is None and not stock.text.strip():
             report.warnings[_NO_STOCK].append(stock.line)
@@ -127,5 +129,5 @@ def _validated(
 
 def _text(cell: FileCell, longest: int) -> str:
     if not is_text(cell.text, longest):
-        raise CellError(cell, f"needs 1 to {longest} characters, {RULE}")
+        raise CellError(cell, f"must be 1 to {longest} characters, {RULE}")
     return cell.text

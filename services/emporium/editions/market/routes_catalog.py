@@ -46,7 +46,7 @@ def blueprint(dependencies: ReplicaDependencies, forms: Dialect) -> Blueprint:
             return reply((200, forms.item(found.view, found.traded)), headers)
         if isinstance(found, ItemMissing):
             return reply(forms.missing[ITEM], headers)
-        raise errors.NotServing("the replica gave no item")
+        raise errors.NotServing("unexpected response from the catalog replica")
 
     @routes.post("/restock")
     def restock() -> Response:

@@ -1,4 +1,4 @@
-"""The routes of stocks and toys at a frontend (docs/API.md). Reads are linearizable."""
+"""The routes of stocks and toys at a frontend (docs/EDITIONS.md). Reads are linearizable."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def blueprint(dependencies: FrontendDependencies, forms: Dialect) -> Blueprint:
             if row["role"] == GROUP and row["leading"]:
                 port = str(row["address"]).rpartition(":")[2]
                 return reply((200, forms.leader(int(str(row["id"])), port)))
-        raise errors.NotServing("no order replica leads, as far as is known here")
+        raise errors.NotServing("the order group has no known leader")
 
     return routes
 
@@ -44,7 +44,7 @@ def _add_items(routes: Blueprint, dependencies: FrontendDependencies, forms: Dia
     def encoded(value: ItemFound | ItemList) -> bytes:
         if isinstance(value, ItemFound):
             return documents.encode(forms.item(value.view, value.traded))
-        raise errors.NotServing("the catalog gave a list")
+        raise errors.NotServing("unexpected response from the catalog replica")
 
     @routes.get(f"/{forms.word}s")
     def get_item_by_parameter() -> Response:

@@ -58,7 +58,7 @@ def _add_health(routes: Blueprint, dependencies: ReplicaDependencies, forms: Dia
         web.parameters()
         status = dependencies.replica.status()
         if not status.get("serving"):
-            raise errors.NotServing("this replica doesn't serve now")
+            raise errors.NotServing("this replica is not serving requests")
         return int(status["replica"])
 
     @routes.get("/health_check")
@@ -76,7 +76,7 @@ def _add_orders(routes: Blueprint, dependencies: ReplicaDependencies, forms: Dia
         wanted = OrdersSince(number, LINEARIZABLE)
         page, _ = dependencies.replica.ask(wanted, dependencies.timeout_ms)
         if not isinstance(page, OrderPage):
-            raise errors.NotServing("the replica gave no orders")
+            raise errors.NotServing("unexpected response from the order replica")
         return page
 
     @routes.get("/latest_order_no")

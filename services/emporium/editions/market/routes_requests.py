@@ -48,7 +48,7 @@ def body_fields(*known: str) -> Mapping[str, Any]:
         except errors.BadRequest as error:
             if error.field != "query":
                 raise
-            text = "the body is neither a JSON object nor a form"
+            text = "the body must be a JSON object or a form"
             raise errors.BadRequest("body", text) from None
     return web.json_fields(content, *known)
 
@@ -58,7 +58,7 @@ def one_of(given: Mapping[str, Any], names: tuple[str, ...]) -> tuple[str, Any]:
     BadRequest for two that differ."""
     found = [name for name in names if name in given]
     if len({str(given[name]) for name in found}) > 1:
-        raise errors.BadRequest(found[1], f"{' and '.join(found)} differ")
+        raise errors.BadRequest(found[1], f"{' and '.join(found)} must be equal")
     return (found[0], given[found[0]]) if found else (names[0], None)
 
 
@@ -66,7 +66,7 @@ def item_name(given: Mapping[str, Any], usual: str) -> str:
     """The name of an item. Raises BadRequest; where there is none, for the `usual` field."""
     field, value = one_of(given, NAMES)
     if value is None:
-        raise errors.BadRequest(usual, f"{usual} is missing")
+        raise errors.BadRequest(usual, f"{usual} is required")
     return web.words(field, value, TEXT_LIMIT)
 
 
@@ -79,7 +79,7 @@ def positive_integer(given: Mapping[str, Any], field: str, limit: int) -> int:
     """A required field from 1 to `limit`, as a number or a string. Raises BadRequest."""
     value = given.get(field)
     if value is None:
-        raise errors.BadRequest(field, f"{field} is missing")
+        raise errors.BadRequest(field, f"{field} is required")
     read = web.whole_number if isinstance(value, str) else web.json_number
     return read(field, value, 1, limit)
 
@@ -89,9 +89,9 @@ def order_number(given: Mapping[str, Any]) -> int:
     BadRequest."""
     field, value = one_of(given, NUMBERS)
     if not value:
-        raise errors.BadRequest(field, f"{field} is missing")
+        raise errors.BadRequest(field, f"{field} is required")
     if not _WHOLE_NUMBER.fullmatch(value):
-        raise errors.BadRequest(field, f"{field} must be a whole number")
+        raise errors.BadRequest(field, f"{field} must be an integer")
     return min(int(value[:LONGEST_NUMBER]), LAST_NUMBER)
 
 
@@ -102,7 +102,7 @@ def purchase_of(forms: Dialect, limits: web.Limits, in_path: str | None = None) 
     given = body_fields(*NAMES, *TYPES, "quantity")
     item = item_name(given, forms.body_field)
     if in_path not in (None, item):
-        raise errors.BadRequest("name", "the path and the body name different items")
+        raise errors.BadRequest("name", "the path and the body must name the same item")
     field, side = one_of(given, TYPES)
     side = BUY if side is None else web.choice(field, str(side).lower(), forms.sides)
     quantity = quantity_of(given)
@@ -145,7 +145,7 @@ def order_found(forms: Dialect, limits: web.Limits, answer: object, shown: str) 
         case OrderFound() | OrderMissing():
             return reply(forms.missing[ORDER])
         case _:
-            raise errors.NotServing("the order replica gave no answer")
+            raise errors.NotServing("unexpected response from the order replica")
 
 
 def key_header(purchase: Purchase) -> dict[str, str]:
@@ -159,6 +159,5 @@ def add_messages(routes: Blueprint) -> None:
     @routes.route(f"/<any({MESSAGES}):message>", methods=["GET", "POST"])
     def explain(message: str) -> Response:
         raise errors.NotFound(
-            f"{message} is a message between replicas, not a route;"
-            " docs/PROTOCOLS.md, 'The course designs' messages', has what stands for it"
+            f"{message} is an internal message between replicas, not a route; see docs/PRESETS.md"
         )

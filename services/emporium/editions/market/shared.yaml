@@ -4,7 +4,7 @@ paths:
   /orders:
     get: &order
       operationId: getOrderByParameter
-      summary: One order
+      summary: Get an order
       parameters:
         - $ref: "#/components/parameters/OrderNumber"
         - $ref: "#/components/parameters/OrderNo"
@@ -16,7 +16,7 @@ paths:
         "503": &busy {$ref: "#/components/responses/RefusedForNow"}
     post: &place
       operationId: placeOrderByName
-      summary: Trade an item, exactly once per request id
+      summary: Trade an item, exactly once per idempotency key
       parameters:
         - $ref: "#/components/parameters/MaybeRequestId"
         - $ref: "#/components/parameters/MaybeIdempotencyKey"
@@ -38,7 +38,7 @@ paths:
   /orders/{number_or_name}:
     get:
       operationId: getOrderByPath
-      summary: One order
+      summary: Get an order
       parameters:
         - $ref: "#/components/parameters/NumberOrName"
         - $ref: "#/components/parameters/OwnRequestId"
@@ -46,7 +46,7 @@ paths:
       responses: *found
     post:
       operationId: placeOrderByPath
-      summary: Trade the item that the path names; the body names the same
+      summary: Trade the item in the path, which must match the body
       parameters:
         - $ref: "#/components/parameters/NumberOrName"
         - $ref: "#/components/parameters/MaybeRequestId"
@@ -56,14 +56,14 @@ paths:
   /leader:
     get:
       operationId: showLeader
-      summary: The id of the order replica that leads
+      summary: Get the id of the order group's leader
       responses:
         "200": {$ref: "#/components/responses/LeaderShown"}
         "503": *busy
   /rm:
     get: &drop
       operationId: dropCopy
-      summary: Drop the copies of an item (operator)
+      summary: Invalidate an item's cache entries (operator)
       security: [{operator: []}]
       parameters: &names
         - $ref: "#/components/parameters/ItemName"
@@ -76,7 +76,7 @@ paths:
   /invalidate:
     post:
       operationId: invalidate
-      summary: Drop the copies of an item (operator)
+      summary: Invalidate an item's cache entries (operator)
       security: [{operator: []}]
       requestBody:
         required: true
@@ -87,14 +87,14 @@ paths:
   /invalidate/{name}:
     post:
       operationId: invalidateByPath
-      summary: Drop the copies of an item (operator)
+      summary: Invalidate an item's cache entries (operator)
       security: [{operator: []}]
       parameters: &name [{$ref: "#/components/parameters/NameInPath"}]
       responses: *dropped
   /ITEMS:
     get:
       operationId: getItemByParameter
-      summary: One item
+      summary: Get an item
       parameters: *names
       responses: &item
         "200": {$ref: "#/components/responses/ItemShown"}
@@ -103,7 +103,7 @@ paths:
   /ITEMS/{name}:
     get:
       operationId: getItemByName
-      summary: One item
+      summary: Get an item
       parameters: *name
       responses: *item
 components:
@@ -112,39 +112,39 @@ components:
       name: name
       in: query
       schema: {type: string, minLength: 1, maxLength: 128}
-      description: An item's name
-    StockName: {<<: *named, name: stock_name, description: The same as name}
+      description: The item name
+    StockName: {<<: *named, name: stock_name, description: An alias of name}
     NameInPath: {<<: *named, in: path, required: true}
     NumberOrName:
       name: number_or_name
       in: path
       required: true
       schema: {type: string}
-      description: "GET: an order's number; POST: an item's name"
+      description: "The order number for GET, or the item name for POST"
     OrderNumber: &numbered
       name: order_number
       in: query
       schema: {type: integer}
-      description: An order's number
-    OrderNo: {<<: *numbered, name: order_no, description: The same as order_number}
+      description: The order number
+    OrderNo: {<<: *numbered, name: order_no, description: An alias of order_number}
   responses:
     ItemShown:
       description: The item
       content: {application/json: {schema: {$ref: "#/components/schemas/ItemShown"}}}
     OrderPlaced:
-      description: The order's number
+      description: The order number
       content: {application/json: {schema: {$ref: "#/components/schemas/OrderPlaced"}}}
     OrderShown:
       description: The order
       content: {application/json: {schema: {$ref: "#/components/schemas/OrderShown"}}}
     LeaderShown:
-      description: The replica's id
+      description: The leader's replica id
       content: {application/json: {schema: {$ref: "#/components/schemas/LeaderShown"}}}
     CopyDropped:
-      description: Whether there was a copy
+      description: Whether the item was cached
       content: {application/json: {schema: {$ref: "#/components/schemas/CopyDropped"}}}
     Error: &refused
-      description: What was wrong
+      description: The request failed
       content: {application/json: {schema: {$ref: "#/components/schemas/Refusal"}}}
     RefusedForNow:
       <<: *refused
@@ -171,7 +171,7 @@ components:
     Trade:
       type: object
       required: [quantity]
-      description: The item as name or stock_name; type (or trade_type) is buy where it is missing
+      description: Name the item in name or stock_name. type (or trade_type) defaults to buy
       properties:
         name: {type: string}
         stock_name: {type: string}

@@ -26,7 +26,7 @@ def read_answer(
     link to the next page. Raises NotServing without an answer of the catalog."""
     dependencies.observer.meter.read()
     if read.answer is None:
-        raise errors.NotServing("the catalog gave nothing")
+        raise errors.NotServing("the catalog returned no result")
     if not read.answer.next:  # else the answer has a Link, which a hit lacks
         dependencies.response_cache.remember(request.environ, read, form, encode)
     headers = read_headers(read, dependencies.clock.now_ms() - started)

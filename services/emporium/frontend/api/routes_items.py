@@ -106,7 +106,7 @@ def _change(item: str) -> ChangeItem:
     request_id = new_request_id() if key is None else web.request_id(KEY_HEADER, key)
     document = web.json_body("price", "restock")
     if not document:
-        raise errors.BadRequest("price", "a change needs price, restock or both")
+        raise errors.BadRequest("price", "price or restock is required")
     price = restock = None
     if "price" in document:
         price = web.json_number("price", document["price"], 0, PRICE_LIMIT)

@@ -89,8 +89,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         ):
             return web.answer(shown(answer.sale), 200, NO_STORE)
         if isinstance(answer, OrderFound | OrderMissing):
-            raise errors.NotFound(f"there is no order {wanted}, or it isn't yours")
-        raise errors.NotServing("the order replica gave no answer")
+            raise errors.NotFound(f"order {wanted} does not exist or requires its idempotency key")
+        raise errors.NotServing("unexpected response from the order replica")
 
     @routes.get("/v1/orders")
     def list_orders() -> Response:
@@ -108,7 +108,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         wanted = web.request_id("request_id", request_id)
         found = dependencies.reader.ask(ORDER, FindPurchase(wanted), LINEARIZABLE)
         if not isinstance(found, PurchaseFound):
-            raise errors.NotServing("the order replica gave no answer")
+            raise errors.NotServing("unexpected response from the order replica")
         return web.answer(_found(found, wanted), 200, NO_STORE)
 
     return routes
@@ -129,7 +129,7 @@ def place(
 def id_of(key: str | None) -> str:
     """The request id in the header of a purchase. Raises BadRequest."""
     if key is None:
-        raise errors.BadRequest(KEY_HEADER, f"{KEY_HEADER} is missing; it {web.ID_RULE}")
+        raise errors.BadRequest(KEY_HEADER, f"{KEY_HEADER} is required and {web.ID_RULE}")
     return web.request_id(KEY_HEADER, key)
 
 

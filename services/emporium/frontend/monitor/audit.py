@@ -134,7 +134,7 @@ def _compare_items(states: ComparedStates[str]) -> tuple[tuple[ItemAudit, ...], 
     common = states.common()
     known = common or [length for length, of in states.inventories.items() if of["catalog"]]
     if not known:
-        raise NotServing("no catalog replica gave its digest")
+        raise NotServing("no catalog replica returned its state digest")
     stocks, sums = (
         [json.loads(text or "{}") for text in dict.fromkeys(texts.values())]  # usually one
         for texts in states.inventories[max(known)].values()

@@ -104,28 +104,28 @@ class Controls:
         cluster = self._cluster
         count, before = len(cluster.addresses(role)), cluster.leader(role)
         if target >= count:
-            raise BadRequest("id", f"id must be one of {role}'s replicas, from 0 to {count - 1}")
+            raise BadRequest("id", f"id must be an integer from 0 to {count - 1}, got {target}")
         if before is None:
-            raise NotServing(f"{role} has no leader now")
+            raise NotServing(f"the {role} group has no known leader")
         deadline = cluster.now_ms() + SWITCHOVER_MS
         with suppress(Abandoned):  # another one leads before the answer is here
             answer, _ = cluster.call(role, before.replica, ChooseLeader(target), deadline)
             if isinstance(answer, ChangeRefused):
                 raise SwitchoverRefused(answer.detail)
             if not isinstance(answer, LeaderChosen):
-                raise NotServing(f"{role}-{before.replica} answered {type(answer).__name__}")
+                raise NotServing(f"unexpected {type(answer).__name__} from {role}-{before.replica}")
         while True:
             seen, leader = cluster.last_change, cluster.leader(role)
             if leader is not None and leader.replica == target:
                 return leader.epoch
             left_ms = deadline - cluster.now_ms()
             if left_ms <= 0 or (leader is not None and leader.after(before)):
-                raise SwitchoverRefused(f"{role}-{target} did not take over")
+                raise SwitchoverRefused(f"{role}-{target} did not become the leader")
             cluster.wait_for_change(seen, left_ms)
 
     def _supervised(self) -> ProcessControl:
         if self._supervisor is None:
-            raise FaultRefused("this store has no supervisor: `emporium up` is one")
+            raise FaultRefused("this action requires a store that was started with `emporium up`")
         return self._supervisor
 
     def _disturb(self, target: str, other: str, *, cut: bool, delay_ms: float) -> None:
@@ -134,7 +134,7 @@ class Controls:
         if target not in replicas:
             raise BadRequest("target", f"target must be one of {', '.join(replicas)}")
         if other and (other not in replicas or other == target):
-            raise BadRequest("from", "from must be another replica, as in order-0")
+            raise BadRequest("from", "from must be a replica other than target, such as order-0")
         rules = {target: StreamFault(other or "*", cut, delay_ms)}
         others = [other] if other else [each for each in replicas if each != target]
         rules |= {each: StreamFault(target, cut, delay_ms) for each in others}
@@ -161,10 +161,12 @@ class Controls:
                 answer, _ = self._cluster.call(role, replica, change, deadline)
             except EmporiumError as error:
                 if name == needed:
-                    raise FaultRefused(f"{name} takes no fault: {error.detail}") from None
+                    raise FaultRefused(
+                        f"cannot change the faults of {name}: {error.detail}"
+                    ) from None
             else:
                 if not isinstance(answer, FaultsInForce):
-                    raise FaultRefused(f"{name} answered {type(answer).__name__}")
+                    raise FaultRefused(f"unexpected {type(answer).__name__} from {name}")
 
     def _replicas(self) -> dict[str, tuple[str, int]]:
         return {

@@ -79,5 +79,5 @@ def _name(role: str, replica: int) -> str:
 
 
 def _text(rule: StreamFault) -> str:
-    other = "everybody" if rule.to == EVERYBODY else rule.to
+    other = "all processes" if rule.to == EVERYBODY else rule.to
     return f"from {other}" if rule.cut else f"{rule.delay_ms:g} ms to {other}"

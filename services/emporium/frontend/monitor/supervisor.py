@@ -53,7 +53,7 @@ class SupervisorClient:
         """Have something done. Raises FaultRefused with the supervisor's reason, NotServing."""
         status, answer = ask_json(self._address, "POST", path, self._token, ACT_S, wanted)
         if status != ACCEPTED:
-            raise FaultRefused(str(answer.get("reason", "the supervisor refuses")))
+            raise FaultRefused(str(answer.get("reason", "the supervisor rejected the request")))
 
     def _look(self) -> float:
         try:

@@ -129,7 +129,7 @@ class ClusterClient:
         error that an answer of `contracts.failures` stands for."""
         timeout_ms = deadline - self._clock.now_ms()
         if timeout_ms <= 0:
-            raise errors.Unreachable("no time was left to ask", sent=False)
+            raise errors.Unreachable("the deadline expired before the request was sent", sent=False)
         within_leadership = within_leadership or role in self._view.leader_only
         leader = self._view.leader(role) if within_leadership else None
         pending = self._caller.call(role, replica, payload, timeout_ms)

@@ -55,7 +55,9 @@ class Writer:
         with self._meter.purchase() as timer:
             answer, timings = self.submit("order", purchase, request_id, in_turn=in_turn)
             if not isinstance(answer, OrderRecorded | PurchaseRefused | PurchaseConflict):
-                raise errors.OutcomeUnknown(request_id, f"order answered {type(answer).__name__}")
+                raise errors.OutcomeUnknown(
+                    request_id, f"unexpected {type(answer).__name__} from the order replica"
+                )
             if isinstance(answer, OrderRecorded):
                 timer.repeated = answer.repeated
                 self._on_order(answer.sale)

@@ -112,7 +112,7 @@ class Reader:
         if isinstance(value, ItemMissing):
             return read
         if not isinstance(value, ItemFound | ItemList):
-            raise errors.NotServing(f"the catalog answered {type(value).__name__}")
+            raise errors.NotServing(f"unexpected {type(value).__name__} from the catalog replica")
         read.answer = CachedAnswer(value)
         if session:
             self._copies.fill(key, read.answer, session)
@@ -137,14 +137,14 @@ class Reader:
         """Return the orders that follow the number `after`, at most 256. Raises as `ask` does."""
         page = self.ask("order", OrdersSince(after, level), level)
         if not isinstance(page, OrderPage):
-            raise errors.NotServing("the order replica gave no answer")
+            raise errors.NotServing("unexpected response from the order replica")
         return page
 
     def _ask(self, role: str, query: object, level: str, timeout_ms: float) -> object:
         usual_deadline = self._cluster.now_ms() + timeout_ms
         tried: frozenset[int] = frozenset()
         pause_ms = FIRST_PAUSE_MS
-        reason = "no replica serves"
+        reason = "no replica is serving requests"
         for _ in range(MOST_TRIES):
             seen = self._cluster.last_change
             target = self._target(role, level, tried)
@@ -165,7 +165,7 @@ class Reader:
             self._cluster.wait_for_change(seen, min(pause_ms, left_ms))
             pause_ms = min(2 * pause_ms, LONGEST_PAUSE_MS)
             tried = frozenset()
-        raise errors.NotServing(f"no {role} replica could answer: {reason}")
+        raise errors.NotServing(f"the {role} group is unavailable: {reason}")
 
     def _target(self, role: str, level: str, tried: frozenset[int]) -> int:
         if level == PRIMARY:
