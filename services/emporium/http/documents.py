@@ -7,6 +7,8 @@ import json
 import math
 from typing import Final
 
+import msgspec
+
 from emporium.contracts.failures import RETRY_AFTER_MS
 
 PROBLEM_TYPE: Final = "urn:emporium:problem:"
@@ -26,7 +28,9 @@ _SLUGS: Final = {
     431: "too-large",
     500: "internal",
 }
-_dump = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False).encode
+_dump = json.JSONEncoder(
+    separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=msgspec.to_builtins
+).encode
 
 
 def encode(value: object) -> bytes:

@@ -41,7 +41,8 @@ KEY_HEADER: Final = "Idempotency-Key"
 JSON: Final = "application/json"
 CHANGES: Final = "emporium.changes"
 """Marks a GET that changes something."""
-_ID_FORM: Final = re.compile(r"[A-Za-z0-9._:-]{16,128}")
+INTEGER: Final = re.compile(r"-?[0-9]{1,16}")
+ID_FORM: Final = re.compile(r"[A-Za-z0-9._:-]{16,128}")
 ID_RULE: Final = "must be 16 to 128 characters from A-Z a-z 0-9 . _ : -"
 
 
@@ -203,18 +204,25 @@ def json_fields(content: bytes, *known: str) -> dict[str, Any]:
     """The fields of a JSON object; others than `known` and repeated ones are refused. Raises
     BadRequest."""
     try:
-        text = content.decode("utf-8-sig")
-        document = json.loads(text, object_pairs_hook=_object, parse_constant=_no_constant)
+        document = _DECODER.decode(content.decode("utf-8-sig"))
     except (ValueError, RecursionError) as error:
         if isinstance(error, _Repeated):
             raise errors.BadRequest(str(error), f"duplicate field {error}") from None
         raise errors.BadRequest("body", "the body is not valid JSON") from None
     if not isinstance(document, dict):
         raise errors.BadRequest("body", "the body must be a JSON object")
+    reject_unknown_fields(document, known)
+    return document
+
+
+def reject_unknown_fields(
+    document: Mapping[str, object], known: tuple[str, ...], prefix: str = ""
+) -> None:
+    """Raises BadRequest for a field that is not `known`. `prefix` is a nested object's path."""
     for name in document:
         if name not in known:
-            raise errors.BadRequest(name[:64], f"unknown field; allowed fields: {', '.join(known)}")
-    return document
+            detail = f"unknown field; allowed fields: {', '.join(known)}"
+            raise errors.BadRequest(prefix + name[:64], detail)
 
 
 def _body() -> bytes:
@@ -279,12 +287,15 @@ def _no_constant(name: str) -> None:
     raise ValueError(f"{name} is not valid JSON")
 
 
+_DECODER: Final = json.JSONDecoder(object_pairs_hook=_object, parse_constant=_no_constant)
+
+
 # --- fields ---
 
 
 def whole_number(field: str, text: str, low: int, high: int) -> int:
     """The number in `text`: digits, with a minus sign where `low` allows it. Raises BadRequest."""
-    if re.fullmatch(r"-?[0-9]{1,16}", text) and low <= int(text) <= high:
+    if INTEGER.fullmatch(text) and low <= int(text) <= high:
         return int(text)
     raise errors.BadRequest(field, f"{field} must be an integer from {low} to {high}")
 
@@ -313,7 +324,7 @@ def formed(field: str, value: object, form: re.Pattern[str], rule: str) -> str:
 
 def request_id(field: str, value: object) -> str:
     """The request id of a purchase. Raises BadRequest."""
-    return formed(field, value, _ID_FORM, ID_RULE)
+    return formed(field, value, ID_FORM, ID_RULE)
 
 
 def choice(field: str, value: object, allowed: tuple[str, ...]) -> str:

@@ -47,7 +47,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
     def search(topic: str) -> Response:
         started = dependencies.clock.now_ms()
-        wanted = fields.topic(topic)
+        wanted = fields.TOPIC.parse(topic)
         read = dependencies.reader.topic(wanted)
         return read_answer(dependencies, read, encoded, FORM, started, {"topic": wanted})
 

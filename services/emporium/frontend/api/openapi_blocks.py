@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from emporium.frontend.api.json_schemas import schema_of
+from emporium.http.validation import Parameter
+
 Document = dict[str, Any]
 _ANY: Final = (400, 403, 413, 414, 431, 503)
 """Any route may answer these: to a malformed request, a foreign `Host`, without a free thread."""
@@ -53,13 +56,11 @@ def json_request(schema: str) -> Document:
     return {"required": True, "content": content(schema)}
 
 
-def record(properties: Document, *optional: str) -> Document:
-    """An object whose properties are required, except for `optional`."""
-    return {
-        "type": "object",
-        "properties": properties,
-        "required": [name for name in properties if name not in optional],
-    }
+def declared(source: Parameter[Any]) -> Document:
+    """A parameter of `fields.py`."""
+    default = {} if source.default is None else {"default": source.default}
+    schema = schema_of(source.annotation) | default
+    return parameter(source.name, source.location, schema, source.description)
 
 
 def parameter(name: str, where: str, schema: Document, text: str) -> Document:

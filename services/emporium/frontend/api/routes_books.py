@@ -3,19 +3,16 @@
 from __future__ import annotations
 
 from dataclasses import asdict
-from typing import Final
 
 from flask import Blueprint, Response
 
 from emporium.contracts.limits import LAST_NUMBER, LINEARIZABLE
+from emporium.frontend.api import fields, responses
 from emporium.frontend.api.answer_headers import NO_STORE
-from emporium.frontend.api.routes_orders import shown
+from emporium.frontend.api.routes_orders import order_of
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.monitor.audit import Audit
 from emporium.http import web
-
-MOST_ORDERS: Final = 256
-USUAL_ORDERS: Final = 50
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
@@ -31,15 +28,14 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     @routes.get("/v1/ledger")
     def show_ledger() -> Response:
         query = web.parameters("before", "limit")
-        limit = web.whole_number("limit", query.get("limit", str(USUAL_ORDERS)), 1, MOST_ORDERS)
-        before = web.whole_number("before", query.get("before", "0"), 0, LAST_NUMBER)
+        limit, before = fields.ORDER_LIMIT.read(query), fields.BEFORE_ORDER.read(query)
         if not before:
             before = orders_since(LAST_NUMBER, LINEARIZABLE).watermark + 1
         first = max(1, before - limit)
         found = orders_since(first - 1, LINEARIZABLE).orders[: before - first]
         rest = first if first > 1 else None
-        orders = [shown(sale) for sale in reversed(found)]
-        return web.answer({"orders": orders, "next": rest}, 200, NO_STORE)
+        orders = [order_of(sale) for sale in reversed(found)]
+        return web.answer(responses.LedgerPage(orders, rest), 200, NO_STORE)
 
     @routes.get("/v1/audit")
     def show_audit() -> Response:
@@ -49,10 +45,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     return routes
 
 
-def _document(audit: Audit) -> dict[str, object]:
-    return {
-        "items": [{**asdict(each), "good": each.good} for each in audit.items],
-        "replicas": [asdict(each) for each in audit.replicas],
-        "replicas_equal": audit.replicas_equal,
-        "good": audit.good,
-    }
+def _document(audit: Audit) -> responses.Audit:
+    items = [responses.AuditedItem(**asdict(each), good=each.good) for each in audit.items]
+    replicas = [responses.AuditedReplica(**asdict(each)) for each in audit.replicas]
+    return responses.Audit(items, replicas, audit.replicas_equal, audit.good)

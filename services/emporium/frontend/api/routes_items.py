@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from flask import Blueprint, Response, request
+from msgspec import UNSET, structs
 
 from emporium.contracts.catalog_requests import (
     MOST_STOCK,
@@ -16,12 +17,11 @@ from emporium.contracts.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
-from emporium.contracts.limits import PRICE_LIMIT, QUANTITY_LIMIT
-from emporium.frontend.api import fields
+from emporium.frontend.api import fields, responses
 from emporium.frontend.api.answer_headers import write_headers
 from emporium.frontend.api.routes_answers import read_answer
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.http import documents, web
+from emporium.http import documents, validation, web
 from emporium.http.web import KEY_HEADER
 from emporium.ops import errors
 from emporium.ops.random_ids import new_request_id
@@ -31,31 +31,22 @@ FORM = "v1"
 
 def shown(view: ItemView) -> dict[str, object]:
     """An item as `/v1` shows it, the price in cents."""
-    return {
-        "item": view.item,
-        "title": view.title,
-        "topic": view.topic,
-        "price": view.price,
-        "stock": view.stock,
-        "commit_index": view.commit_index,
-    }
+    return structs.asdict(_item(view))
+
+
+def _item(view: ItemView) -> responses.Item:
+    return responses.Item(
+        view.item, view.title, view.topic, view.price, view.stock, view.commit_index
+    )
 
 
 def encoded(value: ItemFound | ItemList) -> bytes:
     """The JSON of an answer as `/v1` shows it."""
-    return documents.encode(_document(value))
-
-
-def _document(value: ItemFound | ItemList) -> dict[str, object]:
     if isinstance(value, ItemFound):
-        return shown(value.view)
-    items = [shown(view) for view in value.items]
-    return {
-        "items": items,
-        "topic": value.topic or None,
-        "commit_index": value.commit_index,
-        "next": value.next or None,
-    }
+        return documents.encode(shown(value.view))
+    items = [_item(view) for view in value.items]
+    page = responses.ItemList(items, value.topic or None, value.commit_index, value.next or None)
+    return documents.encode(page)
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
@@ -67,10 +58,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     def list_items() -> Response:
         started = clock.now_ms()
         query = web.parameters("topic", "read", "after", "limit")
-        topic = fields.topic(query["topic"]) if "topic" in query else ""
-        level = fields.read_level(query.get("read"))
-        after = fields.item(query["after"], "after") if "after" in query else ""
-        limit = fields.limit(query["limit"]) if "limit" in query else 0
+        topic, level = fields.TOPIC.read(query), fields.READ.read(query)
+        after, limit = fields.AFTER_ITEM.read(query), fields.ITEM_LIMIT.read(query)
         read = dependencies.reader.topic(topic, level, after=after, limit=limit)
         again = {name: value for name, value in query.items() if name != "after"}
         return read_answer(dependencies, read, encoded, FORM, started, again)
@@ -78,8 +67,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     @routes.get("/v1/items/<item>")
     def get_item(item: str) -> Response:
         started = clock.now_ms()
-        level = fields.read_level(web.parameters("read").get("read"))
-        wanted = fields.item(item)
+        level = fields.READ.read(web.parameters("read"))
+        wanted = fields.ITEM.parse(item)
         read = dependencies.reader.item(wanted, level)
         if read.answer is None:
             raise errors.NotFound(f"there is no item {wanted}")
@@ -103,17 +92,12 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 def _change(item: str) -> ChangeItem:
     web.parameters()
     key = request.headers.get(KEY_HEADER)
-    request_id = new_request_id() if key is None else web.request_id(KEY_HEADER, key)
-    document = web.json_body("price", "restock")
-    if not document:
+    request_id = new_request_id() if key is None else fields.KEY.parse(key)
+    change = validation.body(fields.ItemChange)
+    price, restock = (None if each is UNSET else each for each in (change.price, change.restock))
+    if price is None and restock is None:
         raise errors.BadRequest("price", "price or restock is required")
-    price = restock = None
-    if "price" in document:
-        price = web.json_number("price", document["price"], 0, PRICE_LIMIT)
-    if "restock" in document:
-        most = QUANTITY_LIMIT
-        restock = web.json_number("restock", document["restock"], -most, most)
-    return ChangeItem(fields.item(item), price, restock, request_id)
+    return ChangeItem(fields.ITEM.parse(item), price, restock, request_id)
 
 
 def _changed(answer: object, change: ChangeItem) -> ItemView:

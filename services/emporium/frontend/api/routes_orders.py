@@ -6,9 +6,10 @@ from datetime import UTC, datetime
 from typing import Any
 
 from flask import Blueprint, Response, request
+from msgspec import UNSET, structs
 
-from emporium.contracts.catalog_requests import BUY, UNKNOWN_ITEM, Sale
-from emporium.contracts.limits import LAST_NUMBER, LINEARIZABLE
+from emporium.contracts.catalog_requests import UNKNOWN_ITEM, Sale
+from emporium.contracts.limits import LINEARIZABLE
 from emporium.contracts.order_requests import (
     FindPurchase,
     OrderFound,
@@ -20,32 +21,32 @@ from emporium.contracts.order_requests import (
     PurchaseRefused,
     ReadOrder,
 )
-from emporium.frontend.api import fields
+from emporium.frontend.api import fields, responses
 from emporium.frontend.api.answer_headers import NO_STORE, write_headers
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.routing.purchasing import PurchaseOutcome
-from emporium.http import request_ids, web
+from emporium.http import request_ids, validation, web
 from emporium.http.web import KEY_HEADER
 from emporium.ops import errors
 
 ORDER = "order"
 ROUTE = "/v1/orders"
-FIELDS = ("item", "quantity", "side")
+FIELDS = validation.field_names(fields.Purchase)
 PLACED = ("201 CREATED", "200 OK")  # a new order, and one that is repeated
 
 
 def shown(sale: Sale) -> dict[str, object]:
     """An order as `/v1` shows it, the price of one piece in cents."""
+    return structs.asdict(order_of(sale))
+
+
+def order_of(sale: Sale) -> responses.Order:
+    """The response body for a sale."""
     committed = datetime.fromtimestamp(sale.stamp / 1000, UTC)
-    return {
-        "number": sale.number,
-        "item": sale.item,
-        "quantity": sale.quantity,
-        "side": sale.side,
-        "price": sale.price,
-        "request_id": sale.request_id,
-        "committed_at": committed.isoformat(timespec="milliseconds").replace("+00:00", "Z"),
-    }
+    at = committed.isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    return responses.Order(
+        sale.number, sale.item, sale.quantity, sale.side, sale.price, sale.request_id, at
+    )
 
 
 def recorded(outcome: PurchaseOutcome, purchase: Purchase) -> OrderRecorded:
@@ -80,8 +81,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     @routes.get("/v1/orders/<number>")
     def get_order(number: str) -> Response:
         query = web.parameters("request_id", "read")
-        wanted = fields.order_number(number)
-        level = fields.read_level(query.get("read"))
+        wanted = fields.ORDER_NUMBER.parse(number)
+        level = fields.READ.read(query)
         shown_id = request_ids.given(query)
         answer = dependencies.reader.ask(ORDER, ReadOrder(wanted, level), level)
         if isinstance(answer, OrderFound) and request_ids.may_read(
@@ -96,20 +97,23 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     def list_orders() -> Response:
         web.require_operator(dependencies.limits)
         query = web.parameters("after", "read")
-        after = web.whole_number("after", query.get("after", "0"), 0, LAST_NUMBER)
-        level = fields.read_level(query.get("read"))
+        after = fields.AFTER_ORDER.read(query)
+        level = fields.READ.read(query)
         page = dependencies.reader.orders_since(after, level)
-        orders = [shown(sale) for sale in page.orders]
-        return web.answer({"orders": orders, "watermark": page.watermark}, 200, NO_STORE)
+        orders = [order_of(sale) for sale in page.orders]
+        return web.answer(responses.OrderPage(orders, page.watermark), 200, NO_STORE)
 
     @routes.get("/v1/purchases/<request_id>")
     def find_purchase(request_id: str) -> Response:
         web.parameters()
-        wanted = web.request_id("request_id", request_id)
+        wanted = fields.KEY_IN_PATH.parse(request_id)
         found = dependencies.reader.ask(ORDER, FindPurchase(wanted), LINEARIZABLE)
         if not isinstance(found, PurchaseFound):
             raise errors.NotServing("unexpected response from the order replica")
-        return web.answer(_found(found, wanted), 200, NO_STORE)
+        state = responses.PurchaseState(
+            wanted, found.state, found.number or UNSET, found.reason or UNSET
+        )
+        return web.answer(state, 200, NO_STORE)
 
     return routes
 
@@ -136,19 +140,6 @@ def id_of(key: str | None) -> str:
 def purchase_of(request_id: str, document: dict[str, Any], allowed: tuple[str, ...]) -> Purchase:
     """The purchase that a JSON document with FIELDS asks for; `allowed` are its sides. Raises
     BadRequest."""
-    for name in ("item", "quantity"):
-        if name not in document:
-            raise errors.BadRequest(name, f"{name} is missing")
-    item = fields.item(document["item"])
-    quantity = web.json_number("quantity", document["quantity"], 1, fields.MOST_PIECES)
-    side = web.choice("side", document.get("side", BUY), allowed)
-    return Purchase(item, quantity, side, request_id, forwarded=False)
-
-
-def _found(found: PurchaseFound, request_id: str) -> dict[str, object]:
-    document: dict[str, object] = {"request_id": request_id, "state": found.state}
-    if found.number:
-        document["number"] = found.number
-    if found.reason:
-        document["reason"] = found.reason
-    return document
+    body = validation.convert(document, fields.Purchase)
+    side = web.choice("side", body.side, allowed)
+    return Purchase(body.item, body.quantity, side, request_id, forwarded=False)

@@ -1,0 +1,38 @@
+"""Released field checks and schema helpers of the frontend, over `frontend.api.fields`."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from emporium.contracts.limits import ITEM_ID, LINEARIZABLE
+from emporium.frontend.api import fields
+from emporium.http import web
+
+ITEM_PATTERN: Final = f"^{ITEM_ID.pattern}$"
+REQUEST_ID_PATTERN: Final = f"^{web.ID_FORM.pattern}$"
+
+
+def topic(value: object) -> str:
+    """A topic's name. Raises BadRequest."""
+    return fields.TOPIC.parse(value)
+
+
+def read_level(value: object) -> str:
+    """A read level; None means linearizable. Raises BadRequest."""
+    return LINEARIZABLE if value is None else fields.READ.parse(value)
+
+
+def limit(text: str) -> int:
+    """The maximum number of items in a page. Raises BadRequest."""
+    return fields.ITEM_LIMIT.parse(text)
+
+
+def order_number(text: str) -> int:
+    """An order's number. Raises BadRequest."""
+    return fields.ORDER_NUMBER.parse(text)
+
+
+def record(properties: dict[str, Any], *optional: str) -> dict[str, Any]:
+    """The schema of an object whose properties are required, except for `optional`."""
+    required = [name for name in properties if name not in optional]
+    return {"type": "object", "properties": properties, "required": required}

@@ -1,0 +1,161 @@
+"""The schemas of `/v1/cluster` and its history, which `cluster_document.py` assembles.
+
+Class names, docstrings and descriptions are published in the OpenAPI document. The HTTP tests
+validate every response against it.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Literal
+
+from msgspec import UNSET, Meta, Struct, UnsetType, field
+
+from emporium.frontend.api.responses import Conclusion
+
+Timestamp = Annotated[int, Meta(description="Unix time in ms")]
+Object = dict[str, Any]
+
+
+class FaultInForce(Struct):
+    """An active fault. `from` is the other end of a cut or delay, or null for all processes."""
+
+    kind: Literal["paused", "dead", "cut", "delay"]
+    peer: str | None = field(name="from")
+    ms: Annotated[float | None, Meta(description="The length of a delay")]
+
+
+class LogSummary(Struct):
+    """A replica's log. `runs` lists its most recent epochs as [first index, epoch]."""
+
+    last: int
+    commit: int
+    runs: list[list[int]]
+
+
+class Replica(Struct):
+    """A replica or a cache. The optional fields appear after a replica's first heartbeat."""
+
+    role: str
+    id: int
+    address: str
+    healthy: bool
+    leading: bool
+    last_heartbeat_ms: Annotated[float | None, Meta(description="The age of the last heartbeat")]
+    faults: list[FaultInForce]
+    serving: bool | UnsetType = UNSET
+    leader: Annotated[int | None, Meta(description="The id of its leader")] | UnsetType = UNSET
+    epoch: int | UnsetType = UNSET
+    voter: bool | UnsetType = UNSET
+    caught_up: bool | UnsetType = UNSET
+    transferring: bool | UnsetType = UNSET
+    shutting_down: bool | UnsetType = UNSET
+    chosen: Annotated[bool, Meta(description="An operator made it the leader")] | UnsetType = UNSET
+    reaches_majority: bool | UnsetType = UNSET
+    commit_index: int | UnsetType = UNSET
+    lag: int | UnsetType = UNSET
+    log: LogSummary | UnsetType = UNSET
+    incarnation: str | UnsetType = UNSET
+    group: str | UnsetType = UNSET
+
+
+class Frontend(Struct):
+    """A frontend. Autoscaled frontends are listed only while they run."""
+
+    id: int
+    address: str
+    healthy: bool
+    self: Annotated[bool, Meta(description="Whether it served this response")]
+    viewers: Annotated[int, Meta(description="The number of its open event streams")]
+    faults: list[FaultInForce]
+
+
+class Sales(Struct):
+    """The store's throughput over 3 s and purchase latency over 10 s. `stopped_since` is the start
+    of the current write downtime, or null."""
+
+    purchases_per_second: float
+    reads_per_second: float
+    p50_ms: float | None
+    p99_ms: float | None
+    stopped_since: Timestamp | None
+
+
+class CheckResults(Struct):
+    """The results of the continuous checks. All fields are null before the first check."""
+
+    lost: Annotated[int | None, Meta(description="Acknowledged purchases without an order")]
+    double: Annotated[int | None, Meta(description="Idempotency keys with two orders")]
+    oversold: Annotated[int | None, Meta(description="Items whose sales exceed their stock")]
+    replicas_equal: Conclusion
+    at: Timestamp | None
+
+
+class AvailableControls(Struct):
+    """The fault actions that this store supports. `kubectl` is the command that deletes a pod,
+    with {role} and {id} as placeholders."""
+
+    by: Literal["supervisor", "replicas"]
+    actions: list[str]
+    token: Annotated[bool, Meta(description="Whether the operator token is required")]
+    kubectl: str | None
+
+
+class Cluster(Struct):
+    """The state of the cluster as one frontend sees it."""
+
+    replicas: list[Replica]
+    frontends: list[Frontend]
+    leaders: Annotated[Object, Meta(description="The leader's id and epoch by role, or null")]
+    nominated: Annotated[Object, Meta(description="The nominated id by role, in mode `leader`")]
+    modes: Annotated[Object, Meta(description="The election mode by role")]
+    edition: str
+    sides: Annotated[list[str], Meta(description="The allowed values of a purchase's `side`")]
+    currency: Annotated[str, Meta(description="The currency symbol, which may be empty")]
+    request_timeout_ms: Annotated[int, Meta(description="Includes simulated storage latency")]
+    sales: Sales
+    checks: CheckResults
+    load: Annotated[Object | None, Meta(description="The load generator's `clients`, or null")]
+    controls: AvailableControls
+    seen_by: Annotated[Object, Meta(description="This frontend's id and cache mode")]
+    at: Annotated[str, Meta(description="This frontend's wall clock time")]
+
+
+class Change(Struct):
+    """A cluster event. `id` is -1 if it concerns a whole role, or if there is no leader."""
+
+    number: int
+    at: Timestamp
+    what: str
+    role: str
+    id: int
+    epoch: int
+    detail: str | None
+
+
+class Second(Struct):
+    """The requests of one second. `unknown` counts purchases with an unknown outcome."""
+
+    at: Timestamp
+    purchases: int
+    refused: int
+    unknown: int
+    reads: int
+    p50_ms: float | None
+    p99_ms: float | None
+
+
+class Downtime(Struct):
+    """A period of write downtime: purchases were waiting and none was decided."""
+
+    start: Timestamp = field(name="from")
+    to: Timestamp
+
+
+class History(Struct):
+    """The last ten minutes. The first `changes` describe the state at `from`."""
+
+    start: Timestamp = field(name="from")
+    to: Timestamp
+    changes: list[Change]
+    seconds: list[Second]
+    gaps: list[Downtime]

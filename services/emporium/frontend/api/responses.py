@@ -1,0 +1,149 @@
+"""The response bodies of `/v1`, apart from the cluster's state (`cluster_responses.py`).
+
+Class names, docstrings and descriptions are published in the OpenAPI document.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from emporium.frontend.api.fields import Action, ReplicaId
+from emporium.http.documents import SCOPE
+
+Cents = Annotated[int, Meta(ge=0, description="The unit price in cents")]
+Conclusion = Annotated[bool | None, Meta(description="null if the comparison was inconclusive")]
+
+
+class Item(Struct):
+    """An item, as of the catalog's log index `commit_index`."""
+
+    item: str
+    title: str
+    topic: str
+    price: Cents
+    stock: Annotated[int, Meta(ge=0)]
+    commit_index: int
+
+
+class ItemList(Struct):
+    """A page of items. `next` is the `after` value for the next page, or null on the last page."""
+
+    items: list[Item]
+    topic: str | None
+    commit_index: int
+    next: str | None
+
+
+class Order(Struct):
+    """A committed purchase. `request_id` is its idempotency key."""
+
+    number: int
+    item: str
+    quantity: int
+    side: str
+    price: Cents
+    request_id: str
+    committed_at: Annotated[str, Meta(extra_json_schema={"format": "date-time"})]
+
+
+class OrderPage(Struct):
+    """A page of orders, oldest first. `watermark` is the highest order number."""
+
+    orders: list[Order]
+    watermark: int
+
+
+class LedgerPage(Struct):
+    """A page of orders, newest first. `next` is the `before` value for the next page, or null."""
+
+    orders: list[Order]
+    next: int | None
+
+
+class PurchaseState(Struct):
+    """The outcome of an idempotency key, with the order `number` or the rejection's `reason`."""
+
+    request_id: str
+    state: Annotated[str, Meta(extra_json_schema={"enum": ["recorded", "refused", "unknown"]})]
+    number: int | UnsetType = UNSET
+    reason: str | UnsetType = UNSET
+
+
+class AuditedItem(Struct):
+    """An item's stock movements. `good` means that first + restocked + sold - bought = stock."""
+
+    item: str
+    first: int
+    restocked: int
+    bought: int
+    sold: int
+    stock: int
+    good: bool
+
+
+class AuditedReplica(Struct):
+    """A replica's state digest at a log index; both are null if it did not respond. `equal` says
+    whether the other replicas have the same digest at that index."""
+
+    role: str
+    id: int
+    index: int | None
+    digest: str | None
+    equal: Conclusion
+
+
+class Audit(Struct):
+    """The result of comparing the replicas with each other, and the stock with the orders."""
+
+    items: list[AuditedItem]
+    replicas: list[AuditedReplica]
+    replicas_equal: Conclusion
+    good: Conclusion
+
+
+class Fault(Struct):
+    """An accepted action. `done` is false if this frontend is about to kill or pause itself."""
+
+    action: Action
+    done: bool
+
+
+class LeaderOfGroup(Struct):
+    """A group's leader and its epoch."""
+
+    role: str
+    id: ReplicaId
+    epoch: int
+
+
+class Scenario(Struct):
+    """A guided failure scenario. It is `playable` in a store started with `emporium up`."""
+
+    number: int
+    name: str
+    teaches: str
+    playable: bool
+
+
+class Played(Struct):
+    """The scenario that has started."""
+
+    number: int
+
+
+class Problem(Struct):
+    """An error (RFC 9457). `definite` is true if this request certainly had no effect. It says
+    nothing about earlier attempts with the same idempotency key."""
+
+    type: str
+    title: str
+    status: int
+    detail: str
+    definite: bool
+    scope: Annotated[str, Meta(extra_json_schema={"const": SCOPE})]
+    field: str | UnsetType = UNSET
+    request_id: str | UnsetType = UNSET
+    hint: int | UnsetType = UNSET
+    epoch: int | UnsetType = UNSET

@@ -1,0 +1,65 @@
+"""Request validation and schemas from structs, with a nested request as the example."""
+
+from typing import Annotated
+
+import pytest
+from jsonschema import Draft202012Validator
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from emporium.frontend.api import fields, json_schemas
+from emporium.http.validation import convert
+from emporium.ops.errors import BadRequest
+
+
+class Cart(Struct, forbid_unknown_fields=True):
+    """Several purchases."""
+
+    lines: Annotated[list[fields.Purchase], Meta(min_length=1)] | UnsetType = UNSET
+
+
+LINE = {"item": "a", "quantity": 1}
+SCHEMAS = json_schemas.components(Cart, fields.ItemId)
+SCHEMA = Draft202012Validator(SCHEMAS["Cart"] | {"components": {"schemas": SCHEMAS}})
+
+
+@pytest.mark.parametrize("quantity", [2, 2.0])
+def test_an_integer_may_have_a_zero_fraction(quantity):
+    """The schema agrees, and the result is an int."""
+    document = {"lines": [LINE | {"quantity": quantity}]}
+    assert SCHEMA.is_valid(document)
+    assert repr(convert(document, Cart).lines[0].quantity) == "2"
+
+
+@pytest.mark.parametrize(
+    ("lines", "field"),
+    [
+        (None, "lines"),
+        ([], "lines"),
+        ([LINE, 1], "lines[1]"),
+        ([LINE | {"\ud800": 1}], "lines[0].\ud800"),
+        ([{"item": "-"}], "lines[0].quantity"),
+        ([{"quantity": 0, "item": "-"}], "lines[0].item"),
+        *(([LINE | {"quantity": bad}], "lines[0].quantity") for bad in (True, "1", 1.5, 1e300)),
+    ],
+)
+def test_the_error_names_the_first_invalid_field(lines, field):
+    """Unknown fields come first, then missing fields, then values in declaration order."""
+    assert not SCHEMA.is_valid({"lines": lines})
+    with pytest.raises(BadRequest) as raised:
+        convert({"lines": lines}, Cart)
+    assert raised.value.field == field
+
+
+@pytest.mark.parametrize("text", ["a\n", "a\ud800", "", None])
+@pytest.mark.parametrize("parameter", [fields.ITEM, fields.TOPIC, fields.READ, fields.ITEM_LIMIT])
+def test_a_parameter_must_match_completely(parameter, text):
+    """A trailing newline or a lone surrogate is rejected."""
+    with pytest.raises(BadRequest) as raised:
+        parameter.parse(text)
+    assert raised.value.field == parameter.name
+
+
+def test_only_listed_types_are_named_and_patterns_are_portable():
+    """Other languages do not know Python's anchors."""
+    assert SCHEMAS.keys() == {"Cart", "ItemId"}
+    assert SCHEMAS["ItemId"] == {"type": "string", "pattern": "^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$"}
