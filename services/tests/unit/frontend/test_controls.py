@@ -118,7 +118,7 @@ def test_a_switchover_that_fails_says_why(shop: Frontend) -> None:
     assert refused.get_json()["detail"] == "replica 1 is no voter"
     assert is_problem(choose(shop, 3), 400, "bad-request", "id")
     takes_over(shop, 1)
-    assert choose(shop, 2).get_json()["detail"] == "catalog-2 did not take over"
+    assert is_problem(choose(shop, 2), 409, "switchover-refused")
 
 
 def test_the_load_belongs_to_the_supervisor() -> None:

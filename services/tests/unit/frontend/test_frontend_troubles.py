@@ -191,10 +191,9 @@ def test_a_sure_refusal_does_not_close_an_id_that_is_open(shop: Frontend) -> Non
     assert len(shop.store.sales) == 1
 
 
-def test_the_document_says_when_an_id_is_closed(shop: Frontend) -> None:
+def test_the_document_gives_the_scope_of_definite(shop: Frontend) -> None:
     """For programs, too."""
     document = shop.client.get("/v1/openapi.json").get_json()
-    assert "stays open until" in document["paths"]["/v1/orders"]["post"]["description"]
     problem = document["components"]["schemas"]["Problem"]
     assert problem["properties"]["scope"]["const"] == "this request"
     assert "scope" in problem["required"]

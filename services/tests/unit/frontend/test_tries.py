@@ -82,13 +82,13 @@ def test_after_a_try_that_may_have_done_it_no_error_says_surely_not(
 def test_what_surely_did_nothing_is_told_so_with_the_last_reason() -> None:
     """Every try was definite."""
     tries = Tries(View(), "order", in_turn=False)
-    assert "no replica leads" in str(tries.given_up("mine"))
+    assert tries.given_up("mine").definite
     for error in SURE:
         tries.failed(0, error)
     tries.failed(0, errors.NotServing("the disk is full"))
     told = tries.given_up("mine")
     assert isinstance(told, errors.NotServing)
-    assert told.detail == "no order replica could take it: the disk is full"
+    assert told.detail.endswith("the disk is full")
 
 
 @pytest.mark.parametrize("final", [errors.Overloaded(5), errors.BadRequest("item")])

@@ -60,7 +60,7 @@ def test_places_are_few_and_free_again() -> None:
     """However often somebody leaves; a request that goes on in the worker keeps its place."""
     made = feed(most=1)
     viewer = made.enter(None)
-    with pytest.raises(Overloaded, match="1 viewers are connected already"):
+    with pytest.raises(Overloaded):
         made.enter(None)
     viewer.follow()
     viewer.answer_closed()

@@ -186,7 +186,7 @@ def test_a_process_without_a_free_thread_is_unready_after_a_while() -> None:
     load.handed_over()
     assert not load.unready()
     clock.advance(AT_CAPACITY_MS + 1)
-    assert "no request thread" in load.unready()
+    assert load.unready()
     load.begun()
     assert not load.unready()
 

@@ -70,7 +70,7 @@ def test_a_store_that_isnt_there_is_named() -> None:
     """The error has the address and the reason, and no words of the HTTP client's."""
     with closing(socket.create_server(("127.0.0.1", 0))) as server:
         host, port = server.getsockname()
-    expected = f"the last try: broken connection: {host}:{port}: Connection refused"
+    expected = f"broken connection: {host}:{port}: Connection refused"
     with Client(f"http://{host}:{port}") as client, pytest.raises(NoAnswerError, match=expected):
         client.get("/v1/cluster", deadline_s=0)
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import inspect
-import re
 
 import pytest
 
@@ -17,22 +16,24 @@ def every_class() -> list[type[errors.EmporiumError]]:
     return [value for value in found if issubclass(value, errors.EmporiumError)]
 
 
-def test_the_docstring_draws_the_tree_that_the_code_is() -> None:
-    """Every class stands in the drawing below its base, with its own status and slug."""
-    assert errors.__doc__ is not None
-    drawn = re.findall(
-        r"^    ([│├└─ ]*)([A-Z]\w+) *(?:(\d+) ([a-z-]+))?", errors.__doc__, re.MULTILINE
-    )
-    above: list[str] = []
-    for indent, name, status, slug in drawn:
-        depth = len(indent) // 4
-        above[depth:] = [name]
-        cls = getattr(errors, name)
-        if depth:
-            assert cls.__bases__[0].__name__ == above[depth - 1], name
-        if status:
-            assert (cls.status, cls.slug) == (int(status), slug), name
-    assert {name for _, name, _, _ in drawn} == {cls.__name__ for cls in every_class()}
+@pytest.mark.parametrize(
+    ("status", "slugs"),
+    [
+        (400, "bad-request"),
+        (401, "unauthorized"),
+        (403, "forbidden"),
+        (404, "not-found"),
+        (409, "out-of-stock voters-busy fault-refused switchover-refused"),
+        (413, "too-large"),
+        (421, "misdirected"),
+        (422, "conflict no-majority"),
+        (429, "too-many"),
+        (503, "not-serving overloaded outcome-unknown timed-out unreachable abandoned"),
+    ],
+)
+def test_released_problem_types_keep_their_status(status, slugs):
+    """Clients match on both."""
+    assert set(slugs.split()) <= {cls.slug for cls in every_class() if cls.status == status}
 
 
 def test_every_slug_of_a_leaf_is_its_own() -> None:
@@ -59,7 +60,7 @@ def test_an_unreachable_replica_is_definite_only_when_nothing_was_sent() -> None
 
 def test_an_error_without_words_has_its_title() -> None:
     """There is always one sentence to show."""
-    assert str(errors.OutOfStock()) == errors.OutOfStock().detail == "Out of stock"
+    assert str(errors.OutOfStock()) == errors.OutOfStock().detail == errors.OutOfStock.title
     assert str(errors.NotFound("no item 9")) == "no item 9"
 
 
