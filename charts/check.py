@@ -1,17 +1,20 @@
 #!/usr/bin/env python3
 """Checks the chart, without a cluster.
 
-    charts/check.py check     every check; exit code 1 if one fails, after all of them
-    charts/check.py render    write values.schema.json, examples/ and README.md anew
+    charts/check.py check [NAME ...]    run the CI checks, or the checks with these name prefixes
+    charts/check.py check --full        also run the slow checks
+    charts/check.py render              regenerate values.schema.json, README.md and the examples
+    charts/check.py examples            render each values file in ci/ to output/chart-examples/
 
-`k8s-tests/tools.sh` builds the tools, once, into the user's cache folder. An example is what Helm
-renders from one file of ci/, with the secrets masked, since they are made at each installation.
+Tools are installed into the user's cache directory on first use. The examples contain placeholders
+instead of the secrets that each installation generates.
 """
 
 from __future__ import annotations
 
 import base64
 import json
+import os
 import re
 import shlex
 import shutil
@@ -26,22 +29,18 @@ from typing import Final
 
 import yaml
 
+import alerts
+import schema
+import texts
+from emporium_tools import programs
+from emporium_tools.built import built_tool
+from emporium_tools.checks import run_checks
+from emporium_tools.errors import ToolError
+
 ROOT: Final = Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(ROOT / "k8s-tests"), str(ROOT / "images")]
-
-from emporium_images.cache import provide  # noqa: E402 - the folders come first
-
-import alerts  # noqa: E402
-import schema  # noqa: E402
-import texts  # noqa: E402
-from emporium_tools import programs  # noqa: E402
-from emporium_tools.built import built_tool  # noqa: E402
-from emporium_tools.checks import run_checks  # noqa: E402
-from emporium_tools.errors import ToolError  # noqa: E402
-
 CHART: Final = ROOT / "charts" / "emporium"
 SCHEMA: Final = CHART / "values.schema.json"
-EXAMPLES: Final = CHART / "examples"
+EXAMPLES: Final = ROOT / "output" / "chart-examples"
 SUFFIX: Final = "-values.yaml"
 RELEASE: Final = ("bookstore", "--namespace", "bookstore")
 TOOL_S: Final = 3600
@@ -89,16 +88,24 @@ def rendered(values: Path) -> str:
     return re.sub(r"(?m)[ \t]+$", "", masked)
 
 
+def write_example(values: Path) -> Path:
+    """Render a values file into the examples directory, and return the result's path."""
+    path = example_of(values)
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(rendered(values), "utf-8")
+    return path
+
+
 def compare(path: Path, wanted: str) -> None:
     """Raise ToolError with the difference if a file doesn't have the wanted text."""
     there = path.read_text("utf-8") if path.exists() else ""
     if there != wanted:
         name = path.relative_to(ROOT).as_posix()
         lines = unified_diff(
-            there.splitlines(), wanted.splitlines(), name, f"{name}, as made now", lineterm=""
+            there.splitlines(), wanted.splitlines(), name, f"{name} (regenerated)", lineterm=""
         )
         difference = "\n".join(list(lines)[:SHOWN_LINES])
-        raise ToolError(f"{difference}\nmake chart-render writes it; review the difference")
+        raise ToolError(f"{difference}\nRun `make chart-render` and review the changes.")
 
 
 def values_schema() -> str:
@@ -113,23 +120,22 @@ def values_schema() -> str:
 
 
 def check_values_schema() -> None:
-    """values.schema.json says what values.yaml says."""
+    """Check that values.schema.json matches values.yaml."""
     compare(SCHEMA, values_schema())
 
 
 def check_lint() -> None:
-    """helm lint, strict, with each file of values."""
+    """Lint the chart with each values file in ci/."""
     for values in values_files():
         run(tool("helm"), "lint", "--strict", CHART, "--values", values)
 
 
 def check_examples() -> None:
-    """The examples equal Helm's rendering, and each has its file of values."""
-    for values in values_files():
-        compare(example_of(values), rendered(values))
-    orphans = set(EXAMPLES.glob("*")) - {example_of(values) for values in values_files()}
-    if orphans:
-        raise ToolError(f"of no file in ci/: {', '.join(sorted(map(str, orphans)))}")
+    """Run the Python tests that need rendered manifests."""
+    command = (sys.executable, "-m", "pytest", "-q", "-n", "2", "services/tests/chart")
+    environment = os.environ | {"TEST_HELM": str(tool("helm"))}
+    output = programs.run(command, CHECK_S, cwd=ROOT, env=environment).decode()
+    print(f"  {output.splitlines()[-1]}")
 
 
 def conform(*paths: Path) -> None:
@@ -145,8 +151,8 @@ def conform(*paths: Path) -> None:
 
 
 def check_schemas() -> None:
-    """kubeconform, against the API's own description."""
-    conform(*(example_of(values) for values in values_files()))
+    """Validate the manifests against the Kubernetes OpenAPI schema."""
+    conform(*(write_example(values) for values in values_files()))
 
 
 def template(release: str, namespace: str, values: Path) -> subprocess.CompletedProcess[str]:
@@ -160,18 +166,23 @@ def template(release: str, namespace: str, values: Path) -> subprocess.Completed
     )
 
 
-def check_texts() -> None:
-    """Texts that YAML takes for something else, at every place that takes a text."""
+def check_texts(strings: Sequence[str] = texts.ODD) -> None:
+    """Set every string value to strings that are ambiguous in YAML."""
     tool("helm")
     with tempfile.TemporaryDirectory(prefix="emporium-texts-") as folder:
-        wrong = texts.check(CHART, template, Path(folder))
+        wrong = texts.check(CHART, template, Path(folder), strings)
         if wrong:
             raise ToolError("\n".join(wrong))
         conform(Path(folder))
 
 
+def check_sample_texts() -> None:
+    """Check that every string value is quoted and escaped, using two sample strings."""
+    check_texts(texts.SAMPLE)
+
+
 def check_item_files() -> None:
-    """The catalog gets the bytes of an item file unchanged, whatever its encoding."""
+    """Check that item files reach the catalog unchanged in any encoding."""
     with tempfile.TemporaryDirectory(prefix="emporium-items-") as folder:
         path = Path(folder) / "items.csv"
         for encoding in ("utf-8-sig", "cp1252", "utf-16"):
@@ -186,29 +197,8 @@ def check_item_files() -> None:
 
 
 def check_units() -> None:
-    """The chart's own tests."""
+    """Run the template unit tests."""
     run(tool("helm-unittest"), "--color=false", CHART)
-
-
-def promtool() -> Path:
-    """The program on the PATH, or that of Debian's package `prometheus`, which is unpacked once:
-    installing the package would start a server. Raises ToolError."""
-    if found := shutil.which("promtool"):
-        return Path(found)
-    return provide("promtool", "promtool", _unpack_promtool) / "promtool"
-
-
-def _unpack_promtool(target: Path) -> None:
-    with tempfile.TemporaryDirectory(prefix="emporium-promtool-") as name:
-        folder = Path(name)
-        (folder / "lists" / "partial").mkdir(parents=True)
-        # The machine's own lists may be empty.
-        apt = ("apt-get", "-q", "-o", f"Dir::State::lists={folder}/lists")
-        for command in (("update",), ("download", "prometheus")):
-            programs.run((*apt, *command), CHECK_S, cwd=folder)
-        (package,) = folder.glob("prometheus_*.deb")
-        run("dpkg-deb", "--extract", package, folder)
-        shutil.copy(folder / "usr" / "bin" / "promtool", target)
 
 
 def dashboard_queries() -> list[tuple[str, str]]:
@@ -224,18 +214,17 @@ def dashboard_queries() -> list[tuple[str, str]]:
 
 
 def check_alerts() -> None:
-    """promtool: the rules and the dashboard's queries are valid, and each alert fires when it
-    should, and only then."""
-    example = yaml.safe_load_all(
-        example_of(CHART / "ci" / f"everything{SUFFIX}").read_text("utf-8")
-    )
+    """Validate rules and dashboard queries with promtool, and test when each alert fires."""
+    example = yaml.safe_load_all(rendered(CHART / "ci" / f"everything{SUFFIX}"))
     (rules,) = [each["spec"] for each in example if each and each["kind"] == "PrometheusRule"]
     names = {
         rule["alert"] for group in rules["groups"] for rule in group["rules"] if "alert" in rule
     }
     fired = {f"Emporium{name}" for told, _ in alerts.FAULTS for name in told.split()}
     if names != fired:
-        raise ToolError(f"charts/alerts.py differs in {', '.join(sorted(names ^ fired))}")
+        raise ToolError(
+            f"the rules and charts/alerts.py disagree on {', '.join(sorted(names ^ fired))}"
+        )
     queries = dashboard_queries()
     (leaderships,) = [query for title, query in queries if title == "Leadership changes"]
     # promtool reads queries in rules alone.
@@ -253,9 +242,9 @@ def check_alerts() -> None:
         for name, content in contents.items():
             paths[name].write_text(json.dumps(content), "utf-8")
         try:
-            program = promtool()
+            program = tool("promtool")
         except ToolError as missing:
-            print(f"NOT RUN: there is no promtool on the PATH, nor from Debian: {missing}")
+            print(f"NOT RUN: promtool is not on PATH and could not be installed: {missing}")
             return
         for name in ("rules", "dashboard"):
             run(program, "check", "rules", "--lint=all", "--lint-fatal", paths[name])
@@ -270,7 +259,7 @@ def job_name(values: Sequence[str]) -> str:
 
 
 def check_job() -> None:
-    """The job's name depends on its command and image, and on no other value."""
+    """Check that only changes to the job's pod replace the job."""
     first = job_name(())
     for values, another in (
         (("image.tags.catalog=v2", "catalog.resources.limits.memory=1Gi"), False),
@@ -283,18 +272,21 @@ def check_job() -> None:
         (("order.replicas=5",), True),
     ):
         if (job_name(values) != first) is not another:
-            what = "stays" if another else "is replaced"
+            what = "must be replaced" if another else "must not be replaced"
             raise ToolError(f"with {', '.join(values)} the scenario job {what}")
 
 
 def check_score() -> None:
-    """kube-score; NOT_SCORED has the exceptions."""
+    """Check the manifests for best practices, except those in NOT_SCORED."""
     ignored = [part for name in NOT_SCORED for part in ("--ignore-test", name)]
     run(
         *(tool("kube-score"), "score", "--output-format", "ci", "--ignore-container-cpu-limit"),
         *ignored,
         # The others turn off on purpose what is scored.
-        *(EXAMPLES / f"{name}.yaml" for name in ("bookstore", "everything", "toys")),
+        *(
+            write_example(CHART / "ci" / f"{name}{SUFFIX}")
+            for name in ("bookstore", "everything", "toys")
+        ),
     )
 
 
@@ -308,12 +300,12 @@ def readme() -> str:
 
 
 def check_readme() -> None:
-    """README.md lists every value."""
+    """Check that the generated README.md is up to date."""
     compare(CHART / "README.md", readme())
 
 
 def check_commands() -> None:
-    """`helm install` and `helm upgrade`, as documents have them, name values that there are."""
+    """Render every `helm install` and `helm upgrade` command in the docs."""
     for page in (ROOT / "README.md", *CHART.glob("*.md"), *(ROOT / "docs").glob("*.md")):
         text = re.sub(r"\\\n|--reset-then-reuse-values", "", page.read_text("utf-8"))
         text = text.replace("=scenario-items", "=/dev/null")  # a file that the README makes
@@ -324,15 +316,12 @@ def check_commands() -> None:
 
 
 def check_workflow() -> None:
-    """actionlint: GitHub takes images/workflow.yaml."""
-    # Without the programs that it would look for on the PATH.
-    workflow = ROOT / "images" / "workflow.yaml"
-    run(tool("actionlint"), "-shellcheck=", "-pyflakes=", workflow)
+    """Lint the GitHub workflow."""
+    run("make", "workflow-check", timeout_s=TOOL_S)
 
 
 def check_images() -> None:
-    """Two clones of the last commit give the same images. Where nothing is cached it takes as long
-    as two builds and a base image: about 3 minutes, and later 1 to 2."""
+    """Check that two clones of the last commit build identical images."""
     # A run without anything to compare is reported, too.
     print(run(sys.executable, ROOT / "images" / "build.py", "compare", timeout_s=TOOL_S).strip())
 
@@ -342,48 +331,52 @@ CHECKS: Final[dict[str, Callable[[], None]]] = {
     "helm lint --strict": check_lint,
     "examples": check_examples,
     "kubeconform": check_schemas,
-    "texts": check_texts,
+    "texts": check_sample_texts,
     "item files": check_item_files,
     "helm-unittest": check_units,
     "alerts": check_alerts,
     "job": check_job,
-    "kube-score": check_score,
     "README": check_readme,
     "commands": check_commands,
+}
+FULL_CHECKS: Final = CHECKS | {
+    "texts": check_texts,
+    "kube-score": check_score,
     "workflow": check_workflow,
     "images of two clones": check_images,
 }
 
 
-def render() -> int:
-    """Write the schema, the examples that Helm makes by it, and the README anew."""
-    SCHEMA.write_text(values_schema(), "utf-8")
-    print(SCHEMA.relative_to(ROOT))
-    texts = {example_of(values): rendered(values) for values in values_files()}
-    EXAMPLES.mkdir(exist_ok=True)
-    for path in set(EXAMPLES.glob("*")) - set(texts):
-        path.unlink()
-    for path, text in texts.items():
-        path.write_text(text, "utf-8")
-        print(path.relative_to(ROOT))
-    (CHART / "README.md").write_text(readme(), "utf-8")
-    print((CHART / "README.md").relative_to(ROOT))
+def render_examples() -> int:
+    """Write all examples, and print their paths."""
+    for values in values_files():
+        print(write_example(values).relative_to(ROOT))
     return 0
+
+
+def render() -> int:
+    """Regenerate the schema, the README and the examples."""
+    for path, generate in ((SCHEMA, values_schema), (CHART / "README.md", readme)):
+        path.write_text(generate(), "utf-8")
+        print(path.relative_to(ROOT))
+    return render_examples()
 
 
 def main(arguments: Sequence[str]) -> int:
     """The command line."""
     match list(arguments):
-        case ["check", *names]:
-            return run_checks("chart-check", CHECKS, names)
-        case ["render"]:
+        case ["check"]:
+            return run_checks("chart-check", CHECKS, ())
+        case ["check", "--full", *names] | ["check", *names]:
+            return run_checks("chart-check", FULL_CHECKS, names)
+        case ["render" | "examples" as verb]:
             try:
-                return render()
+                return render() if verb == "render" else render_examples()
             except ToolError as failure:
                 print(failure)
                 return 1
         case _:
-            sys.stderr.write("usage: check.py check [NAME ...] | render\n")
+            sys.stderr.write("usage: check.py check [--full] [NAME ...] | render | examples\n")
             return 2
 
 

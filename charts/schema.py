@@ -41,10 +41,10 @@ def generate(values: Path) -> str:
     text = values.read_text("utf-8")
     if text.count(ROOT_MARK) != 2:  # noqa: PLR2004 - before and after
         raise ValuesError(
-            f"{values.name} has {text.count(ROOT_MARK)} lines `# @schema.root`, not 2"
+            f"{values.name} must have 2 `# @schema.root` lines; found {text.count(ROOT_MARK)}"
         )
     _, block, _ = text.split(ROOT_MARK)
-    root = _parsed(re.sub(r"(?m)^# ?", "", block), "the root's block")
+    root = _parsed(re.sub(r"(?m)^# ?", "", block), "@schema.root")
     made = Generator(text, root.get("definitions", {})).object(yaml.compose(text), "")
     made["properties"] |= root.pop("properties", {})
     return json.dumps({"$schema": DRAFT} | root | made, indent=2) + "\n"
@@ -82,14 +82,14 @@ class Generator:
             made |= self._inferred(node, given, name)
         made |= given
         if made.get("type") == "integer" and not {"minimum", "maximum"} <= made.keys():
-            raise ValuesError(f"{name} is an integer without a minimum and a maximum")
+            raise ValuesError(f"{name} is an integer, so @schema must give a minimum and maximum")
         return made
 
     def _inferred(self, node: yaml.Node, given: Schema, name: str) -> Schema:
         kind = TYPES[node.tag.rpartition(":")[2]]
         if kind == "null":
             if "null" not in given.get("type", ()):
-                raise ValuesError(f"{name} is null, and no type says what else it may be")
+                raise ValuesError(f"{name} is null, so @schema must list its types, including null")
             return {}
         if kind == "object" and node.value and "additionalProperties" not in given:
             return self.object(node, name)
@@ -116,9 +116,9 @@ def _parsed(text: str, name: str) -> Schema:
     try:
         made = yaml.safe_load(text)
     except yaml.YAMLError as error:
-        raise ValuesError(f"{name}: `{text}` isn't YAML: {error}") from error
+        raise ValuesError(f"{name}: `{text}` is not valid YAML: {error}") from error
     if not isinstance(made, dict):
-        raise ValuesError(f"{name}: `{text}` isn't a mapping")
+        raise ValuesError(f"{name}: `{text}` is not a mapping")
     return made
 
 

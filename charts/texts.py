@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import subprocess
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Final
@@ -19,6 +19,8 @@ ODD: Final = (
     *("19901234", "1e3", "true", "null", "~", "2026-01-01", "12:30", "1.10"),
     *("a: b", 'it\'s "so"', "two\nlines", "{{ .Release.Name }}", "é☃", " # no comment", "*a"),
 )
+SAMPLE: Final = ("19901234", "two\nlines")
+"""Enough to expose missing quotes and missing escaping; the first passes most validation."""
 NUMBERS: Final = ("19901234", "1234", "1e3", "0x10", "true", "null", "yes", "2026-01-01", "a.1")
 """Names of releases and namespaces; some are refused by Helm itself."""
 BASE: Final[dict[str, Any]] = {
@@ -87,10 +89,10 @@ def _documents(text: str) -> list[Any]:
     return list(yaml.load_all(text, Loader=yaml.CSafeLoader))  # ten times as fast as Python's own
 
 
-def check(chart: Path, template: Template, folder: Path) -> list[str]:
+def check(chart: Path, template: Template, folder: Path, strings: Sequence[str] = ODD) -> list[str]:
     """What is wrong, one line each. What was rendered is left in `folder`, to be validated."""
     schema = json.loads((chart / "values.schema.json").read_text("utf-8"))
-    jobs = [(path, form, odd) for path, form in places(schema) for odd in ODD]
+    jobs = [(path, form, odd) for path, form in places(schema) for odd in strings]
 
     def text_at(number: int) -> str:
         path, form, odd = jobs[number]
@@ -103,7 +105,7 @@ def check(chart: Path, template: Template, folder: Path) -> list[str]:
             return "" if plain else f"{path}: {odd!r}: {said.strip()}"
         told = any(odd in each for each in _scalars(_documents(done.stdout)))
         none = path.endswith("storageClass") and odd == "-"
-        return "" if told or none else f"{path}: {odd!r} is lost"
+        return "" if told or none else f"{path}: {odd!r} is missing from the manifests"
 
     def name_at(number: int) -> str:
         release, namespace = (NUMBERS[number // 2], "shop")[:: 1 if number % 2 else -1]

@@ -4,7 +4,6 @@ the faults between replicas, and the graceful shutdown."""
 from __future__ import annotations
 
 import json
-import re
 import shutil
 import threading
 import urllib.request
@@ -32,15 +31,12 @@ from emporium.node import replica as replica_module
 from emporium.node.replica import ReplicaHandle, build_replica
 from emporium.ops import errors
 from emporium.ops.clock import SYSTEM
-from emporium.ops.config.settings import CatalogSettings, OrderSettings, read
+from emporium.ops.config.settings import CatalogSettings, read
 from emporium.ops.files import JOURNAL
 from emporium.ops.lifecycle import Lifecycle
-from emporium.order.service import OrderService
-from emporium.order.state_machine import OrderState
 from emporium.replication.effects import Persist
 from emporium.storage.journal import Journal
 from emporium.storage.row_table import RowsOfFile
-from tests.support import chart
 from tests.support.catalog_data import DATA
 from tests.support.waiting import eventually, never
 
@@ -404,43 +400,3 @@ def test_another_lease_on_old_data_is_warned_of(
         assert caplog.text.count(said) == 1
         (line,) = [record for record in caplog.records if said in record.getMessage()]
         assert vars(line)["fields"] == {"asked_ms": "50", "lease_ms": "400"}
-
-
-def asked_by_alerts(role: str) -> set[str]:
-    """The metrics of every alert that asks a replica of this role."""
-    found = set()
-    for alert in chart.rules(chart.example("everything")):
-        if "alert" in alert:
-            for name, selector in re.findall(r"(emporium_\w+)\{([^}]*)\}", alert["expr"]):
-                labels = dict(re.findall(r'(\w+)=~?"([^"]*)"', selector))
-                if re.fullmatch(labels.get("role", role), role):
-                    found.add(name)
-    return found
-
-
-def test_what_alerts_ask_for_is_there_from_the_start(tmp_path: Path) -> None:
-    """A flag that only comes with its trouble, or a counter that begins at 1, raises no alarm."""
-    catalogs, lives = Group(tmp_path / "catalog"), Lifecycle()
-    environ = {
-        "EMPORIUM_CATALOG": catalogs.addresses,
-        "EMPORIUM_DATA_DIR": str(tmp_path / "order"),
-        "EMPORIUM_OUTPUT_DIR": str(tmp_path),
-    }
-    shown = {}
-    try:
-        shown["catalog"] = catalogs.start(0).metrics.text().decode()
-        # Ports that are looked for now are others than those that the catalog has taken.
-        environ["EMPORIUM_ORDER"] = Group(tmp_path / "order").addresses
-        settings = read(environ, "order")
-        assert isinstance(settings, OrderSettings)
-        order = build_replica(settings, BOOKSTORE, OrderState, OrderService, "", lives)
-        shown["order"] = order.metrics.text().decode()
-    finally:
-        lives.stop()
-        catalogs.stop(0)
-    for role, text in shown.items():
-        asked = asked_by_alerts(role)
-        assert "emporium_leadership_changes_total" in asked
-        for name in asked:
-            assert f"\n{name}{{" in text, role
-    assert re.search(r"(?m)^emporium_ledger_mismatch\{.*\} 0\.0$", shown["order"])

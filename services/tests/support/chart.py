@@ -1,13 +1,16 @@
 """Rendered examples of the chart, and the connections that their network policies allow.
 
-`make chart-check` holds the examples to what Helm renders; so tests read them, and need no Helm.
+`example` runs Helm, so only the tests in tests/chart may call it.
 """
 
 from __future__ import annotations
 
 import json
+import os
+import subprocess
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
+from functools import cache
 from typing import Any, Final
 
 import yaml  # type: ignore[import-untyped]
@@ -15,6 +18,8 @@ import yaml  # type: ignore[import-untyped]
 from tests.support.repository import ROOT
 
 CHART: Final = ROOT / "charts" / "emporium"
+HELM_VARIABLE: Final = "TEST_HELM"
+SUFFIX: Final = "-values.yaml"
 NAMESPACE: Final = "bookstore"
 NAMESPACE_NAME: Final = "kubernetes.io/metadata.name"
 COMPONENT: Final = "app.kubernetes.io/component"
@@ -22,15 +27,22 @@ COMPONENT: Final = "app.kubernetes.io/component"
 Document = dict[str, Any]
 
 
+@cache
+def _rendered(name: str) -> str:
+    command = [os.environ[HELM_VARIABLE], "template", "bookstore", CHART, "--namespace", NAMESPACE]
+    given = CHART / "ci" / f"{name}{SUFFIX}"
+    return subprocess.check_output([*command, "--values", given], encoding="utf-8", timeout=60)
+
+
 def example(name: str) -> list[Document]:
     """The objects of a rendered example."""
-    text = (CHART / "examples" / f"{name}.yaml").read_text("utf-8")
+    text = _rendered(name)
     return [document for document in yaml.load_all(text, Loader=yaml.CSafeLoader) if document]
 
 
 def examples() -> list[str]:
     """The names of all examples."""
-    return sorted(path.stem for path in (CHART / "examples").glob("*.yaml"))
+    return sorted(path.name.removesuffix(SUFFIX) for path in (CHART / "ci").glob(f"*{SUFFIX}"))
 
 
 def values() -> Document:

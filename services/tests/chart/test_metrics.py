@@ -1,0 +1,85 @@
+"""The alerts and the dashboard query series that real processes export."""
+
+import re
+from contextlib import closing
+
+import pytest
+import requests
+from prometheus_client.parser import text_string_to_metric_families
+
+from emporium.catalog.service import CatalogService
+from emporium.catalog.state_machine import CatalogState
+from emporium.editions import find_edition
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.workload.store import Store
+from emporium.local import ports
+from emporium.local.layout import default_endpoints, port_offsets
+from emporium.node.replica import build_replica
+from emporium.ops.config.settings import read
+from emporium.ops.lifecycle import Lifecycle
+from emporium.order.service import OrderService
+from emporium.order.state_machine import OrderState
+from tests.support import chart, promql
+from tests.support.catalog_data import DATA
+
+HOST = "127.0.0.1"
+IGNORED_LABELS = ("namespace", "pod", "store", "status")  # added by Kubernetes, or by a failure
+PARTS = {"catalog": (CatalogState, CatalogService, DATA), "order": (OrderState, OrderService, "")}
+
+
+def samples(text):
+    """The samples of one scrape."""
+    return [each for family in text_string_to_metric_families(text) for each in family.samples]
+
+
+def test_every_query_matches_a_series_of_a_running_store():
+    """One purchase is enough to populate all alerts and panels."""
+    found = []
+    with LocalCluster.fresh({"catalog": 1, "order": 1, "frontend": 1}) as cluster:
+        with closing(Store(cluster.frontends())) as store:
+            store.lookup("4")
+            store.buy("4")
+        for endpoint in cluster.launcher.plan.endpoints:
+            url = f"http://{endpoint.host}:{endpoint.health_port}/metrics"
+            found += samples(requests.get(url, timeout=10).text)
+    rules = [rule["expr"] for rule in chart.rules(chart.example("everything"))]
+    for expression in (*promql.of_the_dashboard(), *rules):
+        for name, matchers in promql.selectors(expression):
+            asked = [each for each in matchers if each[0] not in IGNORED_LABELS]
+            assert any(
+                sample.name == name and all(promql.matches(sample.labels, each) for each in asked)
+                for sample in found
+            ), f"no series matches {name} {asked}"
+
+
+def alert_metrics(role):
+    """The metrics that alerts query from a replica of this role."""
+    found = set()
+    for alert in chart.rules(chart.example("everything")):
+        if "alert" in alert:
+            for name, selector in re.findall(r"(emporium_\w+)\{([^}]*)\}", alert["expr"]):
+                labels = dict(re.findall(r'(\w+)=~?"([^"]*)"', selector))
+                if re.fullmatch(labels.get("role", role), role):
+                    found.add(name)
+    return found
+
+
+@pytest.mark.parametrize("role", PARTS)
+def test_alert_metrics_exist_before_the_group_forms(tmp_path, role):
+    """A counter that first appears with the value 1 would not trigger its alert."""
+    counts = dict.fromkeys(PARTS, 3)
+    places = default_endpoints(counts, HOST, ports.free_base(HOST, port_offsets(counts)))
+    environ = {
+        f"EMPORIUM_{group.upper()}": ",".join(each.address for each in places if each.role == group)
+        for group in PARTS
+    }
+    environ |= {"EMPORIUM_DATA_DIR": str(tmp_path / role), "EMPORIUM_OUTPUT_DIR": str(tmp_path)}
+    life = Lifecycle()
+    try:
+        replica = build_replica(read(environ, role), find_edition("bookstore"), *PARTS[role], life)
+        values = {each.name: each.value for each in samples(replica.metrics.text().decode())}
+    finally:
+        life.stop()
+    assert {"emporium_leadership_changes_total"} <= alert_metrics(role) <= values.keys()
+    if role == "order":
+        assert values["emporium_ledger_mismatch"] == 0
