@@ -1,6 +1,6 @@
 apiVersion: v2
 name: emporium
-description: An online store whose own services are replicated, and that proves what it promises
+description: A replicated online store with exactly-once purchases
 type: application
 version: 0.1.0
 appVersion: 0.1.0

@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=values.schema.json
 
 # @schema.root
-# title: Values of the chart emporium
+# title: Emporium chart values
 # properties:
-#   global: {type: object, description: set by Helm for a subchart; not used}
+#   global: {type: object, description: Set by Helm for subcharts; unused}
 # definitions:
-#   publicPort: {type: integer, minimum: 1, maximum: 15535, description: the internal
-#       and the health port are above it}
+#   publicPort: {type: integer, minimum: 1, maximum: 15535, description: Public port; the
+#       internal and health ports are offset from it}
 #   threads: {type: integer, minimum: 4, maximum: 512}
 #   resources:
 #     type: [object, 'null']
@@ -30,7 +30,7 @@
 #     required: [periodSeconds, timeoutSeconds, failureThreshold]
 #   groupSize:
 #     enum: [1, 3, 5]
-#     description: so that there is a majority; 1 needs acknowledge.fewerThanThreeReplicas
+#     description: Number of replicas; 1 requires acknowledge.fewerThanThreeReplicas
 #   tolerations:
 #     type: [array, 'null']
 #     items:
@@ -67,226 +67,221 @@
 #         port: {type: integer}
 # @schema.root
 
-# -- Replaces the chart's name in labels and names
+# -- Overrides the chart name in labels and object names
 nameOverride: ""
-# -- Replaces the beginning of all names
+# -- Overrides the prefix of all object names
 fullnameOverride: ""
-# -- The domain of the cluster's services
+# -- Cluster DNS domain
 clusterDomain: cluster.local
 
 # @schema {enum: [bookstore, stocks, toys]}
-# -- What is sold: `bookstore`, `stocks` or `toys`
+# -- Store edition: `bookstore`, `stocks` or `toys`
 edition: bookstore
 # @schema {pattern: "^[a-z0-9]*$"}
-# -- The form in which the edition's routes answer: `course`, or `002` (stocks), `003`, `004` (toys) as the
-# programs of these course designs expect it; empty: `course`
+# -- Response format of the edition's routes: `course` (if empty), `002` (stocks), `003` or `004`
+# (toys). See docs/PRESETS.md
 dialect: ""
 # @schema {maxLength: 4}
-# -- The sign before prices on the page, such as `$`; empty: none
+# -- Currency symbol in the web UI, such as `$`
 currency: ""
 # @schema {enum: [primary-backup, leader, raft]}
-# -- How the groups elect their leaders: `primary-backup` (the smallest id), `leader` (the greatest
-# id, picked by the frontends) or `raft`. A group keeps its mode: docs/SETTINGS.md
+# -- Election mode: `primary-backup` (lowest ID leads), `leader` (frontends nominate the highest ID)
+# or `raft`. Fixed when a group forms; see docs/SETTINGS.md
 mode: primary-backup
-# -- The initial catalog (`--set-file items=FILE`), in any format of docs/ITEMS.md; empty: the
-# edition's own. It is used only when the catalog group first forms
+# -- Initial catalog (`--set-file items=FILE`; see docs/ITEMS.md), used only when the catalog group
+# forms. Empty uses the edition's items
 items: ""
 # @schema {propertyNames: {enum: [id, title, price, stock, topic]}}
-# -- Columns of `items` that have unusual names, such as `{price: Retail EUR}`
+# -- Nonstandard column names in `items`, such as `{price: Retail EUR}`
 itemsColumns: {}
 # @schema {type: [integer, "null"], minimum: 0, maximum: 1000000000}
-# -- The initial stock of every item; null: as in `items`
+# -- Initial stock of every item; null uses the stock in `items`
 itemsStock: null
 
-# Values that weaken the store's promises need an acknowledgement.
+# Values that weaken the store's guarantees must be acknowledged here.
 acknowledge:
-  # -- Needed for a group of one replica: when it is down, the store is down; when its disk is lost,
-  # so are the orders
+  # -- Allow a single-replica group. Its downtime stops the store, and losing its disk loses the
+  # orders
   fewerThanThreeReplicas: false
-  # -- Needed for `persistence.enabled: false`: a pod loses its data when it is deleted, and the
-  # orders are lost with a majority of the pods
+  # -- Allow `persistence.enabled: false`. Deleting a majority of a group's pods then loses the
+  # orders
   dataLossWithoutPersistence: false
 
 image:
-  # -- Where the images come from
+  # -- Image registry
   registry: localhost
-  # -- The images are REGISTRY/REPOSITORY/ROLE
+  # -- Repository prefix. Images are named REGISTRY/REPOSITORY/ROLE
   repository: emporium
-  # -- Empty: the chart's appVersion
+  # -- Image tag; empty uses the chart's appVersion
   tag: ""
+  # -- Per-role tags, which override `image.tag`
   tags:
-    # -- A role's own tag; empty: `image.tag`
     frontend: ""
-    # -- As above
     cache: ""
-    # -- As above
     catalog: ""
-    # -- As above
     order: ""
-    # -- As above
     client: ""
+  # -- Per-role digests (`sha256:…`), which override tags
   digests:
-    # -- `sha256:…` of a role's image; wins over any tag
     frontend: ""
-    # -- As above
     cache: ""
-    # -- As above
     catalog: ""
-    # -- As above
     order: ""
-    # -- As above
     client: ""
   # @schema {enum: [IfNotPresent, Always, Never]}
   pullPolicy: IfNotPresent
-  # -- Names of Secrets
+  # -- Names of image pull Secrets
   pullSecrets: []
 
 heartbeat:
   # @schema {minimum: 1, maximum: 900000}
-  # -- Time between two heartbeats
+  # -- Heartbeat interval
   intervalMs: 250
   # @schema {type: [integer, 'null'], minimum: 4, maximum: 3600000}
-  # -- Silence after which a replica counts as failed; null: 4 heartbeats
+  # -- Time without a heartbeat before a replica is considered failed; null means 4 intervals
   failureTimeoutMs: null
 lease:
   # @schema {type: [integer, 'null'], minimum: 1, maximum: 1800000}
-  # -- The lease on copies; null: min(400, failure timeout / 2). It is fixed when the catalog's
-  # group forms
+  # -- Cache lease duration; null means min(400, failure timeout / 2). Fixed when the catalog group
+  # forms
   ms: null
 # @schema {enum: [lease, round]}
-# -- How the catalog's leader answers linearizable reads: by its own `lease`, or after a `round` to a
-# majority, which depends on no clock
+# -- How the catalog leader serves linearizable reads: `lease`, or `round` (a round trip to a
+# majority, independent of clocks)
 reads: lease
 requests:
   # @schema {minimum: 1, maximum: 3600000}
-  # -- Deadline of a public request over all its tries
+  # -- Deadline for a public request, including retries
   timeoutMs: 5000
   # @schema {minimum: 0, maximum: 100000}
-  # -- Requests that may wait for their turn at one process; one more is refused as overloaded
+  # -- Maximum queued requests per process; more are rejected as overloaded
   waiting: 1000
   # @schema {type: [integer, 'null'], minimum: 1, maximum: 3600000}
-  # -- How long one may wait for its turn. By default half of `timeoutMs`
+  # -- Maximum queue wait; null means half of `timeoutMs`
   patienceMs: null
   # @schema {minimum: 256, maximum: 16777216}
-  # -- A longer body is answered 413
+  # -- Maximum request body size; larger bodies get 413
   maxBodyBytes: 65536
   # @schema {minimum: 0, maximum: 1000000}
-  # -- Purchases of one client in a minute; one more is answered 429. 0: no bound
+  # -- Maximum purchases per client per minute; more get 429. 0 disables the limit
   purchaseRate: 0
   # @schema {enum: [address, key]}
-  # -- What identifies a client: `address` (behind an ingress controller all have its address), or
-  # `key`, its request ids up to the first colon
+  # -- Identify clients by `address` (shared behind an ingress controller) or by `key` (the
+  # idempotency key up to its first colon)
   purchaseRateBy: address
   # @schema {minimum: 1, maximum: 65536}
-  # -- Memory of a catalog replica for refused request ids, in MiB. Each is kept for 24 hours
+  # -- Memory per catalog replica for the idempotency keys of rejected purchases, which are kept for
+  # 24 hours
   refusalsMib: 64
 restock:
   # @schema {type: [integer, 'null'], minimum: 0, maximum: 3600000}
-  # -- Between two automatic restocks of what is sold out; 0: never; null: as the edition does
+  # -- Automatic restock interval; 0 disables it, null uses the edition's default
   intervalMs: null
   # @schema {type: [integer, 'null'], minimum: 1, maximum: 1000000}
-  # -- Items with fewer pieces are restocked; null: 1
+  # -- Restock items whose stock is below this number; null means 1
   below: null
   # @schema {type: [integer, 'null'], minimum: 1, maximum: 1000000}
-  # -- Pieces of an item after an automatic restock; null: 100
+  # -- Stock after an automatic restock; null means 100
   level: null
 simulate:
   # @schema {type: [integer, 'null'], minimum: 0, maximum: 60000}
-  # -- Answers of catalog and order replicas are so much slower; null: not
+  # -- Simulated latency of catalog and order replicas
   storeDelayMs: null
   # @schema {pattern: '^(order-[0-9]+@order=[1-9][0-9]*)?$'}
-  # -- `order-2@order=5`: the disk of that replica fails once, at that order; empty: none fails
+  # -- Simulate one disk failure: `order-2@order=5` fails replica order-2 at order 5
   failStore: ""
 journal:
   # @schema {minimum: 0, maximum: 600000}
-  # -- How long to wait for a data folder that is still in use
+  # -- Time to wait for a locked data directory
   lockWaitMs: 10000
   # @schema {minimum: 1, maximum: 10000}
-  # -- Entries in one message at most
+  # -- Maximum log entries per message
   batchEntries: 256
   # @schema {minimum: 1, maximum: 10000000}
-  # -- Entries between two snapshots
+  # -- Log entries between snapshots
   snapshotEntries: 1000
   # @schema {minimum: 0, maximum: 10000000}
-  # -- Entries kept before a snapshot, for replicas that return
+  # -- Log entries retained before a snapshot, so that replicas can catch up
   keepEntries: 2000
   # @schema {minimum: 1, maximum: 1000000}
-  # -- Writes in flight; one more is refused as overloaded
+  # -- Maximum writes in flight; more are rejected as overloaded
   pendingProposals: 1024
   # @schema {minimum: 1, maximum: 10000}
-  # -- Events that share one step and one sync
+  # -- Maximum events batched into one step and fsync
   stepEvents: 1024
-# -- Opens operator and fault routes to everybody. Only for lessons on a cluster of your own
+# -- Expose operator and fault injection routes without authentication. Use only for lessons on a
+# private cluster
 faults: false
 # @schema {enum: [debug, info, warning, error]}
 # -- `debug`, `info`, `warning` or `error`
 logLevel: info
-# -- The address that processes listen on; `"::"` in a cluster of IPv6
+# -- Listen address; use `"::"` in an IPv6 cluster
 host: 0.0.0.0
 ports:
   # @schema {minimum: 1, maximum: 50000}
-  # -- Distance from a role's public port to its internal one
+  # -- Offset from a role's public port to its internal port
   internalOffset: 1000
   # @schema {minimum: 1, maximum: 50000}
-  # -- Distance from a role's public port to that of health and metrics
+  # -- Offset from a role's public port to its health and metrics port
   healthOffset: 2000
 tls:
-  # -- A Secret with `tls.crt`, `tls.key` and `ca.crt` for the internal ports, whose certificate names
-  # every role: see UPGRADING.md. Without TLS messages are authenticated all the same
+  # -- Secret with `tls.crt`, `tls.key` and `ca.crt` for the internal ports. The certificate must
+  # name every role; see UPGRADING.md. Messages are authenticated even without TLS
   existingSecret: ""
   certManager:
-    # -- Certificates by cert-manager: one for each role, that makes nobody a replica of another
+    # -- Issue a certificate per role with cert-manager, so that one role cannot impersonate another
     enabled: false
     issuer:
-      # -- Who signs them; empty: an authority of this release alone
+      # -- Issuer name; empty creates a CA for this release
       name: ""
-      # -- `Issuer`, `ClusterIssuer`, or another one's kind
+      # -- `Issuer`, `ClusterIssuer` or an external issuer kind
       kind: Issuer
       group: cert-manager.io
 
 secrets:
-  # -- A Secret of yours with `internal` (one or two lines, newest first) and `operator-token`;
-  # empty: the chart makes one and keeps its values over upgrades
+  # -- Existing Secret with `internal` (one or two lines, newest first) and `operator-token`. If
+  # empty, the chart generates one and keeps it across upgrades
   existing: ""
   # @schema {minimum: 1, maximum: 1000000}
-  # -- A higher number makes a new internal secret; see UPGRADING.md for the two steps of a rotation
+  # -- Increase to rotate the internal secret; follow the two steps in UPGRADING.md
   generation: 1
-  # -- Also accept the secret of the generation before
+  # -- Also accept the previous generation's secret
   acceptPrevious: false
   # @schema {minimum: 1, maximum: 1000000}
-  # -- A higher number makes a new operator token
+  # -- Increase to rotate the operator token
   operatorTokenGeneration: 1
 
 # @schema {enum: [none, soft, nodes]}
-# -- How pods are spread over nodes: `none`; `soft`, replicas of a role on different nodes where
-# that can be; `nodes`, every pod of the release on a node of its own
+# -- Pod placement: `none`, `soft` (prefer separate nodes for a role's replicas) or `nodes` (require
+# a separate node for every pod)
 spread: soft
 # @schema {additionalProperties: {type: object}}
-# -- As in a pod; replaces what `spread` makes
+# -- Pod affinity; overrides the affinity generated by `spread`
 affinity: {}
 # @schema {items: {type: object}}
-# -- As in a pod, with their `labelSelector`; replaces what `spread` makes
+# -- Spread constraints, including `labelSelector`; override those generated by `spread`
 topologySpreadConstraints: []
 # @schema {items: {type: object}}
-# -- Further names in `/etc/hosts`, as in a pod
+# -- Additional `/etc/hosts` entries
 hostAliases: []
 # @schema {items: {type: object}}
-# -- Further environment of all pods; values are texts
+# -- Additional environment variables for all pods; values must be strings
 extraEnv: []
 # @schema {items: {type: object}}
-# -- Further volumes of all pods
+# -- Additional volumes for all pods
 extraVolumes: []
 # @schema {items: {type: object}}
-# -- Where all containers of the store have them
+# -- Additional volume mounts for all store containers
 extraVolumeMounts: []
 # @schema {items: {type: object}}
-# -- Further containers of every StatefulSet's pods, behind the role's own
+# -- Sidecar containers for every StatefulSet
 extraContainers: []
 # @schema {items: {type: object}}
-# -- Whole objects, installed with the release as they are written
+# -- Additional manifests, installed verbatim
 extraObjects: []
 # @schema {additionalProperties: true}
-# -- Of all pods. `null` takes a key away: OpenShift gives `runAsUser`, `runAsGroup` and `fsGroup` itself
+# -- Security context of all pods. On OpenShift, set `runAsUser`, `runAsGroup` and `fsGroup` to
+# `null` to remove them
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 10001
@@ -296,80 +291,76 @@ podSecurityContext:
   seccompProfile:
     type: RuntimeDefault
 serviceAccount:
-  # -- On the account of every role, such as a cloud's role
+  # -- Annotations for every ServiceAccount, such as a cloud IAM role
   annotations: {}
+  # -- Existing ServiceAccount per role; empty creates one
   existing:
-    # -- An account of yours for this role; empty: the chart makes one
     frontend: ""
-    # -- As above
     cache: ""
-    # -- As above
     catalog: ""
-    # -- As above
     order: ""
-    # -- As above
     client: ""
-    # -- As above
     backup: ""
-# -- On every StatefulSet
+# -- Annotations for every StatefulSet
 annotations: {}
-# -- On every pod
+# -- Annotations for every pod
 podAnnotations: {}
-# -- On every pod; the selectors' labels are reserved
+# -- Labels for every pod; selector labels are reserved
 podLabels: {}
-# -- Of every pod whose role has none of its own
+# -- Priority class, unless a role sets its own
 priorityClassName: ""
-# -- Of every pod whose role has none of its own
+# -- Node selector, unless a role sets its own
 nodeSelector: {}
 # @schema {$ref: '#/definitions/tolerations'}
-# -- Of every pod whose role has none of its own
+# -- Tolerations, unless a role sets its own
 tolerations: []
 # @schema {minimum: 10, maximum: 3600}
-# -- From SIGTERM to SIGKILL; leadership transfer and open answers need up to 10 s
+# -- Time from SIGTERM to SIGKILL. Leadership transfer and in-flight requests need up to 10 s
 terminationGracePeriodSeconds: 10
 # @schema {minimum: 0, maximum: 3600}
-# -- How long a pod has to be ready before the next one is replaced
+# -- Time a pod must be ready before the next one is replaced
 minReadySeconds: 2
 
 probes:
   # @schema {$ref: '#/definitions/times'}
-  # -- `/healthz`, until the process answers for the first time
+  # -- Polls `/healthz` until the process first responds
   startup:
     periodSeconds: 1
     timeoutSeconds: 2
     failureThreshold: 120
   # @schema {$ref: '#/definitions/times'}
-  # -- `/readyz`: caught up and in contact with a majority
+  # -- `/readyz`: the replica is caught up and can reach a majority
   readiness:
     periodSeconds: 1
     timeoutSeconds: 2
     failureThreshold: 2
   # @schema {$ref: '#/definitions/times'}
-  # -- `/healthz`: the age of the driver's last step, never a dependency
+  # -- `/healthz`: the driver is making progress. Dependencies are not checked
   liveness:
     periodSeconds: 5
     timeoutSeconds: 5
     failureThreshold: 6
 
 podDisruptionBudget:
-  # -- Evictions take one pod of a role at a time
+  # -- Allow only one eviction per role at a time
   enabled: true
 
 frontend:
   # @schema {minimum: 1, maximum: 100}
-  # -- Any number; with `autoscaling` the least
+  # -- Number of frontends, or the minimum with `autoscaling`
   replicas: 2
   autoscaling:
-    # -- A HorizontalPodAutoscaler; needs the cluster's metrics server
+    # -- Create a HorizontalPodAutoscaler; requires metrics-server
     enabled: false
     # @schema {minimum: 1, maximum: 100}
+    # -- Maximum number of frontends
     maxReplicas: 6
-    # -- There are more when their CPU, on average, is above this. A frontend uses little more than one core
+    # -- Target average CPU usage. A frontend can use little more than one core
     cpu: 600m
   # @schema {$ref: '#/definitions/publicPort'}
   port: 8000
   # @schema {$ref: '#/definitions/threads'}
-  # -- Request threads; two of them never wait for other processes
+  # -- Request threads; two are reserved for requests that need no other process
   threads: 16
   service:
     # @schema {enum: [ClusterIP, NodePort, LoadBalancer]}
@@ -378,12 +369,12 @@ frontend:
     # @schema {minimum: 1, maximum: 65535}
     port: 8000
     # @schema {type: [integer, 'null'], minimum: 1, maximum: 65535}
-    # -- Only with NodePort and LoadBalancer; null: one is picked
+    # -- Node port for NodePort and LoadBalancer; null assigns one automatically
     nodePort: null
     # @schema {enum: [Cluster, Local]}
-    # -- Only with NodePort and LoadBalancer; `Local` keeps the clients' addresses
+    # -- For NodePort and LoadBalancer; `Local` preserves client addresses
     externalTrafficPolicy: Cluster
-    # -- Only with LoadBalancer: who may connect, as `203.0.113.0/24`; empty: all
+    # -- CIDR blocks allowed to reach a LoadBalancer; empty allows all
     loadBalancerSourceRanges: []
     annotations: {}
   # @schema {$ref: '#/definitions/resources'}
@@ -398,13 +389,13 @@ frontend:
 
 cache:
   # @schema {enum: [server, frontend, 'off']}
-  # -- `server`: this role's pods keep copies; `frontend`: each frontend does; `off`: there are no
-  # copies
+  # -- Cache location: `server` (cache pods), `frontend` (in each frontend) or `off`
   mode: server
   # @schema {minimum: 1, maximum: 10000000}
-  # -- Copies that one lease holder keeps (LRU)
+  # -- Maximum entries per cache (LRU)
   items: 1024
   # @schema {minimum: 1, maximum: 9}
+  # -- Number of cache pods in mode `server`
   replicas: 1
   # @schema {$ref: '#/definitions/publicPort'}
   port: 8031
@@ -424,10 +415,10 @@ cache:
 
 catalog:
   # @schema {$ref: '#/definitions/groupSize'}
-  # -- 3 or 5; 1 with an acknowledgement. An upgrade to another number adds or removes voters
+  # -- 3 or 5; 1 requires `acknowledge.fewerThanThreeReplicas`. Changing it adds or removes voters
   replicas: 3
   # @schema {enum: ["", primary-backup, leader, raft]}
-  # -- Empty: the `mode` of the whole store
+  # -- Overrides `mode` for this group
   mode: ""
   # @schema {$ref: '#/definitions/publicPort'}
   port: 8001
@@ -436,10 +427,11 @@ catalog:
   service:
     annotations: {}
   persistence:
-    # -- false needs an acknowledgement
+    # -- Use persistent volumes; false requires `acknowledge.dataLossWithoutPersistence`
     enabled: true
+    # -- Volume size per replica; see docs/KUBERNETES.md
     size: 1Gi
-    # -- Empty: the cluster's default; `-`: none, for volumes that were made by hand
+    # -- Empty uses the default class; `-` uses none, for manually provisioned volumes
     storageClass: ""
     # @schema {minItems: 1, maxItems: 1, items: {enum: [ReadWriteOnce, ReadWriteOncePod]}}
     accessModes: [ReadWriteOnce]
@@ -456,27 +448,29 @@ catalog:
 
 order:
   # @schema {$ref: '#/definitions/groupSize'}
-  # -- 3 or 5; 1 with an acknowledgement
+  # -- 3 or 5; 1 requires `acknowledge.fewerThanThreeReplicas`. Changing it adds or removes voters
   replicas: 3
   # @schema {enum: ["", primary-backup, leader, raft]}
-  # -- Empty: the `mode` of the whole store
+  # -- Overrides `mode` for this group
   mode: ""
   # @schema {enum: [sold, recorded]}
-  # -- A purchase is answered when the catalog has sold it, or when a majority of the order group has recorded it, too. Mode raft: always recorded
+  # -- Acknowledge a purchase once the catalog commits it (`sold`) or once the order group does too
+  # (`recorded`). Mode `raft` always uses `recorded`
   acknowledge: sold
   # @schema {$ref: '#/definitions/publicPort'}
   port: 8011
   # @schema {$ref: '#/definitions/threads'}
   threads: 16
-  # -- An order is read with its request id, or by an operator
+  # -- Require an order's idempotency key or the operator token to read it
   private: false
   service:
     annotations: {}
   persistence:
-    # -- false needs an acknowledgement
+    # -- Use persistent volumes; false requires `acknowledge.dataLossWithoutPersistence`
     enabled: true
+    # -- Volume size per replica; see docs/KUBERNETES.md
     size: 1Gi
-    # -- Empty: the cluster's default; `-`: none, for volumes that were made by hand
+    # -- Empty uses the default class; `-` uses none, for manually provisioned volumes
     storageClass: ""
     # @schema {minItems: 1, maxItems: 1, items: {enum: [ReadWriteOnce, ReadWriteOncePod]}}
     accessModes: [ReadWriteOnce]
@@ -493,26 +487,24 @@ order:
 
 client:
   smoke:
-    # -- `helm test`: every replica is a voter and caught up, and items can be read
+    # -- Let `helm test` check that all replicas are caught-up voters and that items can be read
     enabled: true
     # @schema {minimum: 1, maximum: 3600}
-    # -- How long the store may take for that
+    # -- Smoke test timeout
     deadlineSeconds: 120
   job:
-    # -- A job that makes load, checks and reports: see "The job"
+    # -- Run a load test Job; see "Test job" in the README
     enabled: false
     # @schema {enum: [scenarios, client, sweep]}
-    # -- What it runs: `scenarios` also deletes pods; `client` sends customers who check their orders;
-    # `sweep` does so with one probability of a trade after the other
+    # -- Workload: `scenarios` (deletes pods), `client` or `sweep`
     run: scenarios
-    # -- Further arguments. `scenarios`: their names or numbers, and options (`--list`, `--help`); empty:
-    # all, and some of them need `make e2e`'s fault agent. `client`, `sweep`: `--p`, `--clients`,
-    # `--iterations` and the others of `emporium client`
+    # -- Job arguments. `scenarios` takes names, numbers, `--list` and `--help`; empty runs all,
+    # including those that need `make e2e`. `client` and `sweep` take the flags of `emporium client`
     args: []
     # @schema {minimum: 1, maximum: 604800}
-    # -- Deadline of the whole job
+    # -- Job timeout
     deadlineSeconds: 1800
-    # -- Of the job's pod; empty: the one of every pod
+    # -- Overrides `nodeSelector` for the Job
     nodeSelector: {}
   # @schema {$ref: '#/definitions/resources'}
   resources:
@@ -520,36 +512,37 @@ client:
     limits: {memory: 384Mi, ephemeral-storage: 256Mi}
 
 backup:
-  # -- A CronJob that backs up both groups while the store sells, reads the backup back, and then
-  # deletes the oldest ones. docs/KUBERNETES.md has the restore
+  # -- Create a CronJob that takes an online backup, verifies it and deletes the oldest backups. See
+  # docs/BACKUP.md
   enabled: false
-  # -- As in a CronJob
+  # -- Cron schedule
   schedule: "17 3 * * *"
   # @schema {minimum: 1, maximum: 1000}
-  # -- So many backups stay
+  # -- Number of backups to keep
   keep: 7
   # @schema {minimum: 60, maximum: 86400}
-  # -- Then a backup counts as failed
+  # -- Backup timeout
   deadlineSeconds: 3600
   volume:
-    # -- A volume claim of yours; empty: the chart makes one, which stays when the release is
-    # uninstalled. With S3: one for each run
+    # -- Existing claim for backups. If empty, the chart creates one that survives uninstalling
+    # (with S3, a temporary one per run)
     existingClaim: ""
-    # -- For copies of all replicas' volumes, and `keep` + 1 backups of 1.5 volumes each (with S3: 1):
-    # 6 + 8 * 1.5 = 18 GiB with the defaults
+    # -- Must hold a copy of every replica volume, plus `keep` + 1 backups (1 with S3) of 1.5
+    # volumes each: 6 + 8 * 1.5 = 18 GiB by default
     size: 20Gi
-    # -- Empty: the cluster's default
+    # -- Empty uses the default class
     storageClass: ""
   s3:
-    # -- The backups go there, and none stays in the volume
+    # -- Store backups in this S3 bucket instead of the volume
     bucket: ""
-    # -- The beginning of their keys, as in `shop/`
+    # -- Object key prefix, such as `shop/`
     prefix: ""
+    # -- Bucket region
     region: ""
-    # -- Empty: that of AWS
+    # -- S3 endpoint URL; empty uses AWS
     endpoint: ""
-    # -- A Secret with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`; empty: the cloud's role of the
-    # account
+    # -- Secret with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`; empty uses the
+    # ServiceAccount's cloud role
     existingSecret: ""
   # @schema {$ref: '#/definitions/resources'}
   resources:
@@ -560,108 +553,109 @@ networkPolicy:
   # -- Allow only the connections that the store needs
   enabled: true
   # @schema {items: {type: object}}
-  # -- Sources that may call the frontends (`from` of a NetworkPolicy); empty: all
+  # -- NetworkPolicy peers allowed to reach the frontends; empty allows all
   frontendFrom: []
   # @schema {items: {type: object}}
-  # -- Sources that may read health and metrics, besides the nodes; empty: none
+  # -- Peers allowed to read health and metrics, in addition to the nodes
   monitoringFrom: []
   # @schema {items: {type: object}}
-  # -- Where the collector of `monitoring.traces` is (`to` of a NetworkPolicy); empty: anywhere, on
-  # its port
+  # -- Peers that run the trace collector; empty allows any destination on its port
   tracesTo: []
   # @schema {minItems: 1, items: {type: object}}
-  # -- Where names are resolved
+  # -- Peers that serve DNS
   dnsTo:
     - namespaceSelector:
         matchLabels:
           kubernetes.io/metadata.name: kube-system
   # @schema {items: {type: object}}
-  # -- Where the scenario job and the backups find the API server; empty: anywhere, on the ports below
+  # -- API server peers, for the scenario job and backups; empty allows any destination on
+  # `apiServerPorts`
   apiServerTo: []
   # @schema {minItems: 1, items: {type: integer, minimum: 1, maximum: 65535}}
-  # -- The API server's ports
+  # -- API server ports
   apiServerPorts: [443, 6443]
 
 ingress:
+  # -- Create an Ingress
   enabled: false
   className: ""
   # -- The chart adds `nginx.ingress.kubernetes.io/proxy-next-upstream: "off"` unless it is set here,
   # because a retried `GET /buy` buys twice. Turn off retries in any other controller yourself
   annotations: {}
-  # -- Names of the store; empty: any
+  # -- Hostnames; empty matches any
   hosts: []
   # @schema {minItems: 1}
-  # -- What is public of it. `[/v1/items, /v1/orders]` keeps the page and the operators' routes inside
+  # -- Exposed paths. `[/v1/items, /v1/orders]` keeps the web UI and other routes private
   paths: [/]
   # @schema {enum: [Prefix, Exact, ImplementationSpecific]}
   pathType: Prefix
   # @schema {$ref: '#/definitions/certificates'}
-  # -- As in an Ingress
+  # -- Ingress TLS configuration
   tls: []
 
 httpRoute:
-  # -- A route of the Gateway API
+  # -- Create a Gateway API HTTPRoute
   enabled: false
   annotations: {}
   # @schema {$ref: '#/definitions/parents'}
-  # -- As in an HTTPRoute; at least one
+  # -- Gateways to attach to; at least one is required
   parentRefs: []
   hostnames: []
 
 monitoring:
   traces:
     # @schema {pattern: '^(https?://[^/ ]+(/[^ ]*)?)?$'}
-    # -- A collector that takes traces by OTLP over HTTP, as `http://collector.monitoring:4318`;
-    # empty: no traces
+    # -- OTLP/HTTP collector URL, such as `http://collector.monitoring:4318`; empty disables tracing
     endpoint: ""
     # @schema {type: number, minimum: 0, maximum: 1}
-    # -- The part of the requests that is traced, unless their caller has decided that
+    # -- Fraction of requests to trace, unless the caller has made a sampling decision
     ratio: 1
   serviceMonitor:
+    # -- Create a ServiceMonitor
     enabled: false
     interval: 15s
-    # -- What your Prometheus selects by
+    # -- Labels that your Prometheus selects
     labels: {}
-    # -- Where your Prometheus looks for it; empty: the release's
+    # -- Empty uses the release namespace
     namespace: ""
     # @schema {items: {type: object}}
-    # -- Rules for the targets' labels
+    # -- Target relabeling rules
     relabelings: []
     # @schema {items: {type: object}}
-    # -- Rules for the samples; the alerts need `namespace` and `pod`
+    # -- Metric relabeling rules; alerts need the `namespace` and `pod` labels
     metricRelabelings: []
   prometheusRule:
+    # -- Create a PrometheusRule with the alerts
     enabled: false
     labels: {}
     namespace: ""
-    # -- Alerts that you don't want, by name
+    # -- Names of alerts to disable
     excluded: []
     # @schema {minimum: 0, maximum: 1}
-    # -- EmporiumPurchasesFail: the part of the purchases that may fail
+    # -- EmporiumPurchasesFail: maximum fraction of failed purchases
     failingPurchases: 0.05
     # @schema {minimum: 0, exclusiveMaximum: 1}
-    # -- EmporiumBudgetBurns: the part of a month's purchases that has to succeed
+    # -- EmporiumBudgetBurns: monthly purchase success objective
     objective: 0.999
     # @schema {minimum: 0, maximum: 100000}
-    # -- EmporiumLeaderChanges: new leaderships of a group in 15 minutes
+    # -- EmporiumLeaderChanges: maximum leader changes per group in 15 minutes
     leaderChanges: 10
     # @schema {minimum: 0, maximum: 1}
-    # -- EmporiumRequestsFail: the part of the frontends' answers that may be 5xx
+    # -- EmporiumRequestsFail: maximum fraction of 5xx responses
     failingRequests: 0.01
     # @schema {minimum: 0}
-    # -- EmporiumSlowDisk: in which time 99 % of a replica's durable writes have to be done
+    # -- EmporiumSlowDisk: maximum p99 journal sync latency
     slowDiskSeconds: 0.1
     # @schema {minimum: 0, maximum: 1}
-    # -- EmporiumRefusalsFill: the part of `requests.refusalsMib` that may be used
+    # -- EmporiumRefusalsFill: maximum used fraction of `requests.refusalsMib`
     fullRefusals: 0.8
     # @schema {minimum: 0, maximum: 1}
-    # -- EmporiumVolumeFull: the part of a volume that has to be free
+    # -- EmporiumVolumeFull: minimum free fraction of a volume
     freeVolume: 0.15
-    # -- The URL of the page with the runbooks, for the alerts' links. A released chart has that of its
-    # version
+    # -- URL of the runbook page that alerts link to. Released charts point to their own version
     runbooks: docs/ALERTS.md
   dashboard:
-    # -- A ConfigMap that Grafana's sidecar finds
+    # -- Create a dashboard ConfigMap for Grafana's sidecar
     enabled: false
     namespace: ""
     # @schema {type: [object, 'null'], additionalProperties: {type: string}}

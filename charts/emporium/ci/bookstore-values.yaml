@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../values.schema.json
-# The bookstore of the first seed: two frontends, one cache, three replicas of each group.
+# The default bookstore: two frontends, one cache and three replicas per group.
 edition: bookstore
 cache:
   mode: server

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../values.schema.json
-# Every optional part, and another value for most settings.
+# Enables every optional object and overrides most settings.
 fullnameOverride: shop
 items: |
   init,1,100,10,distributed systems,How to get a good grade in 677 in 20 minutes a day

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../values.schema.json
-# One of each, nothing kept: for a look at it on a small machine.
+# Single replicas without persistence, for a trial on a small machine.
 acknowledge:
   fewerThanThreeReplicas: true
   dataLossWithoutPersistence: true

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../values.schema.json
-# The stock bazaar of the second seed: copies in the frontends, and the greatest id leads. Customers
-# buy and sell as soon as it is installed.
+# The stocks edition, with caching in the frontends and the highest ID as leader. A job starts
+# trading as soon as the store is installed.
 edition: stocks
 mode: leader
 cache:

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../values.schema.json
-# The toy store of the third seed: fewer copies than toys, and Raft. For a lesson operator and fault
-# routes are open, as that seed's programs expect. The job sweeps over the share of trades.
+# The toys edition, with Raft and a cache smaller than the catalog. Operator and fault routes are
+# unauthenticated, for lessons. A job sweeps over the trade probability.
 edition: toys
 backup:
   enabled: true

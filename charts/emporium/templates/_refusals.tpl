@@ -20,16 +20,16 @@ is allowed. A schema's patterns say neither; so it has types and choices, and th
 
 {{- define "emporium.checkTexts" -}}
 {{- $v := .Values -}}
-{{- $object := dict "form" "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$" "allowed" "the name of an object is lower-case letters, digits, dashes and dots" -}}
-{{- $name := dict "form" "^[a-z0-9]([-a-z0-9]{0,38}[a-z0-9])?$" "allowed" "at most 40 lower-case letters, digits and dashes between them" -}}
-{{- $tag := dict "form" "^[A-Za-z0-9_][-.A-Za-z0-9_]{0,127}$" "allowed" "a tag is at most 128 letters, digits, dots, dashes and underlines, with no image's name before it" -}}
-{{- $digest := dict "form" "^sha256:[0-9a-f]{64}$" "allowed" "a digest is sha256: and 64 hexadecimal digits" -}}
+{{- $object := dict "form" "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$" "allowed" "must contain only lowercase letters, digits, hyphens and dots" -}}
+{{- $name := dict "form" "^[a-z0-9]([-a-z0-9]{0,38}[a-z0-9])?$" "allowed" "must be at most 40 lowercase letters, digits and inner hyphens" -}}
+{{- $tag := dict "form" "^[A-Za-z0-9_][-.A-Za-z0-9_]{0,127}$" "allowed" "must be at most 128 letters, digits, dots, hyphens and underscores, without an image name" -}}
+{{- $digest := dict "form" "^sha256:[0-9a-f]{64}$" "allowed" "must be sha256: followed by 64 hexadecimal digits" -}}
 {{- include "emporium.checkText" (merge (dict "path" "nameOverride" "text" $v.nameOverride) $name) -}}
-{{- include "emporium.checkText" (dict "path" "fullnameOverride" "text" $v.fullnameOverride "form" "^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$" "allowed" "at most 40 lower-case letters, digits and dashes between them, and a letter first, as names of Services have it") -}}
+{{- include "emporium.checkText" (dict "path" "fullnameOverride" "text" $v.fullnameOverride "form" "^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$" "allowed" "must be at most 40 lowercase letters, digits and inner hyphens, starting with a letter") -}}
 {{- include "emporium.checkGiven" (merge (dict "path" "clusterDomain" "text" $v.clusterDomain) $object (dict)) -}}
-{{- include "emporium.checkGiven" (dict "path" "host" "text" $v.host "form" "^[A-Za-z0-9:][-.:A-Za-z0-9]*$" "allowed" "the address that processes listen on, such as 0.0.0.0 or ::") -}}
-{{- include "emporium.checkGiven" (dict "path" "image.registry" "text" $v.image.registry "form" "^[A-Za-z0-9\\[]([-.:/_A-Za-z0-9\\]]*[A-Za-z0-9])?$" "allowed" "a registry is HOST or HOST:PORT, with or without a path") -}}
-{{- include "emporium.checkGiven" (dict "path" "image.repository" "text" $v.image.repository "form" "^[a-z0-9]([-._/a-z0-9]*[a-z0-9])?$" "allowed" "a repository is lower-case letters, digits, and dots, dashes, underlines and slashes between them") -}}
+{{- include "emporium.checkGiven" (dict "path" "host" "text" $v.host "form" "^[A-Za-z0-9:][-.:A-Za-z0-9]*$" "allowed" "must be a listen address, such as 0.0.0.0 or ::") -}}
+{{- include "emporium.checkGiven" (dict "path" "image.registry" "text" $v.image.registry "form" "^[A-Za-z0-9\\[]([-.:/_A-Za-z0-9\\]]*[A-Za-z0-9])?$" "allowed" "must be HOST or HOST:PORT, optionally followed by a path") -}}
+{{- include "emporium.checkGiven" (dict "path" "image.repository" "text" $v.image.repository "form" "^[a-z0-9]([-._/a-z0-9]*[a-z0-9])?$" "allowed" "must be lowercase letters and digits, optionally separated by dots, hyphens, underscores or slashes") -}}
 {{- include "emporium.checkText" (merge (dict "path" "image.tag" "text" $v.image.tag) $tag) -}}
 {{- range $role, $text := $v.image.tags -}}
 {{- include "emporium.checkText" (merge (dict "path" (printf "image.tags.%s" $role) "text" $text) $tag) -}}
@@ -51,29 +51,29 @@ is allowed. A schema's patterns say neither; so it has types and choices, and th
 {{- if ne ($own.storageClass | default "") "-" -}}
 {{- include "emporium.checkText" (merge (dict "path" (printf "%s.persistence.storageClass" $role) "text" $own.storageClass) $object) -}}
 {{- end -}}
-{{- include "emporium.checkGiven" (dict "path" (printf "%s.persistence.size" $role) "text" $own.size "form" "^[1-9][0-9]*(Mi|Gi|Ti|M|G|T)$" "allowed" "a size is a whole number and Mi, Gi, Ti, M, G or T") -}}
+{{- include "emporium.checkGiven" (dict "path" (printf "%s.persistence.size" $role) "text" $own.size "form" "^[1-9][0-9]*(Mi|Gi|Ti|M|G|T)$" "allowed" "must be a positive integer followed by Mi, Gi, Ti, M, G or T") -}}
 {{- end -}}
 {{- range $path, $texts := dict "ingress.hosts" $v.ingress.hosts "httpRoute.hostnames" $v.httpRoute.hostnames -}}
 {{- range $texts -}}
-{{- include "emporium.checkGiven" (dict "path" $path "text" . "form" "^(\\*\\.)?[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$" "allowed" "a host is a name in lower case, *. before it at most") -}}
+{{- include "emporium.checkGiven" (dict "path" $path "text" . "form" "^(\\*\\.)?[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$" "allowed" "must be a lowercase hostname, optionally with the wildcard prefix *.") -}}
 {{- end -}}
 {{- end -}}
-{{- include "emporium.checkGiven" (dict "path" "backup.volume.size" "text" $v.backup.volume.size "form" "^[1-9][0-9]*(Mi|Gi|Ti|M|G|T)$" "allowed" "a size is a whole number and Mi, Gi, Ti, M, G or T") -}}
-{{- include "emporium.checkGiven" (dict "path" "backup.schedule" "text" $v.backup.schedule "form" "^(@(yearly|monthly|weekly|daily|hourly)|[-*/,0-9]+( [-*/,0-9A-Za-z?]+){4})$" "allowed" "five fields as in cron, such as 17 3 * * *, or @daily") -}}
-{{- include "emporium.checkText" (dict "path" "backup.s3.bucket" "text" $v.backup.s3.bucket "form" "^[a-z0-9][-.a-z0-9]{1,61}[a-z0-9]$" "allowed" "a bucket's name alone is 3 to 63 lower-case letters, digits, dashes and dots") -}}
-{{- include "emporium.checkText" (dict "path" "backup.s3.endpoint" "text" $v.backup.s3.endpoint "form" "^https?://[^\\s]+$" "allowed" "an address is http:// or https:// and a host") -}}
+{{- include "emporium.checkGiven" (dict "path" "backup.volume.size" "text" $v.backup.volume.size "form" "^[1-9][0-9]*(Mi|Gi|Ti|M|G|T)$" "allowed" "must be a positive integer followed by Mi, Gi, Ti, M, G or T") -}}
+{{- include "emporium.checkGiven" (dict "path" "backup.schedule" "text" $v.backup.schedule "form" "^(@(yearly|monthly|weekly|daily|hourly)|[-*/,0-9]+( [-*/,0-9A-Za-z?]+){4})$" "allowed" "must be a five-field cron schedule, such as 17 3 * * *, or @daily") -}}
+{{- include "emporium.checkText" (dict "path" "backup.s3.bucket" "text" $v.backup.s3.bucket "form" "^[a-z0-9][-.a-z0-9]{1,61}[a-z0-9]$" "allowed" "must be a bucket name of 3 to 63 lowercase letters, digits, hyphens and dots") -}}
+{{- include "emporium.checkText" (dict "path" "backup.s3.endpoint" "text" $v.backup.s3.endpoint "form" "^https?://[^\\s]+$" "allowed" "must be an http:// or https:// URL") -}}
 {{- $issuer := $v.tls.certManager.issuer -}}
 {{- include "emporium.checkText" (merge (dict "path" "tls.certManager.issuer.name" "text" $issuer.name) $object) -}}
 {{- include "emporium.checkGiven" (merge (dict "path" "tls.certManager.issuer.group" "text" $issuer.group) $object) -}}
-{{- include "emporium.checkGiven" (dict "path" "tls.certManager.issuer.kind" "text" $issuer.kind "form" "^[A-Z][A-Za-z]*$" "allowed" "a kind is letters, the first a capital, as in ClusterIssuer") -}}
+{{- include "emporium.checkGiven" (dict "path" "tls.certManager.issuer.kind" "text" $issuer.kind "form" "^[A-Z][A-Za-z]*$" "allowed" "must be a capitalized kind name, such as ClusterIssuer") -}}
 {{- range $role, $text := $v.serviceAccount.existing -}}
 {{- include "emporium.checkText" (merge (dict "path" (printf "serviceAccount.existing.%s" $role) "text" $text) $object) -}}
 {{- end -}}
 {{- range $v.ingress.paths -}}
-{{- include "emporium.checkGiven" (dict "path" "ingress.paths" "text" . "form" "^/[^\\s?#]*$" "allowed" "a path begins with / and has no spaces, ? or #") -}}
+{{- include "emporium.checkGiven" (dict "path" "ingress.paths" "text" . "form" "^/[^\\s?#]*$" "allowed" "must start with / and contain no spaces, ? or #") -}}
 {{- end -}}
-{{- include "emporium.checkGiven" (dict "path" "frontend.autoscaling.cpu" "text" $v.frontend.autoscaling.cpu "form" "^[1-9][0-9]*m?$" "allowed" "an amount of CPU is a whole number of cores, or of thousandths with m, as in 600m") -}}
-{{- include "emporium.checkGiven" (dict "path" "monitoring.serviceMonitor.interval" "text" $v.monitoring.serviceMonitor.interval "form" "^[0-9]+(ms|s|m|h)$" "allowed" "a time is a whole number and ms, s, m or h") -}}
+{{- include "emporium.checkGiven" (dict "path" "frontend.autoscaling.cpu" "text" $v.frontend.autoscaling.cpu "form" "^[1-9][0-9]*m?$" "allowed" "must be a positive integer number of cores or millicores, such as 600m") -}}
+{{- include "emporium.checkGiven" (dict "path" "monitoring.serviceMonitor.interval" "text" $v.monitoring.serviceMonitor.interval "form" "^[0-9]+(ms|s|m|h)$" "allowed" "must be an integer followed by ms, s, m or h") -}}
 {{- end }}
 
 {{/* Keys and values of labels, annotations and selectors. `reserved`: what the chart sets itself. */}}
@@ -81,13 +81,13 @@ is allowed. A schema's patterns say neither; so it has types and choices, and th
 {{- $about := . -}}
 {{- range $key, $value := .map -}}
 {{- if not (regexMatch "^([a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?/)?[A-Za-z0-9]([-_.A-Za-z0-9]{0,61}[A-Za-z0-9])?$" $key) -}}
-{{- fail (printf "%s has the key %q: at most 63 letters, digits, dots, dashes and underlines, with DOMAIN/ before them or not" $about.path $key) -}}
+{{- fail (printf "%s has the key %q: must be at most 63 letters, digits, dots, hyphens and underscores, with an optional DOMAIN/ prefix" $about.path $key) -}}
 {{- end -}}
 {{- if has $key $about.reserved -}}
-{{- fail (printf "%s has %s: that one is set by the chart" $about.path $key) -}}
+{{- fail (printf "%s has %s: this name is reserved by the chart" $about.path $key) -}}
 {{- end -}}
 {{- if and $about.label (not (regexMatch "^([A-Za-z0-9]([-_.A-Za-z0-9]{0,61}[A-Za-z0-9])?)?$" $value)) -}}
-{{- fail (printf "%s.%s is %q: the value of a label is at most 63 letters, digits, dots, dashes and underlines, a letter or digit at both ends" $about.path $key $value) -}}
+{{- fail (printf "%s.%s is %q: a label value must be at most 63 letters, digits, dots, hyphens and underscores, starting and ending with a letter or digit" $about.path $key $value) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}
@@ -124,13 +124,13 @@ is allowed. A schema's patterns say neither; so it has types and choices, and th
 {{- range .Values.extraEnv -}}
 {{- $name := .name | default "" -}}
 {{- if or (not (kindIs "string" $name)) (not (regexMatch "^[-._a-zA-Z][-._a-zA-Z0-9]*$" (toString $name))) -}}
-{{- fail (printf "extraEnv has the name %q: letters, digits, dots, dashes and underlines, no digit first" (toString $name)) -}}
+{{- fail (printf "extraEnv has the name %q: must contain only letters, digits, dots, hyphens and underscores, and must not start with a digit" (toString $name)) -}}
 {{- end -}}
 {{- if hasPrefix "EMPORIUM_" $name -}}
-{{- fail (printf "extraEnv has %s: settings are values of this chart, see its README" $name) -}}
+{{- fail (printf "extraEnv has %s: use the corresponding chart value instead (see the chart's README)" $name) -}}
 {{- end -}}
 {{- if has $name (list "STORE_NAMESPACE" "STORE_NAME") -}}
-{{- fail (printf "extraEnv has %s: that one is set by the chart" $name) -}}
+{{- fail (printf "extraEnv has %s: this name is reserved by the chart" $name) -}}
 {{- end -}}
 {{- if has $name $names -}}
 {{- fail (printf "extraEnv has %s twice" $name) -}}
@@ -138,17 +138,17 @@ is allowed. A schema's patterns say neither; so it has types and choices, and th
 {{- $names = append $names $name -}}
 {{- range $key := keys . -}}
 {{- if not (has $key (list "name" "value" "valueFrom")) -}}
-{{- fail (printf "extraEnv: %s has %s: there are name, value and valueFrom" $name $key) -}}
+{{- fail (printf "extraEnv: %s has the unknown field %s: allowed fields are name, value and valueFrom" $name $key) -}}
 {{- end -}}
 {{- end -}}
 {{- if and (hasKey . "value") (hasKey . "valueFrom") -}}
-{{- fail (printf "extraEnv: %s has both value and valueFrom" $name) -}}
+{{- fail (printf "extraEnv: %s must not have both value and valueFrom" $name) -}}
 {{- end -}}
 {{- if and (hasKey . "value") (not (kindIs "string" .value)) (not (kindIs "invalid" .value)) -}}
-{{- fail (printf "extraEnv: the value of %s is %v, which is no text: put it in quotes, or give it with --set-string" $name .value) -}}
+{{- fail (printf "extraEnv: the value of %s is %v: must be a string; quote it or use --set-string" $name .value) -}}
 {{- end -}}
 {{- if and (hasKey . "valueFrom") (not (kindIs "map" .valueFrom)) -}}
-{{- fail (printf "extraEnv: valueFrom of %s is %v: a fieldRef, configMapKeyRef, secretKeyRef or resourceFieldRef" $name .valueFrom) -}}
+{{- fail (printf "extraEnv: valueFrom of %s is %v: must contain a fieldRef, configMapKeyRef, secretKeyRef or resourceFieldRef" $name .valueFrom) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}
@@ -159,17 +159,17 @@ is allowed. A schema's patterns say neither; so it has types and choices, and th
 {{- range .Values.extraContainers -}}
 {{- $name := .name | default "" | toString -}}
 {{- if not (regexMatch "^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$" $name) -}}
-{{- fail (printf "extraContainers has the name %q: lower-case letters, digits, and dashes between them" $name) -}}
+{{- fail (printf "extraContainers has the name %q: must be at most 63 lowercase letters, digits and inner hyphens" $name) -}}
 {{- end -}}
 {{- if has $name $names -}}
-{{- fail (printf "extraContainers has the name %s, which is taken" $name) -}}
+{{- fail (printf "extraContainers has the name %s, which is already in use" $name) -}}
 {{- end -}}
 {{- $names = append $names $name -}}
 {{- end -}}
 {{- range $at, $object := .Values.extraObjects -}}
 {{- range $key := list "apiVersion" "kind" "metadata" -}}
 {{- if not (get $object $key) -}}
-{{- fail (printf "extraObjects: the object with number %d has no %s" (add1 $at) $key) -}}
+{{- fail (printf "extraObjects: object %d is missing %s" (add1 $at) $key) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -181,13 +181,13 @@ is allowed. A schema's patterns say neither; so it has types and choices, and th
 {{- range $role := list "catalog" "order" -}}
 {{- $own := index $v $role -}}
 {{- if and (eq (int $own.replicas) 1) (not $v.acknowledge.fewerThanThreeReplicas) -}}
-{{- fail (printf "%s.replicas is 1: when that pod is down, so is the store. 3 or 5, or acknowledge.fewerThanThreeReplicas: true" $role) -}}
+{{- fail (printf "%s.replicas is 1: the store is unavailable whenever that pod is down. Use 3 or 5, or set acknowledge.fewerThanThreeReplicas: true" $role) -}}
 {{- end -}}
 {{- if and (not $own.persistence.enabled) (not $v.acknowledge.dataLossWithoutPersistence) -}}
-{{- fail (printf "%s.persistence.enabled is false: pods that go take their data with them. true, or acknowledge.dataLossWithoutPersistence: true" $role) -}}
+{{- fail (printf "%s.persistence.enabled is false: deleted pods lose their data. Enable persistence, or set acknowledge.dataLossWithoutPersistence: true" $role) -}}
 {{- end -}}
 {{- end -}}
 {{- if and $v.httpRoute.enabled (not $v.httpRoute.parentRefs) -}}
-{{- fail "httpRoute.parentRefs is empty and httpRoute is enabled: it needs at least one Gateway" -}}
+{{- fail "httpRoute.parentRefs is empty: httpRoute.enabled requires at least one Gateway" -}}
 {{- end -}}
 {{- end }}

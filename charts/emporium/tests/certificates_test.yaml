@@ -66,4 +66,4 @@ tests:
       tls: {existingSecret: mine, certManager: {enabled: true}}
     asserts:
       - failedTemplate:
-          errorMessage: 'tls.existingSecret is "mine", and tls.certManager is enabled: one of them has the certificates'
+          errorPattern: 'tls.existingSecret.*"mine".*tls.certManager'

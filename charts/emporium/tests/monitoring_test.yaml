@@ -66,7 +66,7 @@ tests:
       monitoring.prometheusRule.excluded: [NoLeader]
     asserts:
       - failedTemplate:
-          errorPattern: 'excluded has "NoLeader": there are EmporiumNoLeader, '
+          errorPattern: 'excluded.*"NoLeader".*EmporiumNoLeader'
   - it: a pod may connect to the port of its collector
     template: order/networkpolicy.yaml
     set:

@@ -10,13 +10,13 @@ tests:
       - notMatchRegexRaw:
           pattern: WARNING
       - matchRegexRaw:
-          pattern: "NOTE: with fewer than 3 nodes"
+          pattern: 'NOTE: .*\b3\b'
       - matchRegexRaw:
           pattern: port-forward service/bookstore-emporium-frontend 8000:8000
       - matchRegexRaw:
           pattern: delete pod bookstore-emporium-catalog-0
       - matchRegexRaw:
-          pattern: delete pod bookstore-emporium-order-0 --grace-period=0 --force  # has 2 s at most
+          pattern: 'delete pod bookstore-emporium-order-0 --grace-period=0 --force'
       # the scenario job and the smoke test aren't the store
       - matchRegexRaw:
           pattern: delete pod --wait=false -l 'app.kubernetes.io/instance=bookstore,app.kubernetes.io/component!=client'
@@ -48,7 +48,7 @@ tests:
       order.replicas: 1
     asserts:
       - matchRegexRaw:
-          pattern: "WARNING: order has one replica"
+          pattern: 'WARNING: order.replicas'
       - notMatchRegexRaw:
           pattern: "WARNING: catalog"
   - it: data that goes with its pods is warned of
@@ -57,7 +57,7 @@ tests:
       catalog.persistence.enabled: false
     asserts:
       - matchRegexRaw:
-          pattern: "WARNING: catalog keeps its data in its pods"
+          pattern: 'WARNING: catalog.persistence.enabled'
   - it: everything else that reduces redundancy or protection is warned of
     set:
       frontend.replicas: 1
@@ -67,21 +67,21 @@ tests:
       faults: true
     asserts:
       - matchRegexRaw:
-          pattern: "WARNING: there is one frontend"
+          pattern: 'WARNING: frontend.replicas'
       - matchRegexRaw:
-          pattern: "WARNING: pods are not spread"
+          pattern: 'WARNING: spread'
       - matchRegexRaw:
-          pattern: "WARNING: there is no disruption budget"
+          pattern: 'WARNING: podDisruptionBudget.enabled'
       - matchRegexRaw:
-          pattern: "WARNING: there is no NetworkPolicy"
+          pattern: 'WARNING: networkPolicy.enabled'
       - matchRegexRaw:
-          pattern: "WARNING: operator and fault routes are open"
+          pattern: 'WARNING: faults'
   - it: the scenario job needs a store that sells what the scenarios buy
     set:
       client.job.enabled: true
     asserts:
       - matchRegexRaw:
-          pattern: "WARNING: `items` is empty"
+          pattern: 'WARNING: `items`'
   - it: with items given there is nothing to say about them
     set:
       client.job.enabled: true
@@ -120,6 +120,6 @@ tests:
       catalog.replicas: 5
     asserts:
       - matchRegexRaw:
-          pattern: "catalog has 5 replicas now instead of 3: a Job has made the new ones voters"
+          pattern: 'catalog.replicas\D+3\D+5'
       - matchRegexRaw:
-          pattern: "order has 3 replicas now instead of 5: a Job has removed the others"
+          pattern: 'order.replicas\D+5\D+3'

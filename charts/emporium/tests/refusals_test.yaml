@@ -13,13 +13,13 @@ tests:
       order.replicas: 1
     asserts:
       - failedTemplate:
-          errorPattern: "order.replicas is 1: .* acknowledge.fewerThanThreeReplicas: true"
+          errorPattern: 'order.replicas.*acknowledge.fewerThanThreeReplicas'
   - it: data without volumes has to be acknowledged
     set:
       catalog.persistence.enabled: false
     asserts:
       - failedTemplate:
-          errorPattern: "catalog.persistence.enabled is false: .* acknowledge.dataLossWithoutPersistence: true"
+          errorPattern: 'catalog.persistence.enabled.*acknowledge.dataLossWithoutPersistence'
   - it: an unknown key is a typing error
     set:
       catalog.replica: 3
@@ -31,7 +31,7 @@ tests:
       image.tags.client: emporium/client:1
     asserts:
       - failedTemplate:
-          errorPattern: "image.tags.client is .emporium/client:1.: a tag is"
+          errorPattern: 'image.tags.client.*emporium/client:1'
   - it: an unknown edition is refused by name
     set:
       edition: garden
@@ -44,20 +44,20 @@ tests:
       dialect: "002"
     asserts:
       - failedTemplate:
-          errorPattern: "dialect is .002.: edition toys has course, 003, 004"
+          errorPattern: 'dialect.*002.*course, 003, 004'
   - it: a heartbeat is at most a quarter of the timeout
     set:
       heartbeat.intervalMs: 300
       heartbeat.failureTimeoutMs: 1000
     asserts:
       - failedTemplate:
-          errorMessage: "heartbeat.intervalMs is 300: at most a quarter of heartbeat.failureTimeoutMs, 1000"
+          errorPattern: 'heartbeat.intervalMs.*300.*heartbeat.failureTimeoutMs.*1000'
   - it: a lease is at most half of the timeout
     set:
       lease.ms: 600
     asserts:
       - failedTemplate:
-          errorMessage: "lease.ms is 600: at most half of the failure timeout, 1000"
+          errorPattern: 'lease.ms.*600.*1000'
   - it: a setting can't be smuggled in past its value
     set:
       extraEnv:
@@ -65,44 +65,44 @@ tests:
           value: "true"
     asserts:
       - failedTemplate:
-          errorMessage: "extraEnv has EMPORIUM_FAULTS: settings are values of this chart, see its README"
+          errorPattern: 'extraEnv.*EMPORIUM_FAULTS'
   - it: there is no secret before the first
     set:
       secrets.acceptPrevious: true
     asserts:
       - failedTemplate:
-          errorMessage: "secrets.acceptPrevious is set, and secrets.generation is 1: there is no secret before the first"
+          errorPattern: 'secrets.acceptPrevious.*secrets.generation'
   - it: a variable is there once
     set:
       extraEnv: [{name: A, value: "1"}, {name: A, value: "2"}]
     asserts:
       - failedTemplate:
-          errorMessage: extraEnv has A twice
+          errorPattern: 'extraEnv.*\bA\b'
   - it: the value of a variable is a text
     set:
       extraEnv: [{name: DEBUG, value: true}]
     asserts:
       - failedTemplate:
-          errorPattern: "extraEnv: the value of DEBUG is true, which is no text"
+          errorPattern: 'extraEnv.*DEBUG.*--set-string'
   - it: the selectors' labels are reserved
     set:
       podLabels:
         app.kubernetes.io/component: mine
     asserts:
       - failedTemplate:
-          errorMessage: "podLabels has app.kubernetes.io/component: that one is set by the chart"
+          errorPattern: 'podLabels.*app.kubernetes.io/component'
   - it: a route needs a gateway
     set:
       httpRoute.enabled: true
     asserts:
       - failedTemplate:
-          errorPattern: httpRoute.parentRefs is empty
+          errorPattern: 'httpRoute.parentRefs'
   - it: a ServiceMonitor needs a source that may read metrics
     set:
       monitoring.serviceMonitor.enabled: true
     asserts:
       - failedTemplate:
-          errorPattern: networkPolicy.monitoringFrom is empty
+          errorPattern: 'networkPolicy.monitoringFrom'
   - it: pods have time to transfer their leadership
     set:
       terminationGracePeriodSeconds: 2
@@ -114,28 +114,28 @@ tests:
       extraContainers: [{name: order, image: a}]
     asserts:
       - failedTemplate:
-          errorMessage: extraContainers has the name order, which is taken
+          errorPattern: 'extraContainers.*\border\b'
   - it: an object has a kind
     set:
       extraObjects: [{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}, {apiVersion: v1, metadata: {name: a}}]
     asserts:
       - failedTemplate:
-          errorMessage: "extraObjects: the object with number 2 has no kind"
+          errorPattern: 'extraObjects.*\b2\b.*kind'
   - it: an autoscaler can't go below the least number
     set:
       frontend.autoscaling: {enabled: true, maxReplicas: 1}
     asserts:
       - failedTemplate:
-          errorMessage: "frontend.autoscaling.maxReplicas is 1: at least frontend.replicas, 2"
+          errorPattern: 'frontend.autoscaling.maxReplicas.*1.*frontend.replicas.*2'
   - it: a path of an Ingress begins with a slash
     set:
       ingress.paths: [v1]
     asserts:
       - failedTemplate:
-          errorMessage: 'ingress.paths is "v1": a path begins with / and has no spaces, ? or #'
+          errorPattern: 'ingress.paths.*"v1"'
   - it: a schedule has five fields
     set:
       backup.schedule: at night
     asserts:
       - failedTemplate:
-          errorMessage: 'backup.schedule is "at night": five fields as in cron, such as 17 3 * * *, or @daily'
+          errorPattern: 'backup.schedule.*"at night"'

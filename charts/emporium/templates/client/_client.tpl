@@ -1,3 +1,6 @@
+{{/* Jobs and hooks run the released module paths (emporium.client.voters and so on), which current
+images resolve through an alias table. This keeps the chart working with a pinned older image. */}}
+
 {{/* The spec of a client's pod, but for what it runs; `token`: may it ask the API server?
 `nodeSelector`: where it runs, if not where every pod may. */}}
 {{- define "emporium.clientPod" -}}

@@ -25,59 +25,59 @@
 {{- $rules := list
   (dict "name" "EmporiumNoLeader" "for" "30s" "severity" "critical"
     "expr" (printf "sum by (namespace, role) (emporium_leading{%s,%s}) == 0 or absent(emporium_leading{%s,role=\"catalog\"}) or absent(emporium_leading{%s,role=\"order\"})" $ns $groups $ns $ns)
-    "summary" "{{ $labels.role }} has no leader: nothing can be sold")
+    "summary" "{{ $labels.role }} has no leader; purchases are unavailable")
   (dict "name" "EmporiumReplicaMissing" "for" "2m" "severity" "warning"
     "expr" (printf "sum by (namespace, role) (emporium_voter{%s,%s}) < max by (namespace, role) (emporium_group_voters{%s,%s})" $ns $groups $ns $groups)
-    "summary" "Only {{ $value }} voters of {{ $labels.role }} answer")
+    "summary" "Only {{ $value }} voters of {{ $labels.role }} are responding")
   (dict "name" "EmporiumReplicaIsLearner" "for" "5m" "severity" "warning"
     "expr" (printf "emporium_voter{%s,%s} == 0 unless emporium_outside{%s,%s} == 1" $ns $groups $ns $groups)
     "summary" "{{ $labels.role }}-{{ $labels.id }} is a learner, not a voter")
   (dict "name" "EmporiumReplicaBehind" "for" "2m" "severity" "warning"
     "expr" (printf "emporium_caught_up{%s,%s} == 0" $ns $groups)
-    "summary" "{{ $labels.role }}-{{ $labels.id }} doesn't catch up")
+    "summary" "{{ $labels.role }}-{{ $labels.id }} is not catching up")
   (dict "name" "EmporiumNoMajority" "for" "1m" "severity" "critical"
     "expr" (printf "emporium_reaches_majority{%s,%s} == 0" $ns $groups)
-    "summary" "{{ $labels.role }}-{{ $labels.id }} reaches no majority of the voters")
+    "summary" "{{ $labels.role }}-{{ $labels.id }} cannot reach a majority of voters")
   (dict "name" "EmporiumLeaderChanges" "for" "0m" "severity" "warning"
     "expr" (printf "sum by (namespace, role) (increase(emporium_leadership_changes_total{%s,%s}[15m])) > %v" $ns $groups $own.leaderChanges)
-    "summary" "{{ $labels.role }} had {{ $value | humanize }} new leaderships in 15 minutes")
+    "summary" "{{ $labels.role }} had {{ $value | humanize }} leader changes in 15 minutes")
   (dict "name" "EmporiumPurchasesFail" "for" "2m" "severity" "critical"
     "expr" (printf "%s5m{%s} > %v" $failures $recorded $own.failingPurchases)
-    "summary" "{{ $value | humanizePercentage }} of the purchases fail")
+    "summary" "{{ $value | humanizePercentage }} of purchases are failing")
   (dict "name" "EmporiumBudgetBurns" "for" "2m" "severity" "critical"
     "expr" (join " or " $burns)
-    "summary" "{{ $value | humanizePercentage }} of the purchases have failed lately: the month's error budget won't last")
+    "summary" "{{ $value | humanizePercentage }} of recent purchases failed; this rate will exhaust the monthly error budget")
   (dict "name" "EmporiumRequestsFail" "for" "2m" "severity" "warning"
     "expr" (printf "sum by (namespace) (rate(emporium_requests_total{%s,role=\"frontend\",status=~\"5..\"}[2m])) / sum by (namespace) (rate(emporium_requests_total{%s,role=\"frontend\"}[2m])) > %v" $ns $ns $own.failingRequests)
-    "summary" "{{ $value | humanizePercentage }} of the requests fail")
+    "summary" "{{ $value | humanizePercentage }} of requests are failing")
   (dict "name" "EmporiumSlowDisk" "for" "5m" "severity" "warning"
     "expr" (printf "histogram_quantile(0.99, sum by (namespace, role, id, le) (rate(emporium_journal_sync_seconds_bucket{%s}[5m]))) > %v" $ns $own.slowDiskSeconds)
-    "summary" "1 % of the durable writes of {{ $labels.role }}-{{ $labels.id }} take longer than {{ $value | humanizeDuration }}")
+    "summary" "The p99 journal sync latency of {{ $labels.role }}-{{ $labels.id }} is {{ $value | humanizeDuration }}")
   (dict "name" "EmporiumClockAhead" "for" "1m" "severity" "warning"
     "expr" (printf "emporium_clock_ahead{%s} == 1" $ns)
-    "summary" "The clock of {{ $labels.role }}-{{ $labels.id }} is more than 10 s ahead of the others'")
+    "summary" "The clock of {{ $labels.role }}-{{ $labels.id }} is more than 10 s ahead of its peers")
   (dict "name" "EmporiumLedgerMismatch" "for" "30s" "severity" "critical"
     "expr" (printf "emporium_ledger_mismatch{%s,role=\"order\"} == 1" $ns)
-    "summary" "The catalog's ledger doesn't hold the orders' past: purchases are refused")
+    "summary" "Catalog and order histories have diverged; purchases are rejected")
   (dict "name" "EmporiumRefusalsFill" "for" "1m" "severity" "warning"
     "expr" (printf "emporium_refusals_full_ratio{%s,role=\"catalog\"} > %v" $ns $own.fullRefusals)
-    "summary" "{{ $value | humanizePercentage }} of the memory for refused purchases is used at {{ $labels.role }}-{{ $labels.id }}")
+    "summary" "{{ $value | humanizePercentage }} of the memory for rejected purchases is in use on {{ $labels.role }}-{{ $labels.id }}")
   (dict "name" "EmporiumMessageUnsendable" "for" "0m" "severity" "critical"
     "expr" (printf "increase(emporium_unsendable_messages_total{%s}[15m]) > 0" $ns)
-    "summary" "{{ $labels.role }}-{{ $labels.id }} drops messages that are too large to send")
+    "summary" "{{ $labels.role }}-{{ $labels.id }} is dropping oversized or invalid messages")
   (dict "name" "EmporiumVolumeFull" "for" "5m" "severity" "warning"
     "expr" (printf "kubelet_volume_stats_available_bytes{namespace=%q,persistentvolumeclaim=~\"data-%s-(catalog|order)-[0-9]+\"} / kubelet_volume_stats_capacity_bytes < %v" .Release.Namespace $name $own.freeVolume)
     "summary" "{{ $labels.persistentvolumeclaim }} is nearly full")
   (dict "name" "EmporiumBackupFails" "for" (printf "%ds" (add 600 (int .Values.backup.deadlineSeconds))) "severity" "warning"
     "expr" (printf "kube_cronjob_status_last_schedule_time{%s} > (kube_cronjob_status_last_successful_time{%s} or kube_cronjob_created{%s})" $cronjob $cronjob $cronjob)
-    "summary" "The newest backup has failed") }}
+    "summary" "The latest backup failed") }}
 {{- $names := list }}
 {{- range $rules }}
 {{- $names = append $names .name }}
 {{- end }}
 {{- range $own.excluded }}
 {{- if not (has . $names) }}
-{{- fail (printf "monitoring.prometheusRule.excluded has %q: there are %s" . (join ", " $names)) }}
+{{- fail (printf "monitoring.prometheusRule.excluded has %q: must be one of %s" . (join ", " $names)) }}
 {{- end }}
 {{- end }}
 apiVersion: monitoring.coreos.com/v1
