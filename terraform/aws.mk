@@ -16,43 +16,47 @@ switch = $(if $(filter-out 0,$(call said,$(1))),$(2))
 brake = $(if $(filter-out 0,$($(1))),$(2))
 unsaid = $(strip $(foreach name,NAME REGION VARS UNLOCK YES VALUES TAG SPREAD,\
   $(if $(findstring environment,$(origin $(name))),$(name))))
-notice = $(if $(unsaid),$(info Not taken from the environment: $(unsaid). Say it behind make: \
+notice = $(if $(unsaid),$(info Ignoring environment variables: $(unsaid). Pass them as arguments: \
   make $@ $(firstword $(unsaid))=...))
 AWS_OPTIONS = $(notice)$(call option,NAME,--name) $(call option,REGION,--region) \
   $(call files,VARS,--var-file) $(call option,UNLOCK,--unlock) \
   $(call brake,DRY_RUN,--dry-run) $(call switch,YES,--yes)
 CHART_OPTIONS = $(call files,VALUES,--values) $(call option,TAG,--tag) $(call option,SPREAD,--spread)
 
-##@ On AWS (all: NAME= REGION= VARS=file DRY_RUN=1 YES=1)
+##@ AWS (common options: NAME= REGION= VARS=file DRY_RUN=1 YES=1)
 
 .PHONY: aws-plan
-aws-plan: ## Say what aws-up would make, and what it costs a month
+aws-plan: ## Show the changes that aws-up would apply and their monthly cost
 	@$(AWS) plan $(AWS_OPTIONS)
 
 .PHONY: aws-up
-aws-up: ## Make the environment: network, EKS, registry. Costs money until aws-down
+aws-up: ## Create the VPC, EKS cluster and registry; billed until aws-down
 	@$(AWS) up $(AWS_OPTIONS)
 
 .PHONY: aws-push
-aws-push: ## Push the images of `make images` to its registry (TAG=)
+aws-push: ## Push the images built by `make images` to the registry (TAG=)
 	@$(AWS) push $(AWS_OPTIONS) $(call option,TAG,--tag)
 
 .PHONY: aws-install
-aws-install: ## Install the store there, and test it (VALUES=file SPREAD=nodes TAG=)
+aws-install: ## Install the store on EKS and run its smoke test (VALUES=file SPREAD=nodes TAG=)
 	@$(AWS) install $(AWS_OPTIONS) $(CHART_OPTIONS)
 
 .PHONY: aws-e2e
-aws-e2e: ## Run the scenarios there, and gather logs and report in output/ (ARGS="1-11 13")
+aws-e2e: ## Run the scenarios on EKS; save logs and report in output/ (ARGS="1-11 13")
 	@$(AWS) e2e $(AWS_OPTIONS) $(CHART_OPTIONS) $(call option,ARGS,--args)
 
 .PHONY: aws-down
-aws-down: ## Remove it all, data included, and check that nothing is left (KEEP_STATE=1)
+aws-down: ## Destroy the environment and its data, and check for leftovers (KEEP_STATE=1)
 	@$(AWS) down $(AWS_OPTIONS) $(call brake,KEEP_STATE,--keep-state)
 
 .PHONY: aws-all
-aws-all: $(if $(call brake,DRY_RUN,1),,images) ## Create, deploy, test, gather and remove, also after a failure (SPREAD=nodes ARGS=)
+aws-all: $(if $(call brake,DRY_RUN,1),,images) ## Create an environment, run the scenarios, and always destroy it (SPREAD=nodes ARGS=)
 	@$(AWS) all $(AWS_OPTIONS) $(CHART_OPTIONS) $(call option,ARGS,--args)
 
 .PHONY: terraform-check
-terraform-check: $(READY) ## Format, validate, test, apply and destroy on a stand-in, scan
+terraform-check: $(READY) ## Validate and test the Terraform configuration against mock AWS
 	@$(RUN) terraform/check.py $(ARGS)
+
+.PHONY: terraform-check-full
+terraform-check-full: $(READY) ## Also run checkov, terraform-docs and the long tests
+	@$(RUN) terraform/check.py --full $(ARGS)

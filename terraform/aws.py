@@ -10,11 +10,11 @@ import sys
 from pathlib import Path
 
 if sys.version_info < (3, 11):  # noqa: UP036 - this may be any python3
-    sys.exit("aws: needs Python 3.11 or newer; make aws-... PYTHON=/path/to/python3")
+    sys.exit("aws: requires Python 3.11 or newer; run make aws-... PYTHON=/path/to/python3")
 
 sys.dont_write_bytecode = True
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE), str(HERE.parent / "k8s-tests")]
+sys.path[:0] = [str(HERE), str(HERE.parent / "services")]
 
 from emporium_aws.cli import main  # noqa: E402 - the folders have to be on the path first
 

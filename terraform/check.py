@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Checks the Terraform configuration and the program around it, without an AWS account.
 
-    terraform/check.py [NAME ...]     all checks, or those whose names begin so; 1 if one fails
+    terraform/check.py [NAME ...]     run the CI checks, or the checks with these name prefixes
+    terraform/check.py --full         also run checkov, terraform-docs and the long tests
 
 Each check is named with its duration. None is skipped: a missing tool is a failure. Packages from
 PyPI and tools built from sources are installed once, in the user's cache folder.
@@ -20,10 +21,11 @@ from typing import Final
 
 sys.dont_write_bytecode = True
 HERE: Final = Path(__file__).resolve().parent
-TOOLS: Final = HERE.parent / "k8s-tests"
-sys.path[:0] = [str(HERE), str(HERE / "tests"), str(TOOLS)]
+TOOLS: Final = HERE.parent / "services"
+sys.path[:0] = [str(HERE), str(HERE / "tests")]
 
 import cached  # noqa: E402 - the folders come first
+import provider  # noqa: E402
 from emporium_aws.commands import Runner  # noqa: E402
 from emporium_aws.terraform import cli_configuration, mirror  # noqa: E402
 from emporium_aws.tools import need  # noqa: E402
@@ -69,13 +71,14 @@ def configuration() -> Iterator[tuple[Path, dict[str, str]]]:
 
 
 def check_format() -> None:
-    """`terraform fmt` for every file that Terraform reads."""
+    """Check formatting with `terraform fmt`."""
     run("terraform", "fmt", "-check", "-recursive", "-diff", "-no-color", HERE)
 
 
 def check_validity() -> None:
-    """`terraform validate` for the environment and for the state's bucket."""
-    with configuration() as (copy, environment):
+    """Run `terraform validate` on the root and bootstrap modules."""
+    with configuration() as (copy, environment), provider.running({}) as attachment:
+        environment.update(attachment)
         for folder in (copy, copy / "bootstrap"):
             words = ("terraform", f"-chdir={folder}")
             run(*words, "init", "-backend=false", "-input=false", "-no-color", **environment)
@@ -83,15 +86,16 @@ def check_validity() -> None:
 
 
 def check_units() -> None:
-    """`terraform test`: the native tests, against a mocked provider."""
-    with configuration() as (copy, environment):
+    """Run `terraform test` against a mocked provider."""
+    with configuration() as (copy, environment), provider.running({}) as attachment:
+        environment.update(attachment)
         words = ("terraform", f"-chdir={copy}")
         run(*words, "init", "-backend=false", "-input=false", "-no-color", **environment)
         print(_last_line(run(*words, "test", "-no-color", **environment)))
 
 
 def check_documents() -> None:
-    """terraform-docs: every README has the current tables of its variables and outputs."""
+    """Check that the terraform-docs tables in the READMEs are up to date."""
     tool = cached.tool("terraform-docs")
     with configuration() as (copy, _):
         stale = []
@@ -110,12 +114,12 @@ def check_documents() -> None:
             or DOCUMENTED[0] not in (folder / "README.md").read_text("utf-8")
         ]
     if stale or undocumented:
-        again = f"{tool} --config terraform/.terraform-docs.yml FOLDER"
-        raise ToolError(f"stale: {stale}; without tables: {undocumented}; {again}")
+        again = f"{tool} --config terraform/.terraform-docs.yml DIRECTORY"
+        raise ToolError(f"outdated: {stale}; missing tables: {undocumented}; run {again}")
 
 
 def check_policies() -> None:
-    """checkov; each exception stands beside the resource that it is about, with its reason."""
+    """Scan with checkov. Exceptions are justified next to their resources."""
     tool = cached.programs(cached.CHECKOV) / "checkov"
     run(
         tool, "--config-file", "terraform/checkov.yaml", LOG_LEVEL="ERROR", ANSI_COLORS_DISABLED="1"
@@ -123,22 +127,26 @@ def check_policies() -> None:
 
 
 def check_types() -> None:
-    """mypy, strict, for the program behind the aws-* targets."""
+    """Type-check the program behind the aws-* targets."""
     words = ("--strict", "--python-version", "3.11", "--cache-dir", ROOT / ".mypy_cache")
     command = (sys.executable, "-m", "mypy", "--config-file=", *words, "-p", "emporium_aws")
     run(*command, cwd=HERE, MYPYPATH=str(TOOLS))
 
 
 def check_program() -> None:
-    """The rules of the configuration; the program's refusals, dry runs, costs and signals."""
+    """Test module conventions and the program's guards, dry runs, cost estimates and signals."""
     tests = {file.name for file in (HERE / "tests").glob("test_*.py")}
     _pytest(*sorted(tests - set(WITH_STAND_IN)))
 
 
+def check_short_chain() -> None:
+    """Create and destroy environments on mock AWS, including interrupted runs."""
+    _pytest(*WITH_STAND_IN, "-n", str(WORKERS), "--dist", "worksteal", "-m", "not long")
+
+
 def check_chain() -> None:
-    """On the AWS stand-in: aws-up to aws-down, with the defaults and with every option on,
-    interrupted runs, and what is left afterwards."""
-    _pytest(*WITH_STAND_IN, "-n", str(WORKERS), "--dist", "worksteal")
+    """Run all tests on mock AWS, with Terraform starting its own provider processes."""
+    _pytest(*WITH_STAND_IN, "-n", str(WORKERS), "--dist", "worksteal", "--no-reattach")
 
 
 def _pytest(*words: str) -> None:
@@ -159,11 +167,14 @@ CHECKS: Final[dict[str, Callable[[], None]]] = {
     "format": check_format,
     "validity": check_validity,
     "units": check_units,
-    "documents": check_documents,
-    "policies": check_policies,
     "types": check_types,
     "program": check_program,
+    "chain": check_short_chain,
+}
+FULL_CHECKS: Final = CHECKS | {
     "chain": check_chain,
+    "documents": check_documents,
+    "policies": check_policies,
 }
 
 
@@ -174,7 +185,11 @@ def main(names: Sequence[str]) -> int:
     except ToolError as error:
         print(f"terraform-check: {error}")
         return 1
-    return run_checks("terraform-check", CHECKS, names)
+    return run_checks(
+        "terraform-check",
+        FULL_CHECKS if names else CHECKS,
+        [name for name in names if name != "--full"],
+    )
 
 
 if __name__ == "__main__":

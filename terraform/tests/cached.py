@@ -48,7 +48,7 @@ def programs(name: str) -> Path:
 
 
 def tool(name: str) -> Path:
-    """A tool of k8s-tests/tools.sh, built from pinned sources. Raises ToolError."""
+    """A pinned tool, installed on first use. Raises ToolError."""
     return built_tool(name, BUILD_S)
 
 
@@ -61,6 +61,7 @@ def _install(place: Path, lock: Path) -> None:
     base = getattr(sys, "_base_executable", sys.executable)
     run([base, "-m", "venv", place], BUILD_S)
     pip = (str(place / "bin" / "python"), "-m", "pip", "--disable-pip-version-check", "install")
-    run([*pip, "--quiet", "--require-hashes", "--requirement", lock], BUILD_S)
+    # Few of the installed modules are ever imported, and compiling them all dominates the time.
+    run([*pip, "--quiet", "--no-compile", "--require-hashes", "--requirement", lock], BUILD_S)
     (place / STAMP).touch()
     print(f"  installed in {time.monotonic() - started:.0f} s", flush=True)

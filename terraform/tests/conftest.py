@@ -21,6 +21,7 @@ from typing import Any
 import pytest
 
 import cached
+import provider
 from emporium_aws.commands import Done, Runner
 from emporium_aws.settings import ROLES
 from emporium_aws.terraform import cli_configuration, mirror
@@ -30,7 +31,7 @@ START_S = 60
 RUN_S = 600
 COPIED = (
     *("terraform", "charts/emporium", "services/emporium/lab/scenarios/items.py"),
-    "k8s-tests/emporium_tools",
+    "services/emporium_tools",
 )
 
 
@@ -97,7 +98,6 @@ def helper(module: str, *words: str) -> Iterator[str]:
     process = subprocess.Popen(
         [cached.programs(cached.STAND_IN) / "python", "-m", module, *words],
         cwd=Path(__file__).parent,
-        env={**os.environ, "PYTHONDONTWRITEBYTECODE": "1"},
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,
@@ -113,12 +113,31 @@ def helper(module: str, *words: str) -> Iterator[str]:
             process.wait(START_S)
 
 
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Add the option that `make terraform-check-full` uses."""
+    parser.addoption(
+        "--no-reattach",
+        action="store_true",
+        help="let Terraform start the provider for each command, as it does for users",
+    )
+
+
 @pytest.fixture
-def terraform_settings(tmp_path: Path) -> dict[str, str]:
+def attachment(request: pytest.FixtureRequest, stand_in: StandIn) -> Iterator[dict[str, str]]:
+    """The variables that attach Terraform to this test's provider process."""
+    if request.config.getoption("--no-reattach"):
+        yield {}
+    else:
+        with provider.running(stand_in.environment) as variables:
+            yield variables
+
+
+@pytest.fixture
+def terraform_settings(tmp_path: Path, attachment: dict[str, str]) -> dict[str, str]:
     """The provider comes from the mirror if there is one, else from the registry."""
     file = tmp_path / "terraform.rc"
     file.write_text(cli_configuration(mirror()), "utf-8")
-    return {"TF_CLI_CONFIG_FILE": str(file)}
+    return {"TF_CLI_CONFIG_FILE": str(file)} | attachment
 
 
 @dataclass

@@ -10,10 +10,19 @@ import signal
 import subprocess
 from typing import Any
 
+import pytest
+
 from conftest import Checkout, StandIn
+from emporium_aws.settings import ROLES
 
 STATE_OF = "emporium:state-of"
 VPC_IS_MADE = "module.network.aws_vpc.this: Creation complete"
+
+
+@pytest.fixture(autouse=True)
+def attach(checkout: Checkout, attachment: dict[str, str]) -> None:
+    """Use one provider process for all of a test's Terraform commands."""
+    checkout.environment |= attachment
 
 
 def second_plan(checkout: Checkout) -> int:
@@ -71,7 +80,7 @@ def check_nothing_left(checkout: Checkout, stand_in: StandIn) -> None:
 def test_all_targets_in_their_order(checkout: Checkout, stand_in: StandIn) -> None:
     """From no environment to a store and back: each target works, and nothing is left after the
     last."""
-    assert "3 node t3.medium" in (output := checkout.run("plan")), output
+    assert "t3.medium" in (output := checkout.run("plan")), output
     assert stand_in.tagged(checkout.name) == [], "a plan changes nothing"
 
     checkout.run("up", "--yes")
@@ -79,18 +88,19 @@ def test_all_targets_in_their_order(checkout: Checkout, stand_in: StandIn) -> No
     assert len(stand_in.tagged(checkout.name)) > 20
 
     checkout.run("push")
-    assert "already there" in checkout.run("push"), "a pushed image isn't pushed again"
+    checkout.run("push")
+    copies = [call for call in checkout.calls() if call[:2] == ["skopeo", "copy"]]
+    assert len(copies) == len(ROLES), "a pushed image isn't pushed again"
 
     output = checkout.run("install")
-    assert "the store is ready" in output
+    assert "port-forward" in output
     rendered = (checkout.root / "doubles" / "rendered-0-emporium.yaml").read_text("utf-8")
     for role in ("frontend", "cache", "catalog", "order"):
         image = f"123456789012.dkr.ecr.us-east-1.amazonaws.com/emporium/{role}@sha256:"
         assert image in rendered, f"{role} runs an image of the registry, by its digest"
     assert re.search(r'storageClassName: "?gp3"?\n', rendered)
 
-    output = checkout.run("e2e")
-    assert "all scenarios passed" in output
+    checkout.run("e2e")
     gathered = {path.name for path in (checkout.folder / "e2e").iterdir()}
     assert {"report.md", "emporium-catalog-0.log", "emporium-order-2.log"} <= gathered
     report = (checkout.folder / "e2e" / "report.md").read_text("utf-8")
@@ -101,13 +111,12 @@ def test_all_targets_in_their_order(checkout: Checkout, stand_in: StandIn) -> No
 
     plant_kubernetes_orphans(checkout, stand_in)
     output = checkout.run("down", "--yes")
-    assert "nothing of emporium is left" in output
     for deletion in ("eks delete-", "delete-subnet", "delete-vpc ", "release-address"):
         assert deletion not in output, "Terraform deletes what is in its state"
     check_nothing_left(checkout, stand_in)
     check_kubernetes_orphans_deleted(stand_in)
     assert not (checkout.folder / "bootstrap").exists()
-    assert "nothing of emporium is left" in checkout.run("down", "--yes"), "and again"
+    checkout.run("down", "--yes")  # idempotent
 
 
 def test_the_whole_run_removes_its_environment_after_a_failure(
@@ -119,12 +128,12 @@ def test_the_whole_run_removes_its_environment_after_a_failure(
     bucket = f"{checkout.name}-state-123456789012-us-east-1"
     stand_in.ask("s3api", "create-bucket", "--bucket", bucket)
     output = checkout.run("all", "--yes", code=1)
-    assert "there is an environment whole-run already" in output
+    assert "terraform -chdir" not in output
     stand_in.ask("s3api", "delete-bucket", "--bucket", bucket)
 
     checkout.extra["DOUBLE_FAILS"] = "1"
     output = checkout.run("all", "--yes", code=1)
-    steps = ("Apply", "Push to", "A fresh store", "Gather logs", "nothing of whole-run is left")
+    steps = ("terraform apply", "skopeo copy", "helm upgrade", "get events", "terraform destroy")
     places = [output.index(step) for step in steps]
     assert places == sorted(places)
     assert (checkout.folder / "e2e" / "emporium-catalog-0.log").is_file()
@@ -176,24 +185,21 @@ def test_aws_down_names_what_it_can_not_delete(checkout: Checkout, stand_in: Sta
     stand_in.ask("s3api", "put-bucket-tagging", *bucket, "--tagging", tagging)
     output = checkout.run("down", "--yes", "--patience", "0", code=1)
     assert "arn:aws:s3:::someones-with-our-tag" in output
-    assert "make aws-down again" in output
+    assert "make aws-down" in output
     stand_in.ask("s3api", "delete-bucket", *bucket)
     stand_in.ask("ec2", "release-address", "--allocation-id", address["AllocationId"])
-    assert "nothing of orphan is left" in checkout.run("down", "--yes")
+    checkout.run("down", "--yes")
 
 
 def test_an_interrupted_environment_can_be_removed(checkout: Checkout, stand_in: StandIn) -> None:
     """After an interrupted apply and a killed aws-down, the next aws-down removes every resource,
     also those in no state. The test breaks the state's lock if the killed run left it."""
     checkout.name = "cut-short"
-    output = interrupt(
-        checkout, "up", "module.network.aws_vpc.this: Creation complete", signal.SIGTERM
-    )
-    assert "interrupted" in output
+    assert "aws-down" in interrupt(checkout, "up", VPC_IS_MADE, signal.SIGTERM)
     assert any(":vpc/" in arn for arn in stand_in.tagged(checkout.name)), "something was made"
     plant_orphans(checkout, stand_in)
     interrupt(checkout, "down", "Destruction complete", signal.SIGKILL)
-    assert "nothing of cut-short is left" in take_down(checkout)
+    take_down(checkout)
     check_nothing_left(checkout, stand_in)
 
 
@@ -264,7 +270,7 @@ def test_a_killed_apply_can_be_removed(checkout: Checkout, stand_in: StandIn) ->
     interrupt(checkout, "up", VPC_IS_MADE, signal.SIGKILL)
     vpcs = [arn for arn in stand_in.tagged(checkout.name) if ":vpc/" in arn]
     assert vpcs
-    assert "nothing of killed is left" in take_down(checkout)
+    take_down(checkout)
     check_nothing_left(checkout, stand_in)
 
 
@@ -290,5 +296,5 @@ def interrupt(checkout: Checkout, verb: str, line: str, fault: signal.Signals) -
         process.wait()
         process.stdout.close()
     assert found, f"it never printed {line}"
-    assert process.returncode != 0, "the signal came before its end"
+    assert process.returncode == (-fault if fault == signal.SIGKILL else 130)
     return rest

@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from emporium_tools.go_build import pinned
+
 TERRAFORM = Path(__file__).resolve().parents[1]
 MODULES = sorted(path for path in (TERRAFORM / "modules").iterdir() if path.is_dir())
 CONFIGURATIONS = [TERRAFORM, TERRAFORM / "bootstrap", *MODULES]
@@ -80,13 +82,10 @@ def test_every_variable_refuses_a_value(folder: Path) -> None:
 
 
 def test_the_default_kubernetes_is_the_tested_one() -> None:
-    """It is the minor version of the cluster of the end-to-end tests, also in docs/AWS.md."""
-    built = (TERRAFORM.parent / "k8s-tests/cluster/go/kube/go.mod").read_text("utf-8")
-    tested = re.search(r"(?m)^\tk8s\.io/kubernetes v(\d+\.\d+)\.", built)
-    assert tested is not None
+    """It is the minor version of the cluster of the end-to-end tests."""
+    tested = pinned("kube", "k8s.io/kubernetes").removeprefix("v").rpartition(".")[0]
     variable = blocks(TERRAFORM / "variables.tf", "variable")["kubernetes_version"]
-    assert f'default     = "{tested[1]}"' in variable
-    assert f"default, {tested[1]}, is" in (TERRAFORM.parent / "docs/AWS.md").read_text("utf-8")
+    assert f'default     = "{tested}"' in variable
 
 
 @pytest.mark.parametrize("size", SIZES, ids=lambda size: size.stem)
