@@ -1,16 +1,16 @@
-# The chart on EKS. What Terraform knows (registry, digests, StorageClass) comes from `make
-# aws-install`; your own values after it: make aws-install VALUES=my-values.yaml
+# Chart values for EKS. `make aws-install` adds the registry, digests and StorageClass.
+# To override values, run: make aws-install VALUES=my-values.yaml
 
-# One node group for each zone: replicas on different nodes are in different zones first. For every
-# pod on a node of its own, SPREAD=nodes and nine nodes (nodes_per_zone = 3).
+# Replicas prefer different zones, then different nodes. To give every pod its own node, use
+# SPREAD=nodes with sizes/separate.tfvars.
 spread: soft
 
-# Terraform sets the tags so that they can't be moved, and the digest says which image it is anyway.
+# Tags are immutable, and images are pinned by digest.
 image:
   pullPolicy: IfNotPresent
 
-# Reachable inside the VPC and through `kubectl port-forward`. A public address costs, and wants
-# HTTPS: an Ingress (load_balancer_controller = true, see docs/AWS.md), or this for a first try:
+# Reachable inside the VPC and through `kubectl port-forward`. Public access costs extra and needs
+# HTTPS. Use an Ingress (load_balancer_controller = true, see docs/AWS.md) or, for a quick trial:
 #   frontend: {service: {type: LoadBalancer}}
 frontend:
   service:

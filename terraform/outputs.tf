@@ -9,61 +9,61 @@ output "zones" {
 }
 
 output "cluster_name" {
-  description = "Name of the EKS cluster, as `aws eks update-kubeconfig --name` wants it."
+  description = "EKS cluster name, for `aws eks update-kubeconfig --name`."
   value       = module.cluster.name
 }
 
 output "configure_kubectl" {
-  description = "The command that connects kubectl and Helm with the cluster."
+  description = "Command that configures kubectl and Helm for the cluster."
   value       = "aws eks update-kubeconfig --region ${var.region} --name ${module.cluster.name}"
 }
 
 output "shop_url" {
-  description = "Address of the shop: by `shop_host`, or through the port-forward that `make aws-install` prints."
+  description = "Store URL: `shop_host` if set, otherwise the port-forward address that `make aws-install` prints."
   value       = var.shop_host == "" ? "http://127.0.0.1:8000/" : "https://${var.shop_host}/"
 }
 
 output "cluster_endpoint" {
-  description = "Address of the Kubernetes API."
+  description = "Kubernetes API endpoint."
   value       = module.cluster.endpoint
 }
 
 output "vpc_id" {
-  description = "The VPC; the load balancer controller wants to be told."
+  description = "VPC ID, required by the load balancer controller."
   value       = module.network.vpc_id
 }
 
 output "architecture" {
-  description = "What the images are built for: `amd64` or `arm64`."
+  description = "CPU architecture to build images for: `amd64` or `arm64`."
   value       = var.architecture
 }
 
 output "registry" {
-  description = "Host of the images' registry: `image.registry` of the chart."
+  description = "Registry host, for the chart's `image.registry`."
   value       = module.registry.host
 }
 
 output "repository" {
-  description = "Prefix of the images: `image.repository` of the chart. An image is REGISTRY/REPOSITORY/ROLE."
+  description = "Repository prefix, for the chart's `image.repository`. Images are named REGISTRY/REPOSITORY/ROLE."
   value       = module.registry.prefix
 }
 
 output "repository_urls" {
-  description = "Where each role's image is pushed to, by role."
+  description = "Image repository URLs by role."
   value       = module.registry.urls
 }
 
 output "storage_class" {
-  description = "StorageClass of the replicas' volumes. `terraform/kubernetes/storageclass.yaml` makes it."
+  description = "StorageClass for replica volumes, defined in `terraform/kubernetes/storageclass.yaml`."
   value       = "gp3"
 }
 
 output "load_balancer_controller_role_arn" {
-  description = "Role of the AWS Load Balancer Controller, or null."
+  description = "IAM role of the AWS Load Balancer Controller, or null."
   value       = one(module.load_balancer_controller[*].role_arn)
 }
 
 output "tag" {
-  description = "The tag by which everything of this environment is found."
+  description = "Tag that identifies the environment's resources."
   value       = { key = "emporium:environment", value = var.name }
 }

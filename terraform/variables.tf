@@ -1,41 +1,41 @@
 variable "name" {
-  description = "Name of this environment, one of its kind in the account: IAM knows no regions. Every name begins with it, and every resource carries it as the tag `emporium:environment`."
+  description = "Environment name, used as the resource name prefix and the `emporium:environment` tag. Must be unique across the account's regions because IAM is global."
   type        = string
   default     = "emporium"
   nullable    = false
 
   validation {
     condition     = can(regex("^[a-z][a-z0-9-]{1,18}[a-z0-9]$", var.name)) && !strcontains(var.name, "--")
-    error_message = "name: 3 to 20 lower-case letters, digits and single hyphens; the first is a letter, the last no hyphen."
+    error_message = "name must be 3 to 20 lowercase letters, digits and single hyphens, start with a letter and not end with a hyphen."
   }
 }
 
 variable "region" {
-  description = "AWS region. It needs three availability zones."
+  description = "AWS region with at least three availability zones."
   type        = string
   default     = "us-east-1"
   nullable    = false
 
   validation {
     condition     = can(regex("^[a-z]{2}(-[a-z]+){1,2}-[1-9]$", var.region))
-    error_message = "region: the code of an AWS region, like us-east-1 or eu-central-1."
+    error_message = "region must be an AWS region code, such as us-east-1 or eu-central-1."
   }
 }
 
 variable "kubernetes_version" {
-  description = "Minor version of Kubernetes; by default the one on which the end-to-end tests run. EKS upgrades one minor version at a time, and never goes back."
+  description = "Kubernetes minor version. The end-to-end tests run on the default. EKS upgrades one minor version at a time and cannot downgrade."
   type        = string
   default     = "1.34"
   nullable    = false
 
   validation {
     condition     = can(regex("^1\\.(3[4-9]|[4-9][0-9])$", var.kubernetes_version))
-    error_message = "kubernetes_version: a minor version from \"1.34\" on, without patch level, like \"1.34\"."
+    error_message = "kubernetes_version must be \"1.34\" or later, without a patch level."
   }
 }
 
 variable "vpc_cidr" {
-  description = "Addresses of the VPC. Three quarters are private subnets, one for each zone; three /24 of the last quarter are public."
+  description = "VPC CIDR block. Each zone gets a quarter as its private subnet, and a public /24 from the last quarter."
   type        = string
   default     = "10.20.0.0/16"
   nullable    = false
@@ -45,43 +45,43 @@ variable "vpc_cidr" {
       can(regex("^(10\\.|172\\.(1[6-9]|2[0-9]|3[01])\\.|192\\.168\\.)[0-9.]+/(1[6-9]|20)$", var.vpc_cidr)) &&
       try(cidrsubnet(var.vpc_cidr, 0, 0) == var.vpc_cidr, false)
     )
-    error_message = "vpc_cidr: a private IPv4 network from /16 to /20 without host bits, like 10.20.0.0/16."
+    error_message = "vpc_cidr must be a private IPv4 network from /16 to /20 without host bits, such as 10.20.0.0/16."
   }
 }
 
 variable "nat_gateways" {
-  description = "1: one NAT gateway for all zones, cheap; nodes lose the internet when its zone fails. 3: one in each zone."
+  description = "Number of NAT gateways: 3 (one per zone) or 1 (cheaper, but all nodes lose internet access if its zone fails)."
   type        = number
   default     = 1
   nullable    = false
 
   validation {
     condition     = contains([1, 3], var.nat_gateways)
-    error_message = "nat_gateways: 1 (one for all zones) or 3 (one in each)."
+    error_message = "nat_gateways must be 1 (shared) or 3 (one per zone)."
   }
 }
 
 variable "architecture" {
-  description = "Processors of the nodes, and so of the images: `amd64` or `arm64` (Graviton)."
+  description = "CPU architecture of nodes and images: `amd64` or `arm64` (Graviton)."
   type        = string
   default     = "amd64"
   nullable    = false
 
   validation {
     condition     = contains(["amd64", "arm64"], var.architecture)
-    error_message = "architecture: amd64 or arm64."
+    error_message = "architecture must be amd64 or arm64."
   }
 }
 
 variable "instance_types" {
-  description = "Instance types of the nodes, all of one architecture, the preferred first. Empty: the small one of the architecture, `t3.medium` or `t4g.medium`."
+  description = "Node instance types in order of preference, all matching `architecture`. Empty selects `t3.medium` or `t4g.medium`."
   type        = list(string)
   default     = []
   nullable    = false
 
   validation {
     condition     = alltrue([for type in var.instance_types : can(regex("^[a-z][a-z0-9-]*\\.[a-z0-9-]+$", type))])
-    error_message = "instance_types: names like t3.medium; found ${jsonencode(var.instance_types)}."
+    error_message = "instance_types must contain names such as t3.medium; got ${jsonencode(var.instance_types)}."
   }
 
   validation {
@@ -90,17 +90,17 @@ variable "instance_types" {
       for type in var.instance_types :
       can(regex("^(a1|[a-z]+[0-9]+[a-z]*g[a-z]*)\\.", type)) == (var.architecture == "arm64")
     ])
-    error_message = "instance_types: ${jsonencode(var.instance_types)} has a type that isn't ${var.architecture}; say architecture = \"arm64\" for Graviton types, \"amd64\" for others."
+    error_message = "instance_types must all be ${var.architecture}; got ${jsonencode(var.instance_types)}. Set architecture to \"arm64\" for Graviton types and \"amd64\" otherwise."
   }
 
   validation {
     condition     = length(var.instance_types) == length(distinct(var.instance_types)) && length(var.instance_types) <= 20
-    error_message = "instance_types: at most 20, none of them twice."
+    error_message = "instance_types must have at most 20 entries and no duplicates."
   }
 }
 
 variable "nodes_per_zone" {
-  description = "Nodes in each of the three zones. Volumes are zonal: a zone keeps at least one node, so that a replica can always go back to its disk."
+  description = "Node count per zone. Each zone keeps at least one node because volumes cannot move between zones."
   type = object({
     min     = optional(number, 1)
     desired = optional(number, 1)
@@ -114,29 +114,29 @@ variable "nodes_per_zone" {
       1 <= var.nodes_per_zone.min && var.nodes_per_zone.min <= var.nodes_per_zone.desired &&
       var.nodes_per_zone.desired <= var.nodes_per_zone.max && var.nodes_per_zone.max <= 30
     )
-    error_message = "nodes_per_zone: 1 <= min <= desired <= max <= 30."
+    error_message = "nodes_per_zone must satisfy 1 <= min <= desired <= max <= 30."
   }
 
   validation {
     condition     = alltrue([for count in values(var.nodes_per_zone) : floor(count) == count])
-    error_message = "nodes_per_zone: whole numbers."
+    error_message = "nodes_per_zone must contain only integers."
   }
 }
 
 variable "node_disk_gib" {
-  description = "Root volume of a node in GiB: images, logs, scratch. The store's data have volumes of their own."
+  description = "Node root volume size in GiB, for images, logs and scratch space. Store data uses separate volumes."
   type        = number
   default     = 20
   nullable    = false
 
   validation {
     condition     = var.node_disk_gib >= 20 && var.node_disk_gib <= 1000 && floor(var.node_disk_gib) == var.node_disk_gib
-    error_message = "node_disk_gib: a whole number from 20 to 1000."
+    error_message = "node_disk_gib must be an integer from 20 to 1000."
   }
 }
 
 variable "api_allowed_cidrs" {
-  description = "IPv4 networks that may reach the Kubernetes API over the internet, like your own address as `203.0.113.7/32`. Empty: no public endpoint; then kubectl and Helm work from inside the VPC only."
+  description = "IPv4 networks allowed to reach the public Kubernetes API, such as `203.0.113.7/32`. If empty, kubectl and Helm work only inside the VPC."
   type        = list(string)
   default     = []
   nullable    = false
@@ -146,17 +146,17 @@ variable "api_allowed_cidrs" {
       for cidr in var.api_allowed_cidrs :
       can(regex("^[0-9.]+/(1[6-9]|2[0-9]|3[0-2])$", cidr)) && try(cidrsubnet(cidr, 0, 0) == cidr, false)
     ])
-    error_message = "api_allowed_cidrs: IPv4 networks from /16 to /32 without host bits, like 203.0.113.7/32; found ${jsonencode(var.api_allowed_cidrs)}."
+    error_message = "api_allowed_cidrs must contain IPv4 networks from /16 to /32 without host bits, such as 203.0.113.7/32; got ${jsonencode(var.api_allowed_cidrs)}."
   }
 
   validation {
     condition     = length(var.api_allowed_cidrs) == length(distinct(var.api_allowed_cidrs)) && length(var.api_allowed_cidrs) <= 40
-    error_message = "api_allowed_cidrs: at most 40, none of them twice."
+    error_message = "api_allowed_cidrs must have at most 40 entries and no duplicates."
   }
 }
 
 variable "admin_principal_arns" {
-  description = "IAM roles and users who administer the cluster. Empty: whoever runs Terraform. Name them where more than one person does."
+  description = "IAM roles and users that administer the cluster. Empty selects the caller, so set this if several people run Terraform."
   type        = list(string)
   default     = []
   nullable    = false
@@ -165,17 +165,17 @@ variable "admin_principal_arns" {
     condition = alltrue([
       for arn in var.admin_principal_arns : can(regex("^arn:aws[a-z-]*:iam::[0-9]{12}:(role|user)/[A-Za-z0-9+=,.@_/-]+$", arn))
     ])
-    error_message = "admin_principal_arns: ARNs of IAM roles or users, like arn:aws:iam::123456789012:role/operators (of the role itself, not of a session of it); found ${jsonencode(var.admin_principal_arns)}."
+    error_message = "admin_principal_arns must contain IAM role or user ARNs (not session ARNs), such as arn:aws:iam::123456789012:role/operators; got ${jsonencode(var.admin_principal_arns)}."
   }
 
   validation {
     condition     = length(var.admin_principal_arns) == length(distinct(var.admin_principal_arns))
-    error_message = "admin_principal_arns: none of them twice."
+    error_message = "admin_principal_arns must not contain duplicates."
   }
 }
 
 variable "log_retention_days" {
-  description = "How long CloudWatch keeps the control plane's logs and the network's flow logs."
+  description = "CloudWatch retention for control plane logs and VPC flow logs, in days."
   type        = number
   default     = 30
   nullable    = false
@@ -185,65 +185,65 @@ variable "log_retention_days" {
       [1, 3, 5, 7, 14, 30, 60, 90, 120, 150, 180, 365, 400, 545, 731, 1096, 1827, 2192, 2557, 2922, 3288, 3653],
       var.log_retention_days
     )
-    error_message = "log_retention_days: what CloudWatch knows: 1, 3, 5, 7, 14, 30, 60, 90, 120, 150, 180, 365, 400, 545, 731, 1096, 1827, 2192, 2557, 2922, 3288 or 3653."
+    error_message = "log_retention_days must be 1, 3, 5, 7, 14, 30, 60, 90, 120, 150, 180, 365, 400, 545, 731, 1096, 1827, 2192, 2557, 2922, 3288 or 3653."
   }
 }
 
 variable "budget_usd_per_month" {
-  description = "Mail when the account's costs of a month pass 80 % of this, or are forecast to pass all of it. 0: no budget."
+  description = "Monthly budget for the whole account; 0 disables it. Sends email when costs exceed 80% or are forecast to exceed 100%."
   type        = number
   default     = 0
   nullable    = false
 
   validation {
     condition     = var.budget_usd_per_month >= 0 && var.budget_usd_per_month <= 1000000
-    error_message = "budget_usd_per_month: 0 (no budget) to 1000000."
+    error_message = "budget_usd_per_month must be from 0 (no budget) to 1000000."
   }
 }
 
 variable "budget_emails" {
-  description = "Who gets the budget's mails."
+  description = "Recipients of budget notifications."
   type        = list(string)
   default     = []
   nullable    = false
 
   validation {
     condition     = alltrue([for mail in var.budget_emails : can(regex("^[^@\\s]+@[^@\\s]+\\.[^@\\s]+$", mail))])
-    error_message = "budget_emails: mail addresses; found ${jsonencode(var.budget_emails)}."
+    error_message = "budget_emails must contain email addresses; got ${jsonencode(var.budget_emails)}."
   }
 
   validation {
     condition     = length(var.budget_emails) <= 10
-    error_message = "budget_emails: at most 10."
+    error_message = "budget_emails must have at most 10 entries."
   }
 
   validation {
     condition     = (var.budget_usd_per_month > 0) == (length(var.budget_emails) > 0)
-    error_message = "budget_emails: a budget needs somebody to tell, and addresses need a budget; set both budget_usd_per_month and budget_emails, or neither."
+    error_message = "budget_emails and budget_usd_per_month must be set together."
   }
 }
 
 variable "shop_host" {
-  description = "Name under which your Ingress shows the shop, for the output `shop_url`. Empty: there is none yet."
+  description = "Hostname of your Ingress, if any. Used for the `shop_url` output."
   type        = string
   default     = ""
   nullable    = false
 
   validation {
     condition     = can(regex("^([a-z0-9]([a-z0-9-]*[a-z0-9])?(\\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)+)?$", var.shop_host))
-    error_message = "shop_host: a name like shop.example.org, without https://."
+    error_message = "shop_host must be a hostname such as shop.example.org, without https://."
   }
 }
 
 variable "spot" {
-  description = "Nodes of spare capacity, at about a third of the price. AWS takes one back with two minutes' notice: name several `instance_types`."
+  description = "Use Spot Instances, at about a third of the price. AWS can reclaim them with two minutes' notice, so list several `instance_types`."
   type        = bool
   default     = false
   nullable    = false
 }
 
 variable "load_balancer_controller" {
-  description = "Make the IAM identity of the AWS Load Balancer Controller. The controller itself is a Helm chart, see docs/AWS.md."
+  description = "Create the IAM role for the AWS Load Balancer Controller. Install the controller separately; see docs/AWS.md."
   type        = bool
   default     = false
   nullable    = false
@@ -257,7 +257,7 @@ variable "force_delete_images" {
 }
 
 variable "tags" {
-  description = "More tags for every resource, like a cost centre."
+  description = "Additional tags for every resource."
   type        = map(string)
   default     = {}
   nullable    = false
@@ -268,22 +268,22 @@ variable "tags" {
       can(regex("^[A-Za-z0-9 _.:/+@-]{1,128}$", key)) && can(regex("^[A-Za-z0-9 _.:/+@-]{0,256}$", value))
     ])
     # The driver that makes volumes takes them as KEY=VALUE.
-    error_message = "tags: keys of 1 to 128 and values of up to 256 letters, digits, spaces and _.:/+@- (no equals sign)."
+    error_message = "tags must have keys of 1 to 128 and values of up to 256 characters: letters, digits, spaces and _.:/+@- (no equals sign)."
   }
 
   validation {
     condition     = alltrue([for key in keys(var.tags) : !can(regex("^(?i)(aws:|emporium:)", key))])
-    error_message = "tags: keys beginning with aws: or emporium: are taken."
+    error_message = "tags must not use the reserved key prefixes aws: and emporium:."
   }
 
   validation {
     condition     = length(var.tags) <= 40
-    error_message = "tags: at most 40."
+    error_message = "tags must have at most 40 entries."
   }
 }
 
 variable "stand_in" {
-  description = "For tests: the endpoint of AWS is a stand-in, so ask for no real credentials."
+  description = "Skip credential validation, for tests against a mock AWS endpoint."
   type        = bool
   default     = false
   nullable    = false

@@ -1,15 +1,15 @@
 output "bucket" {
-  description = "Bucket that keeps the state."
+  description = "Name of the state bucket."
   value       = aws_s3_bucket.state.id
 }
 
 output "kms_key_arn" {
-  description = "Key that encrypts it."
+  description = "KMS key that encrypts the state."
   value       = aws_kms_key.state.arn
 }
 
 output "backend" {
-  description = "What `terraform init -backend-config=FILE` wants to read: `terraform output -raw backend`."
+  description = "Contents of the file for `terraform init -backend-config=FILE`."
   value       = <<-EOT
     bucket       = "${aws_s3_bucket.state.id}"
     key          = "${var.name}/terraform.tfstate"

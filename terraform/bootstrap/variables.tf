@@ -1,12 +1,12 @@
 variable "name" {
-  description = "Name of the environment whose state the bucket keeps; the same as in `terraform/`."
+  description = "Environment name; must match `name` in `terraform/`."
   type        = string
   default     = "emporium"
   nullable    = false
 
   validation {
     condition     = can(regex("^[a-z][a-z0-9-]{1,18}[a-z0-9]$", var.name)) && !strcontains(var.name, "--")
-    error_message = "name: 3 to 20 lower-case letters, digits and single hyphens; the first is a letter, the last no hyphen."
+    error_message = "name must be 3 to 20 lowercase letters, digits and single hyphens, start with a letter and not end with a hyphen."
   }
 }
 
@@ -18,31 +18,31 @@ variable "region" {
 
   validation {
     condition     = can(regex("^[a-z]{2}(-[a-z]+){1,2}-[1-9]$", var.region))
-    error_message = "region: the code of an AWS region, like us-east-1 or eu-central-1."
+    error_message = "region must be an AWS region code, such as us-east-1 or eu-central-1."
   }
 }
 
 variable "force_destroy" {
-  description = "Let `terraform destroy` delete the bucket with the states that it holds. Only after the environment itself is destroyed."
+  description = "Let `terraform destroy` delete a bucket that still holds state. Destroy the environment first."
   type        = bool
   default     = false
   nullable    = false
 }
 
 variable "tags" {
-  description = "More tags for every resource."
+  description = "Additional tags for every resource."
   type        = map(string)
   default     = {}
   nullable    = false
 
   validation {
     condition     = alltrue([for key in keys(var.tags) : !can(regex("^(?i)(aws:|emporium:)", key))])
-    error_message = "tags: keys beginning with aws: or emporium: are taken."
+    error_message = "tags must not use the reserved key prefixes aws: and emporium:."
   }
 }
 
 variable "stand_in" {
-  description = "For tests: the endpoint of AWS is a stand-in, so ask for no real credentials."
+  description = "Skip credential validation, for tests against a mock AWS endpoint."
   type        = bool
   default     = false
   nullable    = false

@@ -28,7 +28,7 @@ from emporium_tools.errors import ToolError
 INTERRUPTED: Final = 130
 ESSENTIAL: Final = re.compile(r"\baws_(vpc|eks_cluster|kms_key|ecr_repository)\.")
 """Without one of these resources the environment is another one."""
-NEXT: Final = "next: make images aws-push aws-install, then aws-e2e; make aws-down removes it all"
+NEXT: Final = "next: make images aws-push aws-install, then aws-e2e; make aws-down destroys it"
 
 
 class Work:
@@ -71,10 +71,12 @@ class Work:
         noted = json.loads(file.read_text("utf-8"))
         if noted != self._place:
             raise ToolError(
-                f"{self.settings.name} was made in {noted['region']} of account {noted['account']};"
-                f" this is {self.settings.region} of {self.account}",
-                f"say REGION={noted['region']}, with credentials of that account; or another NAME\n"
-                f"(if it is gone for sure, delete {self.settings.shown(file)})",
+                f"{self.settings.name} was created in {noted['region']}, account"
+                f" {noted['account']}, but this run uses {self.settings.region}, account"
+                f" {self.account}",
+                f"pass REGION={noted['region']} and use that account's credentials, or choose"
+                " another NAME\n(if the environment no longer exists, delete"
+                f" {self.settings.shown(file)})",
             )
 
     def note_place(self) -> None:
@@ -91,7 +93,7 @@ class Work:
         """The environment's Terraform, connected with its state. Raises ToolError when there is
         none yet."""
         if not self.state.ready(sample=True):
-            raise ToolError(f"there is no environment {self.settings.name} yet", "make aws-up")
+            raise ToolError(f"environment {self.settings.name} does not exist", "make aws-up")
         terraform = environment(self.runner, self.settings)
         self.state.connect(terraform)
         if self.settings.unlock:
@@ -110,7 +112,7 @@ class Work:
         if self.state.ready(sample=False):
             terraform = self.connected()
         else:
-            self.runner.say("There is no state yet: this is a plan of everything")
+            self.runner.say("No state exists yet; planning a new environment")
             source = self.settings.root / "terraform"
             folder = stage(self.runner, source, self.settings.folder / "preview")
             terraform = environment(self.runner, self.settings, folder)
@@ -146,13 +148,13 @@ def check_deletions(runner: Runner, plan: Any) -> None:
     essential = [address for address in deleted if ESSENTIAL.search(address)]
     if essential:
         raise ToolError(
-            f"this plan would delete what the environment is made of: {', '.join(essential)}",
-            "use the same VARS as last time; or run `make aws-down` first, or take another NAME",
+            f"this plan would delete essential resources: {', '.join(essential)}",
+            "pass the same VARS as last time, run `make aws-down` first, or choose another NAME",
         )
 
 
 def _print_cost(runner: Runner, plan: Any) -> None:
-    runner.step("What it costs, in US dollars at list prices of us-east-1 (docs/AWS.md has more)")
+    runner.step("Estimated monthly cost in USD at us-east-1 list prices (see docs/AWS.md)")
     runner.say(cost.table(cost.estimate(plan)))
     given = plan.get("variables", {}).get("api_allowed_cidrs", {}).get("value")
     if not given:
@@ -177,7 +179,7 @@ def aws_up(work: Work) -> int:
     refuse_another_cluster(Cloud(work.runner), settings)
     terraform, plan = work.planned()
     cost.confirm(
-        f"\nThis makes AWS charge account {work.account} until `make aws-down`.",
+        f"\nAWS will charge account {work.account} until you run `make aws-down`.",
         yes=settings.yes,
         dry_run=settings.dry_run,
         say=work.runner.say,
@@ -187,7 +189,7 @@ def aws_up(work: Work) -> int:
         work.state.make()
         terraform = environment(work.runner, settings)
         work.state.connect(terraform)
-        work.runner.step("Plan on the state")
+        work.runner.step("Plan against the remote state")
         terraform.plan(plan)
     work.runner.step("Apply (a new environment takes about 20 minutes)")
     terraform.apply(plan)
@@ -244,9 +246,9 @@ def aws_down(work: Work) -> int:
     work.begin("terraform", "aws", "kubectl", "helm")
     settings = work.settings
     cost.confirm(
-        f"\nThis destroys the environment {settings.name} in {settings.region} of account"
-        f" {work.account}:\nthe cluster, every volume with the orders on it, the images, the state."
-        "\nThere is no way back.",
+        f"\nThis destroys environment {settings.name} in {settings.region}, account"
+        f" {work.account},\nincluding the cluster, all volumes and orders, the images and the"
+        " state.\nThis cannot be undone.",
         yes=settings.yes,
         dry_run=settings.dry_run,
         say=work.runner.say,
@@ -255,7 +257,7 @@ def aws_down(work: Work) -> int:
     if not settings.dry_run and not settings.keep_state:
         settings.place.unlink(missing_ok=True)
     work.runner.done(
-        f"aws-down: nothing of {settings.name} is left in {settings.region} of account"
+        f"aws-down: removed environment {settings.name} from {settings.region}, account"
         f" {work.account}"
     )
     return 0
@@ -272,13 +274,12 @@ def aws_all(work: Work) -> int:
     work.begin("terraform", "aws", "kubectl", "helm", tool)
     if work.state.exists(sample=False):
         raise ToolError(
-            f"there is an environment {settings.name} already, which aws-all would remove at its"
-            " end, data included",
-            "take another NAME, or `make aws-down` first",
+            f"environment {settings.name} already exists; aws-all would destroy it and its data",
+            "choose another NAME, or run `make aws-down` first",
         )
     cost.confirm(
-        f"\nThis makes AWS charge account {work.account} for the environment {settings.name}: about"
-        " an hour.\nAt the end, and after a failure, it is removed.",
+        f"\nAWS will charge account {work.account} for environment {settings.name} for about"
+        " an hour.\nThe environment is destroyed afterwards, even if the run fails.",
         yes=settings.yes,
         dry_run=settings.dry_run,
         say=runner.say,
@@ -289,7 +290,7 @@ def aws_all(work: Work) -> int:
         aws_push(work)
         return aws_e2e(work)
     except (ToolError, ValueError, KeyboardInterrupt) as error:
-        runner.say(f"\n{error or 'Interrupted'}\nNOT finished; removing {settings.name}")
+        runner.say(f"\n{error or 'Interrupted'}\nRun aborted; destroying {settings.name}")
         raise
     finally:
         aws_down(work)
@@ -308,27 +309,65 @@ VERBS: Final[dict[str, Callable[[Work], int]]] = {
 
 def settings_of(arguments: Sequence[str]) -> tuple[str, Settings]:
     """The verb and the settings of a command line. Raises ToolError."""
-    parser = argparse.ArgumentParser(prog="terraform/aws.py", description=(__doc__ or ""))
+    parser = argparse.ArgumentParser(
+        prog="terraform/aws.py",
+        description="Manage an Emporium environment on AWS (see docs/AWS.md).",
+    )
     add = parser.add_argument
-    add("verb", choices=VERBS)
-    add("--name", default="emporium", help="of the environment (emporium)")
-    add("--region", default="", help="AWS region (AWS_REGION, else us-east-1)")
-    add("--var-file", action="append", default=[], type=Path, help="values of variables")
-    add("--values", action="append", default=[], type=Path, help="values of the chart")
-    add("--tag", default="", help="of the images (a hash of their content)")
-    add("--spread", default="", help="none, soft, nodes (as many nodes as there are)")
-    add("--args", default="", help="of the scenario job, as one string")
-    add("--unlock", default="", metavar="ID", help="break the state's lock that a killed run left")
-    add("--keep-state", action="store_true", help="leave the state's bucket")
+    add("verb", choices=VERBS, help="Action to run; each corresponds to a `make aws-*` target.")
+    add("--name", default="emporium", help="Environment name (default: emporium).")
+    add(
+        "--region",
+        default="",
+        help="AWS region (default: $AWS_REGION, $AWS_DEFAULT_REGION or us-east-1).",
+    )
+    add(
+        "--var-file",
+        action="append",
+        default=[],
+        type=Path,
+        help="Terraform variables file; repeatable (default: none).",
+    )
+    add(
+        "--values",
+        action="append",
+        default=[],
+        type=Path,
+        help="Helm values file; repeatable (default: none).",
+    )
+    add("--tag", default="", help="Image tag (default: the version and a hash of the images).")
+    add(
+        "--spread",
+        default="",
+        help="Pod placement: none, soft or nodes (default: soft; e2e uses nodes if there is a"
+        " node for every pod).",
+    )
+    add(
+        "--args",
+        default="",
+        help="Arguments for the scenario job, as one string"
+        f" (default: {' '.join(e2e.SCENARIOS)}).",
+    )
+    add(
+        "--unlock",
+        default="",
+        metavar="ID",
+        help="Release the state lock with this ID, left by a killed run.",
+    )
+    add(
+        "--keep-state",
+        action="store_true",
+        help="Keep the state bucket when destroying the environment.",
+    )
     add(
         "--patience",
         type=int,
         default=600,
         metavar="S",
-        help="for deletions in AWS (600)",
+        help="Seconds to wait for AWS to finish deletions (default: 600).",
     )
-    add("--dry-run", action="store_true", help="only print the commands")
-    add("--yes", action="store_true", help="ask nothing")
+    add("--dry-run", action="store_true", help="Print the commands without running them.")
+    add("--yes", action="store_true", help="Skip confirmation prompts.")
     given = parser.parse_args(arguments)
     settings = Settings(
         name=given.name,
@@ -364,11 +403,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
             print(f"aws:   {line}", file=sys.stderr)
         return 1
     except json.JSONDecodeError as error:
-        print(f"\naws: an answer isn't JSON: {error.doc[:200]!r}", file=sys.stderr)
+        print(f"\naws: a response is not valid JSON: {error.doc[:200]!r}", file=sys.stderr)
         return 1
     except KeyboardInterrupt:
         print(
-            "\naws: interrupted. The same target continues; aws-down removes what exists.",
+            "\naws: interrupted. Run the same target to resume, or aws-down to clean up.",
             file=sys.stderr,
         )
         return INTERRUPTED

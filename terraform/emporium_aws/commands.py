@@ -87,7 +87,7 @@ class Runner:
                 output, errors = process.communicate(timeout=timeout_s)
             except subprocess.TimeoutExpired:
                 process.kill()
-                raise ToolError(f"no answer after {timeout_s:.0f} s: {shlex.join(words)}") from None
+                raise ToolError(f"timed out after {timeout_s:.0f} s: {shlex.join(words)}") from None
         return Done(process.returncode, output, errors)
 
     def work(
@@ -193,7 +193,7 @@ class Runner:
                 errors="replace",
             )
         except FileNotFoundError as error:
-            raise ToolError(f"{words[0]} isn't installed") from error
+            raise ToolError(f"{words[0]} is not installed") from error
 
 
 def _let_it_stop(process: subprocess.Popen[str], say: Callable[[str], None]) -> None:

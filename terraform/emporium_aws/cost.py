@@ -69,7 +69,7 @@ def estimate(plan: Any) -> list[Line]:
     ):
         if count := sum(resource["type"] == kind for resource in found):
             lines.append(Line(count, what, count * usd))
-    lines.append(Line(1, "KMS key of the state's bucket", KEY_USD))
+    lines.append(Line(1, "KMS key for the state bucket", KEY_USD))
     disk_gib = sum(
         mapping["ebs"][0].get("volume_size") or 0
         for resource in found
@@ -89,7 +89,7 @@ def estimate(plan: Any) -> list[Line]:
         lines.append(Line(count, f"node {instance}", each))
     if nodes:
         gib = sum(nodes.values()) * disk_gib + STORE_GIB
-        lines.append(Line(gib, "GiB of gp3 (nodes, and the store's volumes)", gib * GP3_USD))
+        lines.append(Line(gib, "GiB of gp3 (node and store volumes)", gib * GP3_USD))
     return lines
 
 
@@ -106,11 +106,11 @@ def table(lines: list[Line]) -> str:
     """The estimate as text."""
     shown = [
         f"  {line.count:4} {line.what:45} "
-        + (f"{line.usd:8.2f}" if line.usd is not None else "unknown to this table")
+        + (f"{line.usd:8.2f}" if line.usd is not None else "price unknown")
         for line in lines
     ]
     month = sum(line.usd or 0 for line in lines)
-    total = f"  {'':4} {'a month, about (an hour: ' + f'{month / HOURS:.2f})':45} {month:8.2f}"
+    total = f"  {'':4} {'total per month (per hour: ' + f'{month / HOURS:.2f})':45} {month:8.2f}"
     return "\n".join([*shown, total])
 
 
@@ -125,14 +125,16 @@ def confirm(
     """Ask whether to continue. Raises ToolError unless the answer is yes."""
     say(question)
     if dry_run:
-        say("(dry run: here it would ask)")
+        say("(dry run: skipping confirmation)")
         return
     if yes:
         say("YES=1: continuing")
         return
     typed = sys.stdin if source is None else source
     if not typed.isatty():
-        raise ToolError("can't ask: standard input is no terminal", "set YES=1 to continue")
+        raise ToolError(
+            "cannot ask for confirmation: stdin is not a terminal", "set YES=1 to continue"
+        )
     say("Type yes to continue:")
     if typed.readline().strip().lower() != "yes":
         raise ToolError("not confirmed; nothing was changed")

@@ -32,9 +32,10 @@ GONE_S: Final = 300
 """How long Kubernetes may take to delete one kind of resource in AWS."""
 ACTIVE: Final = "ACTIVE"
 AGAIN: Final = (
-    "make aws-down again; delete by hand what it lists twice (the console's Tag Editor finds it)"
+    "run make aws-down again, then manually delete any resource that is still listed (use the"
+    " Tag Editor in the AWS console)"
 )
-ANOTHER: Final = "wait for its end; make aws-down again to remove that, too"
+ANOTHER: Final = "wait for that run to finish, then run make aws-down again"
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,14 +56,14 @@ class Down:
         with_state = bucket and self.state.ready(sample=True)
         cluster = self._empty_cluster()
         orphans = KubernetesOrphans.begin(self.cloud, self.settings, known=bucket or cluster)
-        self.runner.step("Delete what Kubernetes left in AWS, and the images")
+        self.runner.step("Delete leftover Kubernetes resources and images")
         orphans.delete()
         orphans.delete_images()
         if with_state:
             self._destroy(orphans)
         self._verify()
         if self.settings.keep_state:
-            self.runner.say("KEEP_STATE=1: the bucket of the state stays")
+            self.runner.say("KEEP_STATE=1: keeping the state bucket")
         elif bucket or self.state.begun():
             self._remove_state(bucket=bucket)
 
@@ -82,13 +83,13 @@ class Down:
         words = ("eks", "describe-cluster", "--name", self.settings.name)
         found: Any = self.cloud.find(*words, sample={"cluster": {"status": ACTIVE}})
         if found is None or found["cluster"]["status"] != ACTIVE:
-            self.runner.say("No running cluster can delete its volumes and load balancers")
+            self.runner.say("The cluster is not running; skipping cleanup through Kubernetes")
             return found is not None
         self.runner.step("Let Kubernetes delete its volumes and load balancers")
         try:
             Store(self.runner, self.settings).reach(self.settings.name)
         except ToolError as error:
-            self.runner.say(f"{error}\nContinuing; volumes and balancers are deleted by their tags")
+            self.runner.say(f"{error}\nContinuing; volumes and load balancers are deleted by tag")
             return True
         for namespace in (E2E, NAMESPACE):
             self._try_to(Store(self.runner, self.settings, namespace).uninstall)
@@ -110,11 +111,11 @@ class Down:
         try:
             action()
         except ProgramError as error:
-            self.runner.say(f"{error}\nContinuing without it")
+            self.runner.say(f"{error}\nSkipping this step")
 
     def _destroy(self, orphans: KubernetesOrphans) -> None:
         """Terraform's part. Raises ProgramError."""
-        self.runner.step("Destroy what Terraform created")
+        self.runner.step("Destroy the resources managed by Terraform")
         terraform = environment(self.runner, self.settings)
         self.state.connect(terraform)
         if self.settings.unlock:
@@ -125,18 +126,18 @@ class Down:
         except ProgramError as error:
             if error.remedy:  # a lock: a repetition doesn't help
                 raise
-            self.runner.say(f"{error}\nDeleting orphans again, then once more")
+            self.runner.say(f"{error}\nDeleting orphaned resources and retrying")
             orphans.delete()
             orphans.delete_images()
             self.delete_terraform_orphans(terraform, orphans)
             terraform.destroy()
         if left := terraform.resources():
-            raise ToolError(_left("still in Terraform's state:", left), AGAIN)
-        self.runner.step("Once more, after Terraform")
+            raise ToolError(_left("in the Terraform state", left), AGAIN)
+        self.runner.step("Delete remaining orphaned resources")
         orphans.delete()
         if left := self.tagged.find():
             if terraform.known():
-                raise ToolError("another run has created resources meanwhile", ANOTHER)
+                raise ToolError("a concurrent run created new resources", ANOTHER)
             self.terraform_orphans.delete_named(left)
         self.terraform_orphans.delete_alias(f"alias/{self.settings.name}")
 
@@ -148,18 +149,20 @@ class Down:
             self.terraform_orphans.delete_named(left)
         self.terraform_orphans.delete_alias(f"alias/{self.settings.name}-state", STATE_TAG)
         if left and (left := self.tagged.wait(STATE_TAG)):
-            raise ToolError(_left("of the state's bucket, these are left:", left), AGAIN)
+            raise ToolError(_left("with the state bucket's tag", left), AGAIN)
         self.state.forget()
 
     def _verify(self) -> None:
         """No resource may have the tag any more. Raises ToolError that lists those that do."""
-        self.runner.step("Is anything left?")
+        self.runner.step("Check for remaining resources")
         if left := self.tagged.wait():
-            raise ToolError(_left("these still carry the environment's tag:", left), AGAIN)
+            raise ToolError(_left("with the environment's tag", left), AGAIN)
 
 
 def _left(what: str, left: list[str]) -> str:
-    return "\n".join([f"{len(left)} left, {what}", *(f"  {each}" for each in left)])
+    return "\n".join(
+        [f"resources remaining {what} ({len(left)}):", *(f"  {each}" for each in left)]
+    )
 
 
 def down(runner: Runner, settings: Settings, account: str) -> None:

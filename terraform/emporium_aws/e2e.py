@@ -54,7 +54,7 @@ def run(
 ) -> bool:
     """Run the scenarios; whether all of them passed. Raises ToolError and ProgramError."""
     store = Store(runner, settings, NAMESPACE)
-    runner.step("A fresh store")
+    runner.step("Install a test store")
     store.prepare()
     remove(store)
     spread = settings.spread or _spread(runner)
@@ -66,7 +66,7 @@ def run(
     try:
         store.install(values)
         show_places(runner, store)
-        runner.step("The scenario job")
+        runner.step("Run the scenario job")
         names = list(settings.arguments or SCENARIOS)
         job = {"client": {"job": {"enabled": True, "args": names, "deadlineSeconds": JOB_S}}}
         store.install(values, store.write_values("job.json", job), wait=False)
@@ -75,14 +75,14 @@ def run(
         try:  # the logs and events say why an installation hangs
             _gather(runner, settings, store)
         except ToolError as error:  # the first failure is the one to report
-            runner.say(f"  can't gather them: {error}")
+            runner.say(f"  cannot collect logs: {error}")
         runner.say(f"  the store stays in {NAMESPACE} for inspection; the next aws-e2e removes it")
         raise
     _gather(runner, settings, store)
-    runner.step("Remove that store")
+    runner.step("Remove the test store")
     remove(store)
     runner.done(
-        f"aws-e2e: {'all scenarios passed' if passed else 'NOT passed'}; logs and report"
+        f"aws-e2e: {'all scenarios passed' if passed else 'FAILED'}; logs and report"
         f" are in {settings.shown(folder(settings))}"
     )
     return passed
@@ -102,10 +102,10 @@ def folder(settings: Settings) -> Path:
 
 def _items() -> str:
     """The books that the scenarios buy, from the project's own module."""
-    path = ROOT / "services" / "emporium" / "client" / "items.py"
+    path = ROOT / "services" / "emporium" / "lab" / "scenarios" / "items.py"
     spec = importlib.util.spec_from_file_location("scenario_items", path)
     if spec is None or spec.loader is None:
-        raise ToolError(f"can't read {path}")
+        raise ToolError(f"cannot read {path}")
     module = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     return str(module.scenario_items())
@@ -115,7 +115,7 @@ def _spread(runner: Runner) -> str:
     """`nodes` when there is a node for every pod; else `soft`, which spreads zones and nodes."""
     nodes = [node for node in _nodes(runner) if _takes_pods(node)]
     spread = "nodes" if len(nodes) >= NODES else "soft"
-    why = f"{len(nodes)} nodes take pods; one node for each pod needs {NODES}"
+    why = f"{len(nodes)} nodes are schedulable; one node per pod requires {NODES}"
     runner.say(f"  spread={spread}: {why}")
     return spread
 
@@ -144,7 +144,8 @@ def show_places(runner: Runner, store: Store) -> None:
     for role in GROUPS:
         if found.zones and len(found.zones.get(role, ())) < len(GROUPS) + 1:
             runner.say(
-                f"  WARNING: {role} isn't in three zones: the loss of one may cost its majority"
+                f"  WARNING: {role} spans fewer than three zones; a zone outage may cost it"
+                " its majority"
             )
 
 
@@ -167,7 +168,7 @@ def places(nodes: Sequence[Any], pods: Sequence[Any]) -> Places:
 def _wait(runner: Runner, store: Store, sleep: Callable[[float], None]) -> bool:
     """Wait for the job's end; whether it succeeded. Raises ToolError when it doesn't end in
     time."""
-    runner.say(f"  waiting for its end, at most {JOB_S // 60} minutes")
+    runner.say(f"  waiting up to {JOB_S // 60} minutes for the job to finish")
     ended = {"items": [{"status": {"succeeded": 1}}]}
     for _ in range((JOB_S + LATE_S) // POLL_S):
         found = store.kubectl("get", "jobs", "--selector", JOB, sample=ended)["items"]
@@ -180,12 +181,12 @@ def _wait(runner: Runner, store: Store, sleep: Callable[[float], None]) -> bool:
         ):
             return False
         sleep(POLL_S)
-    raise ToolError("the scenario job doesn't end", f"kubectl -n {NAMESPACE} get pods,jobs")
+    raise ToolError("the scenario job timed out", f"kubectl -n {NAMESPACE} get pods,jobs")
 
 
 def _gather(runner: Runner, settings: Settings, store: Store) -> None:
     """Write the events, every pod's log, and the report from the job's log."""
-    runner.step("Gather logs and report")
+    runner.step("Collect logs and report")
     target = folder(settings)
     words = ("kubectl", "--namespace", NAMESPACE, "get", "events", "--sort-by=.lastTimestamp")
     events = runner.attempt(*words)
@@ -204,7 +205,7 @@ def _gather(runner: Runner, settings: Settings, store: Store) -> None:
         if pod["metadata"]["labels"].get(COMPONENT) == "client":
             text = report(done.output)
             (target / "report.md").write_text(text, "utf-8")
-            runner.say(text or "  the job printed no report; its log says why")
+            runner.say(text or "  the job printed no report; check its log")
 
 
 def report(log: str) -> str:

@@ -173,7 +173,7 @@ def refuse_another_cluster(cloud: Cloud, settings: Settings) -> None:
     found: Any = cloud.find(*words, sample=sample)
     if found is not None and found["cluster"].get("tags", {}).get(TAG) != settings.name:
         raise ToolError(
-            f"there is a cluster {settings.name} in {settings.region} without the tag"
-            f" {TAG}={settings.name}: `make aws-up` hasn't made it",
-            "nothing was changed; set NAME= or REGION= of the environment that you mean",
+            f"cluster {settings.name} in {settings.region} lacks the tag"
+            f" {TAG}={settings.name}, so it was not created by `make aws-up`",
+            "nothing was changed; set NAME= or REGION= to select the intended environment",
         )

@@ -61,14 +61,14 @@ def read(settings: Settings) -> Archive:
     if not path.is_file():
         if settings.dry_run:
             return sample_archive(settings)
-        raise ToolError(f"there is no {settings.shown(path)}", "make images")
+        raise ToolError(f"{settings.shown(path)} does not exist", "make images")
     try:
         with tarfile.open(path) as tar:
             names = set(tar.getnames())
             found = _oci(path, tar) if "index.json" in names else _docker(path, tar)
     except (tarfile.TarError, KeyError, ValueError) as error:
         raise ToolError(
-            f"{settings.shown(path)} is no archive of images: {error}", "make images"
+            f"{settings.shown(path)} is not an image archive: {error}", "make images"
         ) from error
     if missing := [role for role in ROLES if role not in found.references]:
         raise ToolError(f"{settings.shown(path)} lacks images: {', '.join(missing)}", "make images")
@@ -111,7 +111,7 @@ def _blob(digest: str) -> str:
 def _json(tar: tarfile.TarFile, name: str) -> Any:
     member = tar.extractfile(name)
     if member is None:
-        raise ValueError(f"{name} is no file")
+        raise ValueError(f"{name} is not a file")
     return json.loads(member.read())
 
 
@@ -121,16 +121,16 @@ def push(runner: Runner, settings: Settings, outputs: Outputs, tool: str) -> str
     archive = read(settings)
     if archive.architectures != {outputs.architecture}:
         raise ToolError(
-            f"the images are for {', '.join(sorted(archive.architectures))}, the nodes are"
-            f" {outputs.architecture}",
-            "build them on such a machine, or set the variable architecture in VARS=...",
+            f"the images are built for {', '.join(sorted(archive.architectures))}, but the"
+            f" nodes are {outputs.architecture}",
+            "build the images on the nodes' architecture, or set `architecture` in VARS=...",
         )
     tag = settings.tag or archive.tag
     runner.step(f"Push to {outputs.registry}/{outputs.repository}, tag {tag}")
     present = {} if settings.dry_run else pushed(runner, outputs.repository, tag)
     missing = [role for role in ROLES if role not in present]
     for role in present:
-        runner.say(f"  {role}: already there")
+        runner.say(f"  {role}: already pushed")
     if missing:
         with tempfile.TemporaryDirectory(prefix="emporium-login-") as folder:
             _Pusher(runner, settings, tool, Path(folder)).push(archive, outputs, tag, missing)

@@ -83,18 +83,20 @@ def check(settings: Settings) -> Settings:
     """The same settings. Raises ToolError for an invalid one."""
     if not NAME.fullmatch(settings.name) or "--" in settings.name:
         raise ToolError(
-            f"NAME={settings.name!r} can't name an environment",
-            "3 to 20 lower-case letters, digits and single hyphens, a letter first, no hyphen last",
+            f"NAME={settings.name!r} is not a valid environment name",
+            "use 3 to 20 lowercase letters, digits and single hyphens; start with a letter"
+            " and do not end with a hyphen",
         )
     if not REGION.fullmatch(settings.region):
         raise ToolError(
-            f"REGION={settings.region!r} is no AWS region", "like us-east-1 or eu-central-1"
+            f"REGION={settings.region!r} is not an AWS region",
+            "use a region code such as us-east-1 or eu-central-1",
         )
     if settings.spread not in SPREADS:
-        raise ToolError(f"SPREAD={settings.spread!r}", "one of: none, soft, nodes")
+        raise ToolError(f"SPREAD={settings.spread!r}", "must be none, soft or nodes")
     for path in (*settings.variables, *settings.values):
         if not path.is_file():
-            raise ToolError(f"there is no file {path}")
+            raise ToolError(f"file not found: {path}")
     tfvars = settings.root / "terraform" / "terraform.tfvars"
     for path in (*settings.variables, *([tfvars] if tfvars.is_file() else [])):
         if found := GIVEN_TWICE.search(path.read_text("utf-8")):

@@ -64,14 +64,14 @@ class State:
         if self.runner.dry_run or is_gone(done):
             return False
         raise ToolError(
-            f"can't find out whether the bucket {self.bucket} exists: {done.errors.strip()}",
-            "403: it belongs to another account, or s3:ListBucket isn't permitted; choose another"
-            " NAME, or ask for that permission",
+            f"cannot check whether bucket {self.bucket} exists: {done.errors.strip()}",
+            "403 means that another account owns the bucket or that you lack s3:ListBucket;"
+            " choose another NAME, or request that permission",
         )
 
     def make(self) -> None:
         """Create the bucket, or finish an interrupted creation. Raises ProgramError."""
-        self.runner.step("The state's bucket")
+        self.runner.step("Create the state bucket")
         self._fetch()
         terraform = self._terraform()
         terraform.init()
@@ -115,7 +115,7 @@ class State:
 
     def remove(self, *, bucket: bool) -> None:
         """Empty the bucket, and destroy it with its key. Raises ProgramError."""
-        self.runner.step("Remove the state's bucket")
+        self.runner.step("Remove the state bucket")
         if bucket:
             self._fetch()
         terraform = self._terraform()
@@ -145,9 +145,9 @@ class State:
             done = self.runner.attempt("aws", "s3", "cp", f"s3://{self.bucket}/{COPY}", self._file)
             if done.code:
                 raise ToolError(
-                    f"the bucket {self.bucket} exists, but not the state of its bootstrap",
-                    f"if {self.settings.folder} has moved, restore it; else look into the bucket"
-                    " and delete it by hand",
+                    f"bucket {self.bucket} exists, but its bootstrap state is missing",
+                    f"restore {self.settings.folder} if it was moved; otherwise inspect the"
+                    " bucket and delete it manually",
                 )
 
     def _empty(self) -> None:

@@ -49,7 +49,8 @@ class Outputs:
         names = Outputs.__dataclass_fields__
         if missing := [name for name in names if not found.get(name)]:
             raise ToolError(
-                f"the environment isn't complete: no {', '.join(missing)} yet", "make aws-up"
+                f"the environment is incomplete; missing outputs: {', '.join(missing)}",
+                "make aws-up",
             )
         return Outputs(**{name: str(found[name]) for name in names})
 
@@ -69,9 +70,10 @@ class Store:
         done = self.runner.attempt("kubectl", *words)
         if done.code:
             raise ToolError(
-                f"the cluster doesn't answer: {done.errors.strip()[-300:]}",
-                "add your address to api_allowed_cidrs (as a /32) and `make aws-up` again, or run"
-                " this\nfrom inside the VPC; if admin_principal_arns is set, it has to include you",
+                f"cannot reach the cluster: {done.errors.strip()[-300:]}",
+                "add your address to api_allowed_cidrs (as a /32) and rerun `make aws-up`, or"
+                " work\nfrom inside the VPC; if admin_principal_arns is set, it must include"
+                " you",
             )
 
     def prepare(self) -> None:
@@ -168,6 +170,7 @@ def digests(runner: Runner, repository: str, tag: str) -> dict[str, str]:
     found = pushed(runner, repository, tag)
     if missing := [role for role in ROLES if role not in found]:
         raise ToolError(
-            f"not in the registry with tag {tag}: {', '.join(missing)}", "make aws-push"
+            f"images with tag {tag} are missing from the registry: {', '.join(missing)}",
+            "make aws-push",
         )
     return found

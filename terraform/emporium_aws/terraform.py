@@ -25,9 +25,10 @@ EXISTS: Final = re.compile(
     r"Already(Exists|Associated|OwnedByYou)|already exists|InvalidSubnet\.Conflict"
 )
 REMEDY_EXISTS: Final = (
-    "a resource that exists and is in no state may belong to another region's environment of this"
-    " name (look at its tags): take another NAME;\nor an interrupted run has left it: delete it by"
-    " hand and try again, or start over with `make aws-down`, which also deletes the store's data"
+    "the resource may belong to an environment of the same name in another region (check its"
+    " tags); if so, choose another NAME.\nIf an interrupted run left it behind, delete it"
+    " manually and retry, or start over with `make aws-down`, which also deletes the store's"
+    " data"
 )
 LOCK_WAIT: Final = "60s"
 
@@ -39,7 +40,8 @@ def mirror(environment: Mapping[str, str] = os.environ, top: Path = Path("/")) -
     if given := environment.get(MIRROR, ""):
         if not Path(given).is_dir():
             raise ToolError(
-                f"{MIRROR}={given} is no folder", "name a filesystem mirror, or unset it"
+                f"{MIRROR}={given} is not a directory",
+                "set it to a provider filesystem mirror, or unset it",
             )
         return Path(given)
     return next(_mirrors(top), None)
@@ -158,7 +160,7 @@ class Terraform:
         found = frozenset(identifiers(prior))
         # Without identifiers every existing resource would look like an orphan.
         if not found and (listed := self.resources()):
-            raise ProgramError(f"{len(listed)} resources of the state without an identifier", "")
+            raise ProgramError(f"{len(listed)} resources in the state have no identifier", "")
         return found
 
     def outputs(self, sample: Mapping[str, Any]) -> dict[str, Any]:
@@ -190,11 +192,11 @@ class Terraform:
             whole = LOCK_ID.search(error.output)
             who, since = LOCK_WHO.search(error.output), LOCK_WHEN.search(error.output)
             raise ProgramError(
-                f"the state is locked, by {who[1] if who else 'a run'}"
-                f" since {since[1] if since else 'some time'}",
+                f"the state has been locked by {who[1] if who else 'another run'} since"
+                f" {since[1] if since else 'an unknown time'}",
                 error.output,
-                "if that run is still active, wait for its end; if it was killed:\n"
-                f"run the same target again with UNLOCK={whole[1] if whole else 'ID'}",
+                "if that run is still active, wait for it to finish; if it was killed,\nrun"
+                f" the same target again with UNLOCK={whole[1] if whole else 'ID'}",
             ) from error
 
 

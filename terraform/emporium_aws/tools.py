@@ -53,7 +53,7 @@ def _check_terraform(runner: Runner) -> None:
     found = json.loads(runner.ask("terraform", "version", "-json"))["terraform_version"]
     version = tuple(int(part) for part in re.findall(r"\d+", found)[:2])
     if version < TERRAFORM:
-        raise ToolError(f"terraform is {found}, too old", f"terraform: {SOURCES['terraform']}")
+        raise ToolError(f"terraform {found} is too old", f"terraform: {SOURCES['terraform']}")
 
 
 def pusher(runner: Runner) -> str:
@@ -66,9 +66,9 @@ def pusher(runner: Runner) -> str:
         if name != "docker" or runner.attempt("docker", "info").code == 0:
             return name
     raise ToolError(
-        f"none of {', '.join(PUSHERS)} is on PATH and works",
+        f"pushing images requires one of these on PATH: {', '.join(PUSHERS)}",
         "\n".join(f"{name}: {SOURCES[name]}" for name in PUSHERS)
-        + "\ndocker counts when its daemon answers `docker info`",
+        + "\ndocker also needs a running daemon (check with `docker info`)",
     )
 
 
@@ -81,9 +81,9 @@ def caller(runner: Runner) -> Caller:
     except ProgramError as error:
         last = error.output.strip().splitlines()[-1:] or ["nothing"]
         raise ToolError(
-            f"AWS doesn't accept the credentials: {last[0]}",
-            "set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY;\n"
-            "or log in with `aws sso login` or `aws configure`;\n"
-            "`aws sts get-caller-identity` has to work",
+            f"AWS authentication failed: {last[0]}",
+            "set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY,\nor log in with"
+            " `aws sso login` or `aws configure`;\nthen check with `aws sts"
+            " get-caller-identity`",
         ) from error
     return Caller(found["Account"], found["Arn"])

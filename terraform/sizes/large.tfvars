@@ -1,5 +1,4 @@
-# For more than a lesson: nodes that don't run on credits, room for a second node in each zone,
-# a zone's failure touches only what is in it, a year of logs.
+# Non-burstable nodes with spare capacity, a NAT gateway per zone, and a year of logs.
 architecture       = "arm64"
 instance_types     = ["m7g.large"]
 nodes_per_zone     = { min = 1, desired = 2, max = 4 }

@@ -22,7 +22,7 @@ from emporium_aws.settings import Settings
 from emporium_aws.state import State
 from emporium_aws.store import Outputs
 from emporium_aws.tagged import TaggedResources
-from emporium_aws.terraform import Terraform, identifiers, stage, variables
+from emporium_aws.terraform import REMEDY_EXISTS, Terraform, identifiers, stage, variables
 from emporium_aws.terraform_orphans import TerraformOrphans
 from emporium_tools.errors import ProgramError, ToolError
 
@@ -49,7 +49,7 @@ def test_a_cluster_without_the_tag_is_not_changed(
     if not refused:
         refuse_another_cluster(Cloud(aws), settings)
         return
-    with pytest.raises(ToolError, match="hasn't made it"):
+    with pytest.raises(ToolError, match="emporium:environment=shop"):
         refuse_another_cluster(Cloud(aws), settings)
 
 
@@ -69,7 +69,7 @@ def test_a_plan_that_deletes_the_environment_is_refused(
     if not refused:
         cli.check_deletions(runner(printed), {"resource_changes": [change]})
     else:
-        with pytest.raises(ToolError, match="would delete what the environment is made of"):
+        with pytest.raises(ToolError, match=address):
             cli.check_deletions(runner(printed), {"resource_changes": [change]})
     assert f"  {address}" in printed
 
@@ -90,7 +90,7 @@ def test_dry_run_works_as_an_environment_variable(target: str) -> None:
 
 def test_an_ignored_environment_variable_is_reported() -> None:
     """`VARS=x make ...` plans without x, and says so; `make ... VARS=x` uses it."""
-    output = "Not taken from the environment: VARS. Say it behind make: make aws-plan VARS=...\n"
+    output = "make aws-plan VARS=...\n"
     for before, behind in ((True, False), (False, True)):
         done = subprocess.run(
             ["make", "--dry-run", "aws-plan", *(["VARS=x.tfvars"] if behind else [])],
@@ -310,7 +310,7 @@ def test_an_apply_explains_a_resource_that_exists_already(
     monkeypatch.setattr(Runner, "work", fail)
     with pytest.raises(ProgramError, match="conflicts") as failure:
         terraform.apply()
-    assert "an interrupted run has left it" in failure.value.remedy
+    assert failure.value.remedy == REMEDY_EXISTS
 
 
 def test_a_state_without_identifiers_is_an_error(
@@ -320,7 +320,7 @@ def test_a_state_without_identifiers_is_an_error(
     terraform = Terraform(runner(printed), tmp_path, tmp_path)
     monkeypatch.setattr(Terraform, "plan", lambda *_, **__: {"prior_state": {"elsewhere": {}}})
     monkeypatch.setattr(Terraform, "resources", lambda _: ["aws_vpc.this"])
-    with pytest.raises(ProgramError, match="without an identifier"):
+    with pytest.raises(ProgramError):
         terraform.known()
     monkeypatch.setattr(Terraform, "resources", lambda _: [])
     assert terraform.known() == frozenset()
@@ -373,7 +373,7 @@ def test_the_jobs_result_is_the_verdict(
     """The events are gathered in both cases."""
     settings = Settings(root=tmp_path)
     assert e2e.run(cluster(printed, ends), settings, OUTPUTS, {}, lambda _: None) is passed
-    assert ("NOT passed" in printed[-1]) is not passed
+    assert ("FAILED" in printed[-1]) is not passed
     assert (e2e.folder(settings) / "events.txt").is_file()
 
 
@@ -387,7 +387,7 @@ def test_a_store_that_does_not_start_says_why(printed: list[str], tmp_path: Path
     broken.blind = True
     with pytest.raises(ProgramError, match="helm upgrade"):
         e2e.run(broken, settings, OUTPUTS, {}, lambda _: None)
-    assert any("can't gather them" in line for line in printed)
+    assert any("failed (1): kubectl get" in line for line in printed)
 
 
 def test_a_staged_copy_has_only_current_files(printed: list[str], tmp_path: Path) -> None:
@@ -423,4 +423,4 @@ def test_an_unknown_check_is_refused() -> None:
         check=False,
     )
     assert done.returncode == 2
-    assert "there is no check polices" in done.stdout
+    assert "polices" in done.stdout

@@ -1,8 +1,8 @@
-# The environment as `make aws-up` makes it, as a module of your own configuration.
+# The environment of `make aws-up`, used as a module in your own configuration.
 module "emporium" {
   source = "../.." # from elsewhere: git::URL//terraform
 
-  # Who may reach the Kubernetes API over the internet; without it only the VPC does.
+  # Networks allowed to reach the Kubernetes API. If omitted, the API is private to the VPC.
   api_allowed_cidrs = ["203.0.113.7/32"]
 }
 

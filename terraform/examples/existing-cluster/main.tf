@@ -1,5 +1,5 @@
-# For a cluster that exists, only the images' registry. After `terraform apply` here, from the top of the
-# repository (without Docker: buildah login):
+# Creates only the image registry, for an existing cluster. After `terraform apply`, run these
+# commands from the repository root (without Docker, use `buildah login`):
 #   registry=$(terraform -chdir=terraform/examples/existing-cluster output -raw registry)
 #   aws ecr get-login-password --region us-east-1 |
 #     docker login --username AWS --password-stdin $registry

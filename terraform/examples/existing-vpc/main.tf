@@ -1,5 +1,5 @@
-# Cluster and registry in a network that exists. Its private subnets need a way out, to the registry and
-# to AWS. Put in your own subnets, one in each of three zones, and a key whose policy lets CloudWatch use it.
+# A cluster and registry in an existing VPC. Supply private subnets in three zones, with outbound
+# access to the registry and AWS APIs, and a KMS key whose policy allows CloudWatch to use it.
 provider "aws" {
   region = "us-east-1"
 

@@ -1,11 +1,11 @@
-# Nodes at a third of the price. AWS takes one back with two minutes' notice, the store goes on with the
-# others, and comes back to the same disks.
+# Spot Instances cost about a third of the price. When AWS reclaims one, with two minutes' notice,
+# the store keeps running, and the replacement pods reuse the same volumes.
 module "emporium" {
   source = "../.."
 
   name = "emporium-spot"
   spot = true
-  # Several types: there is always one to be had.
+  # Listing several types improves the chance of finding Spot capacity.
   instance_types = ["t3.medium", "t3a.medium", "t3.large", "t3a.large"]
 }
 

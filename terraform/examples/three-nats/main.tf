@@ -1,4 +1,4 @@
-# A NAT gateway in each zone: when a zone fails, the others' nodes keep the internet.
+# One NAT gateway per zone, so the other zones keep internet access during a zone outage.
 module "emporium" {
   source = "../.."
 

@@ -4,11 +4,11 @@ output "name" {
 }
 
 output "endpoint" {
-  description = "Address of the Kubernetes API."
+  description = "Kubernetes API endpoint."
   value       = aws_eks_cluster.this.endpoint
 }
 
 output "node_role_arn" {
-  description = "Role of the nodes."
+  description = "IAM role of the nodes."
   value       = aws_iam_role.node.arn
 }

@@ -1,4 +1,4 @@
 output "role_arn" {
-  description = "Role of the controller's pods."
+  description = "IAM role of the controller's pods."
   value       = aws_iam_role.this.arn
 }

@@ -15,7 +15,7 @@ data "aws_availability_zones" "standard" {
   lifecycle {
     postcondition {
       condition     = length(self.names) >= 3
-      error_message = "The region has ${length(self.names)} usable availability zones; a majority that survives the loss of one needs three."
+      error_message = "The region has ${length(self.names)} usable availability zones; three are required to keep a majority through a zone outage."
     }
   }
 }

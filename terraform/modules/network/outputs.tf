@@ -1,5 +1,5 @@
 output "vpc_id" {
-  description = "The VPC."
+  description = "VPC ID."
   value       = aws_vpc.this.id
 }
 
@@ -9,7 +9,7 @@ output "zones" {
 }
 
 output "private_subnet_ids" {
-  description = "Private subnets by zone: of nodes and pods."
+  description = "Private subnets for nodes and pods, by zone."
   value       = { for zone, subnet in aws_subnet.private : zone => subnet.id }
 
   # Whoever uses a subnet needs its way out: nodes pull images as soon as they start, and have to
@@ -24,6 +24,6 @@ output "private_subnet_ids" {
 }
 
 output "public_subnet_ids" {
-  description = "Public subnets by zone: of NAT gateways and load balancers."
+  description = "Public subnets for NAT gateways and load balancers, by zone."
   value       = { for zone, subnet in aws_subnet.public : zone => subnet.id }
 }

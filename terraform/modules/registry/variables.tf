@@ -1,46 +1,46 @@
 variable "prefix" {
-  description = "What the names of the repositories begin with: PREFIX/ROLE."
+  description = "Repository name prefix. Repositories are named PREFIX/ROLE."
   type        = string
   nullable    = false
 
   validation {
     condition     = can(regex("^[a-z][a-z0-9-]*[a-z0-9]$", var.prefix))
-    error_message = "prefix: lower-case letters, digits and hyphens."
+    error_message = "prefix must contain only lowercase letters, digits and hyphens."
   }
 }
 
 variable "roles" {
-  description = "Roles that have an image."
+  description = "Roles to create a repository for."
   type        = set(string)
   default     = ["frontend", "cache", "catalog", "order", "client"]
   nullable    = false
 
   validation {
     condition     = alltrue([for role in var.roles : can(regex("^[a-z]+$", role))]) && length(var.roles) > 0
-    error_message = "roles: at least one, of lower-case letters."
+    error_message = "roles must contain at least one name, in lowercase letters only."
   }
 }
 
 variable "kms_key_arn" {
-  description = "Key that encrypts the images."
+  description = "KMS key that encrypts the images."
   type        = string
   nullable    = false
 
   validation {
     condition     = can(regex("^arn:aws[a-z-]*:kms:", var.kms_key_arn))
-    error_message = "kms_key_arn: the ARN of a KMS key."
+    error_message = "kms_key_arn must be the ARN of a KMS key."
   }
 }
 
 variable "kept_images" {
-  description = "How many images of each role are kept; the oldest go first."
+  description = "Number of most recent images to keep per role."
   type        = number
   default     = 20
   nullable    = false
 
   validation {
     condition     = var.kept_images >= 2 && floor(var.kept_images) == var.kept_images
-    error_message = "kept_images: a whole number, at least 2: the running one and the one to go back to."
+    error_message = "kept_images must be an integer of at least 2, to allow a rollback."
   }
 }
 
