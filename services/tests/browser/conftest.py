@@ -8,8 +8,7 @@ import pytest
 
 from tests.browser.browsing import CHROMIUM, Browser
 from tests.browser.running_store import RunningStore, running_store
-from tests.support.fake_frontend import serve
-from tests.support.fake_ui_store import FakeStore
+from tests.support.fake_ui import FakeFrontend, serve
 
 
 @pytest.fixture(scope="session")
@@ -25,13 +24,13 @@ def browser() -> Iterator[Browser]:
 
 
 @pytest.fixture
-def fake() -> FakeStore:
+def fake() -> FakeFrontend:
     """What a fake frontend shows."""
-    return FakeStore()
+    return FakeFrontend()
 
 
 @pytest.fixture
-def address(fake: FakeStore) -> Iterator[str]:
+def address(fake: FakeFrontend) -> Iterator[str]:
     """Where that frontend answers."""
     with serve(fake) as served:
         yield served

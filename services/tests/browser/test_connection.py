@@ -6,22 +6,21 @@ import re
 from typing import Any
 
 from tests.browser.browsing import BUY, Browser, says
-from tests.support.fake_frontend import serve
-from tests.support.fake_ui_store import FakeStore
+from tests.support.fake_ui import FakeFrontend, serve
 from tests.support.waiting import eventually, never
 
 SAID = ".items .said"
 
 
 def test_the_page_moves_to_another_frontend_with_its_open_purchase(
-    browser: Browser, fake: FakeStore
+    browser: Browser, fake: FakeFrontend
 ) -> None:
     """The purchase is repeated there under its key."""
-    other = FakeStore()
-    other.frontends = [FakeStore.frontend(1, "127.0.0.1:1", own=True)]
+    other = FakeFrontend()
+    other.frontends = [FakeFrontend.frontend(1, "127.0.0.1:1", own=True)]
     with serve(other) as second, serve(fake) as first:
         port = second.rstrip("/").rpartition(":")[2]
-        fake.frontends.append(FakeStore.frontend(1, f"127.0.0.1:{port}"))
+        fake.frontends.append(FakeFrontend.frontend(1, f"127.0.0.1:{port}"))
         with browser.visit(first) as page:
             fake.unknown = 10_000
             page.locator(BUY).first.click()
@@ -34,12 +33,12 @@ def test_the_page_moves_to_another_frontend_with_its_open_purchase(
     assert other.orders[0]["request_id"] == key
 
 
-def test_the_page_stays_at_a_forwarded_port(browser: Browser, fake: FakeStore) -> None:
+def test_the_page_stays_at_a_forwarded_port(browser: Browser, fake: FakeFrontend) -> None:
     """The addresses that the store knows are another machine's: here another store may answer."""
-    with serve(FakeStore()) as second, serve(fake) as first:
+    with serve(FakeFrontend()) as second, serve(fake) as first:
         port = second.rstrip("/").rpartition(":")[2]
         fake.frontends[0]["address"] = "10.0.0.7:8000"
-        fake.frontends.append(FakeStore.frontend(1, f"10.0.0.8:{port}"))
+        fake.frontends.append(FakeFrontend.frontend(1, f"10.0.0.8:{port}"))
         with browser.visit(first) as page:
             fake.dead = True
             says(page, "#old", "hasn't answered for 4.")  # it moves after 3.5 s
@@ -47,13 +46,13 @@ def test_the_page_stays_at_a_forwarded_port(browser: Browser, fake: FakeStore) -
 
 
 def test_a_frontend_that_comes_back_while_the_page_moves_may_die_again(
-    browser: Browser, fake: FakeStore
+    browser: Browser, fake: FakeFrontend
 ) -> None:
     """The page stays at first, and moves the second time."""
     held: list[Any] = []
-    with serve(FakeStore()) as second, serve(fake) as first:
+    with serve(FakeFrontend()) as second, serve(fake) as first:
         port = second.rstrip("/").rpartition(":")[2]
-        fake.frontends.append(FakeStore.frontend(1, f"127.0.0.1:{port}"))
+        fake.frontends.append(FakeFrontend.frontend(1, f"127.0.0.1:{port}"))
         with browser.visit(first) as page:
             page.evaluate("AbortSignal.timeout = () => new AbortController().signal")
             page.route(f"{second}v1/cluster", lambda route: held.append(route), times=1)  # noqa: PLW0108
@@ -87,7 +86,7 @@ def test_a_refused_history_is_asked_for_again(browser: Browser, address: str) ->
 
 
 def test_what_comes_while_the_history_is_on_its_way_is_kept(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """A second that is left out would look like one in which nobody could buy."""
     held: list[Any] = []
@@ -104,7 +103,7 @@ def test_what_comes_while_the_history_is_on_its_way_is_kept(
 
 
 def test_a_viewer_that_comes_back_is_told_what_it_missed(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Its stream was broken, as that of a viewer who was too slow."""
     with browser.visit(address) as page:
@@ -120,7 +119,7 @@ def test_a_viewer_that_comes_back_is_told_what_it_missed(
 
 
 def test_the_page_reconnects_over_a_slow_link(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """After a long outage, each response takes 300 ms."""
     link = {"offline": False, "latency": 300, "downloadThroughput": -1, "uploadThroughput": -1}
@@ -135,13 +134,13 @@ def test_the_page_reconnects_over_a_slow_link(
 
 
 def test_the_page_stays_at_a_live_frontend_whose_stream_stalls(
-    browser: Browser, fake: FakeStore
+    browser: Browser, fake: FakeFrontend
 ) -> None:
     """It polls instead."""
-    other = FakeStore()
+    other = FakeFrontend()
     fake.stream_lasts_s = 0.3
     with serve(other), serve(fake) as first:
-        fake.frontends.append(FakeStore.frontend(1, other.frontends[0]["address"]))
+        fake.frontends.append(FakeFrontend.frontend(1, other.frontends[0]["address"]))
         with browser.visit(first) as page:
             page.route(f"{first}v1/cluster/events", lambda _: None)
             page.wait_for_selector('#link[data-state="polling"]')

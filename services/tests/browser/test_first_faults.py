@@ -16,8 +16,7 @@ import pytest
 from emporium.frontend.ui import page_files
 from tests.browser import browsing, test_purchases, test_states
 from tests.browser.browsing import Browser
-from tests.support.fake_frontend import serve
-from tests.support.fake_ui_store import FakeStore
+from tests.support.fake_ui import FakeFrontend, serve
 
 PATIENCE_MS = 4_000
 
@@ -72,7 +71,7 @@ def test_its_test_fails(browser: Browser, fault: str, monkeypatch: pytest.Monkey
     monkeypatch.setattr(page_files, "read_files", lambda: files | {name: planted})
     monkeypatch.setattr(browsing, "PATIENCE_MS", PATIENCE_MS)
     in_vain = pytest.importorskip("playwright.sync_api").TimeoutError
-    fake = FakeStore()
+    fake = FakeFrontend()
     with serve(fake) as address:
         given: dict[str, Any] = {"browser": browser, "fake": fake, "address": address}
         wanted = {argument: given[argument] for argument in inspect.signature(test).parameters}

@@ -8,8 +8,8 @@ from typing import Any
 
 from tests.browser import browsing
 from tests.browser.browsing import BUY, Browser, says
-from tests.support.fake_frontend import serve
-from tests.support.fake_ui_store import FakeStore, now_ms, problem
+from tests.support.fake_ui import FakeFrontend, problem, serve
+from tests.support.scripted_cluster import now_ms
 from tests.support.waiting import eventually
 
 CARD = '.items [data-item="1"] .said'
@@ -39,7 +39,7 @@ def replace_responses(page: Any, path: str, response: dict[str, Any], times: int
 
 
 def test_no_foreign_response_settles_a_purchase(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """The order exists each time, and the UI finds it."""
     with browser.visit(address) as page:
@@ -51,7 +51,7 @@ def test_no_foreign_response_settles_a_purchase(
 
 
 def test_no_foreign_response_settles_a_restock(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Every further click retries the same key."""
     with browser.visit(address) as page:
@@ -66,7 +66,7 @@ def test_no_foreign_response_settles_a_restock(
 
 
 def test_a_request_that_the_store_forbids_is_retried_only_by_hand(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """The card keeps showing the cause, and the retry uses the same key."""
     forbidden = problem("forbidden", "this Host is not allowed") | {"status": 403}
@@ -95,7 +95,7 @@ def test_a_foreign_response_to_a_read_is_an_error(browser: Browser, address: str
 
 
 def test_a_resumed_purchase_is_shown_until_it_is_acknowledged(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Until then, Buy asks instead of buying, even after another reload."""
     fake.unknown = 10_000
@@ -118,7 +118,7 @@ def test_a_resumed_purchase_is_shown_until_it_is_acknowledged(
 
 
 def test_a_resumed_purchase_is_shown_without_its_card(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Its item is on a page of the catalog that is not loaded."""
     fake.unknown = 10_000
@@ -132,12 +132,12 @@ def test_a_resumed_purchase_is_shown_without_its_card(
         assert page.locator("#tab-mine .badge").is_hidden()
 
 
-def test_all_purchases_move_to_another_frontend(browser: Browser, fake: FakeStore) -> None:
+def test_all_purchases_move_to_another_frontend(browser: Browser, fake: FakeFrontend) -> None:
     """Finished ones stay listed, an open one resumes, and one from a foreign link stays unsent."""
-    other = FakeStore()
+    other = FakeFrontend()
     linked = {"key": "a" * 32, "item": "3", "quantity": 1, "side": "buy", "at": now_ms()}
     with serve(other) as second, serve(fake) as first:
-        fake.frontends.append(FakeStore.frontend(1, other.frontends[0]["address"]))
+        fake.frontends.append(FakeFrontend.frontend(1, other.frontends[0]["address"]))
         with browser.visit(f"{first}#moved={json.dumps({'open': [linked]})}") as page:
             page.locator(BUY).nth(1).click()
             says(page, ".items .said", "Order 1")
@@ -152,7 +152,7 @@ def test_all_purchases_move_to_another_frontend(browser: Browser, fake: FakeStor
 
 
 def test_a_new_purchase_replaces_an_old_rejection(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Before its first response arrives."""
     fake.stock["1"] = 1
@@ -166,7 +166,7 @@ def test_a_new_purchase_replaces_an_old_rejection(
 
 
 def test_the_elapsed_time_covers_all_attempts(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """The clock advances by three minutes between the first attempt and the last."""
     fake.unknown = 10_000
@@ -179,7 +179,7 @@ def test_the_elapsed_time_covers_all_attempts(
 
 
 def test_requests_wait_as_long_as_the_store_may_take(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """A response after a minute is accepted from a store whose deadline is longer."""
     fake.request_timeout_ms = 125_000

@@ -6,7 +6,8 @@ import pytest
 
 from tests.browser import browsing
 from tests.browser.browsing import BUY, PHONE, SCREEN, Browser, says
-from tests.support.fake_ui_store import FakeStore, now_ms
+from tests.support.fake_ui import FakeFrontend
+from tests.support.scripted_cluster import now_ms
 from tests.support.waiting import eventually
 
 LONG_ID = "ORGANIC_COTTON_OXFORD_SHIRT_WITH_BUTTON_DOWN_COLLAR_NAVY_XL_0042"
@@ -18,7 +19,7 @@ CLIPPED = """() => [...document.querySelectorAll("html, #views, #views :is(p, h3
 
 @pytest.mark.parametrize("size", [SCREEN, PHONE], ids=["screen", "phone"])
 def test_long_titles_and_ids_fit_in_every_view(
-    browser: Browser, fake: FakeStore, address: str, size: dict[str, int]
+    browser: Browser, fake: FakeFrontend, address: str, size: dict[str, int]
 ) -> None:
     """Beside the widest buttons, too."""
     fake.sides, fake.stock[LONG_ID] = ["buy", "sell"], 5
@@ -44,7 +45,7 @@ def test_long_titles_and_ids_fit_in_every_view(
 
 
 def test_a_search_without_a_match_says_how_far_it_looked(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """The item is on the next page."""
     fake.longest_page = 4
@@ -59,7 +60,7 @@ def test_a_search_without_a_match_says_how_far_it_looked(
 
 
 def test_the_longer_of_two_close_gaps_is_labelled(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """There is room for one label."""
     at = now_ms() - 30_000
@@ -70,7 +71,7 @@ def test_the_longer_of_two_close_gaps_is_labelled(
 
 
 def test_axis_labels_and_focus_rings_are_not_clipped(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """A focus ring reaches five pixels beyond its field."""
     fake.seconds[-5]["p99_ms"] = 9_000
@@ -83,7 +84,7 @@ def test_axis_labels_and_focus_rings_are_not_clipped(
 
 
 def test_simulated_customers_need_a_confirmation(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Both the load and the scenarios place permanent orders. Enter and Escape cancel."""
     fake.clients = 0

@@ -6,14 +6,15 @@ from typing import Any
 
 from tests.browser import browsing
 from tests.browser.browsing import BUY, Browser, is_focused, says
-from tests.support.fake_ui_store import FakeStore, now_ms
+from tests.support.fake_ui import FakeFrontend
+from tests.support.scripted_cluster import now_ms
 from tests.support.waiting import eventually
 
 SAID = ".items .said"
 
 
 def test_a_lost_answer_is_asked_again_under_the_same_key(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """The store has the order; the page finds it without a second purchase."""
     fake.lost_answers = 2
@@ -27,7 +28,7 @@ def test_a_lost_answer_is_asked_again_under_the_same_key(
 
 
 def test_only_an_answer_about_its_key_closes_an_open_purchase(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """The first try has bought, unheard. What is wrong with a later request says nothing of it."""
     fake.lost_answers = fake.forbidden = 1
@@ -37,7 +38,7 @@ def test_only_an_answer_about_its_key_closes_an_open_purchase(
 
 
 def test_an_open_purchase_outlives_a_reload(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """The new page asks by itself, under the key of the old one."""
     fake.unknown = 10_000
@@ -55,7 +56,7 @@ def test_an_open_purchase_outlives_a_reload(
 
 
 def test_a_second_purchase_needs_the_visitors_word(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """While one is open, Buy asks. Only "Buy another" makes a second order."""
     fake.unknown = 10_000
@@ -77,7 +78,7 @@ def test_a_second_purchase_needs_the_visitors_word(
 
 
 def test_a_double_click_or_a_held_key_buys_once(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Though the first purchase is done before the second click comes."""
     tap = "new MouseEvent('click', {bubbles: true, detail: 1})"  # a phone counts no taps
@@ -103,7 +104,7 @@ def test_a_double_click_or_a_held_key_buys_once(
 
 
 def test_the_focus_goes_to_the_answer_that_ends_a_question(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Not to the body, and not to Buy: the next Enter would buy."""
     fake.unknown = 10_000
@@ -126,7 +127,7 @@ def another_tab(page: Any, address: str) -> Any:
 
 
 def test_another_tab_goes_on_with_the_purchase_of_a_closed_one(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Once nothing has been heard of it for a while."""
     fake.unknown = 10_000
@@ -144,7 +145,7 @@ def test_another_tab_goes_on_with_the_purchase_of_a_closed_one(
 
 
 def test_two_tabs_keep_each_others_purchases(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """No tab overwrites what the other one has stored."""
     fake.unknown = 10_000
@@ -160,7 +161,7 @@ def test_two_tabs_keep_each_others_purchases(
 
 
 def test_a_browser_that_stores_nothing_buys_once(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """The key is kept in memory."""
     fake.lost_answers = 1
@@ -172,7 +173,7 @@ def test_a_browser_that_stores_nothing_buys_once(
     assert len(fake.orders) == 1
 
 
-def test_a_foreign_link_buys_nothing(browser: Browser, fake: FakeStore, address: str) -> None:
+def test_a_foreign_link_buys_nothing(browser: Browser, fake: FakeFrontend, address: str) -> None:
     """Purchases in the fragment of a link that this page didn't write are only looked up."""
     key = "0123456789abcdef" * 2
     wanted = f'{{"key":"{key}","item":"1","title":"x","quantity":9,"side":"buy","at":{now_ms()}}}'

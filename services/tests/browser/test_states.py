@@ -6,8 +6,8 @@ from typing import Any
 
 from tests.browser import browsing
 from tests.browser.browsing import BUY, PHONE, Browser, is_focused, says
-from tests.support.fake_frontend import serve
-from tests.support.fake_ui_store import FakeStore, now_ms
+from tests.support.fake_ui import FakeFrontend, serve
+from tests.support.scripted_cluster import now_ms
 from tests.support.waiting import eventually, never
 
 SAID = ".items .said"
@@ -15,10 +15,10 @@ TABS = ("shop", "mine", "orders", "audit", "scenarios")
 
 
 def test_frontends_are_on_the_map_and_in_the_timeline(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """The one that one looks at, and the others, dead or alive."""
-    fake.frontends.append(FakeStore.frontend(1, "127.0.0.1:8010"))
+    fake.frontends.append(FakeFrontend.frontend(1, "127.0.0.1:8010"))
     with browser.visit(address) as page:
         says(page, '[data-name="frontend-0"]', "you are here")
         says(page, '[data-name="frontend-1"]', "3 viewers")
@@ -27,7 +27,7 @@ def test_frontends_are_on_the_map_and_in_the_timeline(
         page.wait_for_selector('.dead[data-name="frontend-1"]')
 
 
-def test_a_dead_frontend_is_reported(browser: Browser, fake: FakeStore) -> None:
+def test_a_dead_frontend_is_reported(browser: Browser, fake: FakeFrontend) -> None:
     """Everything on the map is shown as old; it recovers by itself."""
     with serve(fake) as address, browser.visit(address) as page:
         fake.dead = True
@@ -40,7 +40,7 @@ def test_a_dead_frontend_is_reported(browser: Browser, fake: FakeStore) -> None:
 
 
 def test_viewers_without_a_stream_see_the_cluster(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """The page polls, and shows no fault."""
     fake.refuses_streams = True
@@ -54,7 +54,7 @@ def test_viewers_without_a_stream_see_the_cluster(
 
 
 def test_the_planned_end_of_a_stream_is_no_fault(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Streams that end every 300 ms leave the page live."""
     fake.stream_lasts_s = 0.3
@@ -65,7 +65,7 @@ def test_the_planned_end_of_a_stream_is_no_fault(
 
 
 def test_focus_stays_while_everything_changes(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Boxes and buttons are changed in place."""
     with browser.visit(address) as page:
@@ -93,7 +93,9 @@ def test_a_late_visitor_sees_the_failover(browser: Browser, address: str) -> Non
             assert saved.value.suggested_filename == f"emporium-timeline{ending}"
 
 
-def test_what_a_stream_repeats_is_no_news(browser: Browser, fake: FakeStore, address: str) -> None:
+def test_what_a_stream_repeats_is_no_news(
+    browser: Browser, fake: FakeFrontend, address: str
+) -> None:
     """A new stream begins with what came after the last change: steps of a scenario and stops of
     sales that the page has had."""
     step = {"number": 7, "scenario": 5, "step": 2, "steps": 2, "caption": "The books are checked."}
@@ -115,7 +117,7 @@ def test_what_a_stream_repeats_is_no_news(browser: Browser, fake: FakeStore, add
         assert page.evaluate("heard") == ["step", "gap"]
 
 
-def test_a_stop_of_sales_runs_in_red(browser: Browser, fake: FakeStore, address: str) -> None:
+def test_a_stop_of_sales_runs_in_red(browser: Browser, fake: FakeFrontend, address: str) -> None:
     """The stop-watch counts from when the last purchase succeeded."""
     with browser.visit(address) as page:
         fake.stopped_since = now_ms() - 1500
@@ -137,7 +139,7 @@ def test_a_stop_of_sales_runs_in_red(browser: Browser, fake: FakeStore, address:
 
 
 def test_promises_are_as_old_as_their_check(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Before the first one nothing is known; afterwards the page says since when nobody has
     looked."""
@@ -152,7 +154,7 @@ def test_promises_are_as_old_as_their_check(
 
 
 def test_an_audit_says_what_it_couldnt_compare(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """One order replica answers, and two of the catalog's."""
     fake.silent |= {"order-1", "order-2", "catalog-2"}
@@ -179,7 +181,9 @@ def test_an_audit_that_fails_leaves_nothing_green(browser: Browser, address: str
         assert "✓" not in page.locator("#view-audit").inner_text()
 
 
-def test_one_replica_is_equal_to_nothing(browser: Browser, fake: FakeStore, address: str) -> None:
+def test_one_replica_is_equal_to_nothing(
+    browser: Browser, fake: FakeFrontend, address: str
+) -> None:
     """A store of `--replicas 1` has nothing to compare."""
     audit = fake.audit()
     audit["replicas"] = [each for each in audit["replicas"] if each["id"] == 0]
@@ -190,7 +194,9 @@ def test_one_replica_is_equal_to_nothing(browser: Browser, fake: FakeStore, addr
         assert "equal" not in page.locator("#view-audit .digests").inner_text()
 
 
-def test_copied_is_said_of_what_was_copied(browser: Browser, fake: FakeStore, address: str) -> None:
+def test_copied_is_said_of_what_was_copied(
+    browser: Browser, fake: FakeFrontend, address: str
+) -> None:
     """Not without a clipboard, as on a page without HTTPS, nor when the browser refuses."""
     fake.kubectl = "kubectl delete pod {role}-{id}"
     with browser.visit(address) as page:
@@ -209,7 +215,7 @@ def test_copied_is_said_of_what_was_copied(browser: Browser, fake: FakeStore, ad
 
 
 def test_items_of_further_pages_change_in_place(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Those that came with "More items" are sold by others, too."""
     fake.longest_page = 3
@@ -222,7 +228,9 @@ def test_items_of_further_pages_change_in_place(
         assert page.locator(".items li").count() == 7
 
 
-def test_news_dont_replace_a_found_order(browser: Browser, fake: FakeStore, address: str) -> None:
+def test_news_dont_replace_a_found_order(
+    browser: Browser, fake: FakeFrontend, address: str
+) -> None:
     """The list of the newest orders was on its way when the visitor asked for one."""
     for number in range(3):
         fake.purchase(f"customer-{number:08}", {"item": "1", "quantity": 1, "side": "buy"})
@@ -240,7 +248,7 @@ def test_news_dont_replace_a_found_order(browser: Browser, fake: FakeStore, addr
         never(lambda: rows.count() != 1, "other orders", for_s=0.5)
 
 
-def test_the_map_tells_the_states_apart(browser: Browser, fake: FakeStore, address: str) -> None:
+def test_the_map_tells_the_states_apart(browser: Browser, fake: FakeFrontend, address: str) -> None:
     """Without colour, too. A returning replica keeps its old epoch's colour until it has caught
     up."""
     fake.fault("kill", "catalog-0")
@@ -269,7 +277,7 @@ def test_the_map_tells_the_states_apart(browser: Browser, fake: FakeStore, addre
         assert page.evaluate(colour, "catalog-2") == new
 
 
-def test_a_shop_whose_customers_sell(browser: Browser, fake: FakeStore, address: str) -> None:
+def test_a_shop_whose_customers_sell(browser: Browser, fake: FakeFrontend, address: str) -> None:
     """Sold out, restocked by the operator, and sold back: each said beside its button."""
     fake.sides, fake.token = ["buy", "sell"], "secret"
     with browser.visit(address) as page:
@@ -292,7 +300,7 @@ def test_a_shop_whose_customers_sell(browser: Browser, fake: FakeStore, address:
 
 
 def test_a_restock_without_an_answer_is_repeated_as_the_same(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """The operator clicks again, and ten pieces have come."""
     fake.lost_answers = 2
@@ -310,7 +318,7 @@ def test_a_restock_without_an_answer_is_repeated_as_the_same(
 
 
 def test_private_orders_are_shown_to_the_operator(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Whose token the page has."""
     fake.token, fake.private = "secret", True
@@ -325,7 +333,7 @@ def test_private_orders_are_shown_to_the_operator(
 
 
 def test_breaking_needs_the_operators_token(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """It is asked for where it is needed, a wrong one again, and a right one once."""
     fake.token = "secret"
@@ -341,7 +349,9 @@ def test_breaking_needs_the_operators_token(
         eventually(lambda: fake.clients == 16, "the load")
 
 
-def test_texts_of_the_shop_are_no_markup(browser: Browser, fake: FakeStore, address: str) -> None:
+def test_texts_of_the_shop_are_no_markup(
+    browser: Browser, fake: FakeFrontend, address: str
+) -> None:
     """A title with a tag is shown as it is."""
     fake.titles["1"] = "<img src=x onerror=alert(1)> & more"
     with browser.visit(address) as page:
@@ -367,7 +377,7 @@ def test_what_breaks_a_process_is_in_view_on_a_phone(browser: Browser, address: 
         assert 0 <= box["y"] <= PHONE["height"] - box["height"] + 1
 
 
-def test_axe_finds_no_barrier(browser: Browser, fake: FakeStore, address: str) -> None:
+def test_axe_finds_no_barrier(browser: Browser, fake: FakeFrontend, address: str) -> None:
     """In any view, with faults and an open panel, light and dark."""
     fake.fault("kill", "catalog-1")
     fake.fault("pause", "order-1")
@@ -383,7 +393,7 @@ def test_axe_finds_no_barrier(browser: Browser, fake: FakeStore, address: str) -
         assert browsing.violations(page, "body", "color-contrast") == []
 
 
-def test_updates_leave_nothing_behind(browser: Browser, fake: FakeStore, address: str) -> None:
+def test_updates_leave_nothing_behind(browser: Browser, fake: FakeFrontend, address: str) -> None:
     """Half an hour of documents, seconds and changes in two parts: by the browser's own figures the
     second one adds no element, no listener and no memory."""
     replay = """async ({cluster, seconds, part}) => {
@@ -414,7 +424,7 @@ def test_updates_leave_nothing_behind(browser: Browser, fake: FakeStore, address
 
 
 def test_a_groups_mode_stands_beside_its_voters(
-    browser: Browser, fake: FakeStore, address: str
+    browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Primary-backup needs no word: its leader is called the primary."""
     fake.modes = {"order": "leader", "catalog": "raft"}

@@ -1,61 +1,22 @@
-"""What stands behind the HTTP adapters in these tests: a connection manager, a replica, a store in
-memory."""
+"""What stands behind the HTTP adapters in these tests: a connection manager, a replica, a
+supervisor."""
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Mapping
 from typing import Any, cast
 
 from msgspec.structs import replace
 
-from emporium.contracts.cache_requests import CacheMiss, LookupCache, PutCache, SearchCache, Stored
-from emporium.contracts.catalog_requests import (
-    AskDigest,
-    ChangeItem,
-    ItemChanged,
-    ItemFound,
-    ItemList,
-    ItemMissing,
-    ItemView,
-    QueryItem,
-    QueryTopic,
-    Sale,
-    StateDigest,
-    TakeRefused,
-)
-from emporium.contracts.failures import Malformed
-from emporium.contracts.fault_requests import ChangeFaults, FaultsInForce
-from emporium.contracts.order_requests import (
-    AskOrderDigest,
-    FindPurchase,
-    OrderDigest,
-    OrderFound,
-    OrderMissing,
-    OrderPage,
-    OrderRecorded,
-    OrdersSince,
-    Purchase,
-    PurchaseConflict,
-    PurchaseFound,
-    PurchaseRefused,
-    ReadOrder,
-)
 from emporium.leases.holder import LeaseHolder
 from emporium.node.replica import ReplicaHandle
 from emporium.ops import errors
 from emporium.replication.messages import (
-    NOT_READY,
-    ChangeRefused,
-    ChooseLeader,
     Granted,
     Heartbeat,
-    LeaderChosen,
 )
 
 Rule = Callable[[str, int, object], object]
-STAMP = 1_700_000_000_000
-PAGE_ORDERS = 256
 
 
 def heartbeat(role: str, replica: int, **changed: Any) -> Heartbeat:
@@ -78,134 +39,6 @@ def heartbeat(role: str, replica: int, **changed: Any) -> Heartbeat:
         group="g",
     )
     return replace(plain, **changed)
-
-
-class FakeStore:
-    """Both groups in memory: enough of their rules to talk with. A `Rule`."""
-
-    def __init__(self) -> None:
-        self.items = {
-            "1": ItemView("1", "How to wait", "distributed systems", 1000, 3, 7),
-            "2": ItemView("2", "RPCs", "distributed systems", 2050, 2, 7),
-            "7": ItemView("7", "Spring", "travel", 1500, 0, 7),
-        }
-        self.longest_page = 10
-        self.sales: list[Sale] = []
-        self.refused: dict[str, str] = {}
-        self.asked: list[tuple[str, int, object]] = []
-
-    def __call__(self, role: str, replica: int, payload: object) -> object:
-        """The answer of a replica."""
-        self.asked.append((role, replica, payload))
-        match payload:
-            case QueryItem(item=item):
-                view = self.items.get(item)
-                return ItemMissing(item, 7) if view is None else ItemFound(view, self._traded(item))
-            case QueryTopic(topic=topic):
-                views = [view for view in self.items.values() if topic in ("", view.topic)]
-                return self._page(views, payload)
-            case Purchase():
-                return self._buy(payload)
-            case ChangeItem():
-                return self._change(payload)
-            case ReadOrder(number=number):
-                known = 0 < number <= len(self.sales)
-                return OrderFound(self.sales[number - 1]) if known else OrderMissing(number)
-            case OrdersSince(after=after):
-                page = self.sales[after : after + PAGE_ORDERS]
-                return OrderPage(tuple(page), len(self.sales))
-            case FindPurchase(request_id=request_id):
-                return self._find(request_id)
-            case LookupCache() | SearchCache():
-                return CacheMiss("", lease=False)
-            case PutCache():
-                return Stored(stored=False)
-            case ChangeFaults(rules=rules):
-                return FaultsInForce(role, replica, rules)
-            case AskDigest() | AskOrderDigest():
-                return self._digest(role)
-            case ChooseLeader(replica=chosen):  # replica 0 leads, and the others can't
-                refusal = ChangeRefused(NOT_READY, f"replica {chosen} is no voter", 0)
-                return refusal if chosen else LeaderChosen(1)
-            case _:
-                return Malformed("payload", "unknown")
-
-    def _digest(self, role: str) -> object:
-        """Both groups have the same ledger."""
-        bought = {item: self._traded(item) for item in self.items}
-        items = {
-            view.item: {
-                "initial": view.stock + bought[view.item],
-                "restocked": 0,
-                "bought": bought[view.item],
-                "sold_back": 0,
-                "stock": view.stock,
-            }
-            for view in self.items.values()
-        }
-        ledger = (len(self.sales), f"chain{len(self.sales)}")
-        if role == "order":
-            return OrderDigest(7, "orders", *ledger, json.dumps(items))
-        return StateDigest(7, "state", *ledger, json.dumps(items), 0, 0)
-
-    def _traded(self, item: str) -> int:
-        return sum(sale.quantity for sale in self.sales if sale.item == item)
-
-    def _page(self, views: list[ItemView], query: QueryTopic) -> object:
-        known = [view.item for view in views]
-        if query.after and query.after not in known:
-            return Malformed("after", "is no item of this list")
-        first = known.index(query.after) + 1 if query.after else 0
-        limit = query.limit or self.longest_page
-        page = tuple(views[first : first + limit])
-        goes_on = len(views) > first + limit
-        return ItemList(query.topic, page, 7, page[-1].item if goes_on else "")
-
-    def _buy(self, purchase: Purchase) -> object:
-        for sale in self.sales:
-            if sale.request_id == purchase.request_id:
-                if (sale.item, sale.quantity) != (purchase.item, purchase.quantity):
-                    return PurchaseConflict()
-                return OrderRecorded(sale, repeated=True)
-        view = self.items.get(purchase.item)
-        pieces = -purchase.quantity if purchase.side == "sell" else purchase.quantity
-        if view is None or view.stock < pieces:
-            reason = "unknown_item" if view is None else "out_of_stock"
-            self.refused[purchase.request_id] = reason
-            return PurchaseRefused(reason)
-        self.items[view.item] = replace(view, stock=view.stock - pieces)
-        number = len(self.sales) + 1
-        sale = Sale(
-            number=number,
-            request_id=purchase.request_id,
-            item=view.item,
-            quantity=purchase.quantity,
-            side=purchase.side,
-            price=view.price,
-            stamp=STAMP + number,
-            chain="",
-        )
-        self.sales.append(sale)
-        return OrderRecorded(sale, repeated=False)
-
-    def _change(self, change: ChangeItem) -> object:
-        view = self.items.get(change.item)
-        if view is None:
-            return ItemMissing(change.item, 7)
-        stock = view.stock + (change.restock or 0)
-        if stock < 0:
-            return TakeRefused("out_of_stock")
-        price = view.price if change.price is None else change.price
-        self.items[change.item] = replace(view, stock=stock, price=price)
-        return ItemChanged(self.items[change.item])
-
-    def _find(self, request_id: str) -> PurchaseFound:
-        for sale in self.sales:
-            if sale.request_id == request_id:
-                return PurchaseFound("recorded", sale.number, "")
-        if request_id in self.refused:
-            return PurchaseFound("refused", 0, self.refused[request_id])
-        return PurchaseFound("unknown", 0, "")
 
 
 class FakeSupervisor:

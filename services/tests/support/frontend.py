@@ -31,13 +31,15 @@ from emporium.http.rates import PurchaseRate
 from emporium.http.request_queue import RequestPermits
 from emporium.ops.clock import ManualClock
 from tests.support.contract import CheckedClient
-from tests.support.fakes import FakeConnections, FakeStore, FakeSupervisor
+from tests.support.fake_store import FakeStore
+from tests.support.fakes import FakeConnections, FakeSupervisor
 
 TOKEN = "an-operators-token"
 ADDRESSES = {
     "catalog": ("h:8001", "h:8002", "h:8003"),
     "order": ("h:8011", "h:8012", "h:8013"),
 }
+SILENCE_MS = 600_000.0  # one heartbeat lasts for a whole test
 PATIENT_MS = 30_000.0  # no test that gets its answer waits so long
 in_vain = pytest.mark.parametrize("shop", [500.0], indirect=True, ids=["in vain"])
 """For tests in which nothing comes before the deadline: a near one."""
@@ -61,6 +63,7 @@ class Frontend:
 def make_frontend(
     copies: Copies | None = None,
     *,
+    store: FakeStore | None = None,
     timeout_ms: float = PATIENT_MS,
     faults: bool = False,
     private: bool = False,
@@ -74,9 +77,11 @@ def make_frontend(
     leader_only: frozenset[str] = frozenset(),
 ) -> Frontend:
     """A frontend that has heard everybody once."""
-    store = FakeStore()
+    store = store or FakeStore()
     connections = FakeConnections(store)
-    cluster = ClusterClient(ClusterView(ADDRESSES, 60_000.0, leader_only=leader_only), connections)
+    cluster = ClusterClient(
+        ClusterView(ADDRESSES, SILENCE_MS, leader_only=leader_only), connections
+    )
     permits = RequestPermits(waiters).line()
     feed = Feed(1)
     clock = ManualClock()

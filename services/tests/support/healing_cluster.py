@@ -11,8 +11,8 @@ from typing import Any
 from emporium.contracts.roles import GROUPS
 from emporium.lab.cluster import fault_injection
 from emporium.lab.cluster.port import KILL, LOSE_DISK, FaultInjectionError, MemberStatus
-from tests.support.fake_state import Process
-from tests.support.fake_store import FakeCluster, FakeStore
+from tests.support.fake_cluster import FakeCluster
+from tests.support.fake_replicas import Process, ReplicatedStore
 
 BACK_S = 0.3
 OUTAGE_S = 2.0
@@ -26,7 +26,7 @@ class HealingCluster(FakeCluster):
     node. With `stuck` no pod that scaling adds ever starts. With `cuts_only` a node that should
     crash is only cut off."""
 
-    def __init__(self, store: FakeStore) -> None:
+    def __init__(self, store: ReplicatedStore) -> None:
         super().__init__(store)
         self.ignored = ""
         self.moves = False

@@ -26,7 +26,8 @@ from emporium.leases.client import CacheClient
 from emporium.leases.holder import LeaseHolder
 from emporium.ops.clock import ManualClock
 from emporium.replication.messages import Invalidate, Invalidated, Renew, ReturnLease
-from tests.support.fakes import FakeConnections, FakeStore, give_lease
+from tests.support.fake_store import FakeStore
+from tests.support.fakes import FakeConnections, give_lease
 from tests.support.frontend import OPERATOR, TOKEN
 from tests.support.waiting import eventually
 from tests.unit.frontend.test_frontend_v1 import is_problem

@@ -14,7 +14,8 @@ from emporium.contracts.failures import NotLeader, Unavailable
 from emporium.editions import find_edition
 from emporium.http import web
 from emporium.node.app import ReplicaDependencies, create_app
-from tests.support.fakes import FakeReplica, FakeStore
+from tests.support.fake_store import FakeStore
+from tests.support.fakes import FakeReplica
 from tests.support.frontend import OPERATOR, TOKEN
 from tests.unit.frontend.test_frontend_v1 import is_problem
 

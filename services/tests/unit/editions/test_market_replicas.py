@@ -19,7 +19,8 @@ from emporium.leases.client import CacheClient
 from emporium.leases.holder import LeaseHolder
 from emporium.node.app import ReplicaDependencies, create_app
 from emporium.ops.clock import SYSTEM
-from tests.support.fakes import FakeReplica, FakeStore, give_lease
+from tests.support.fake_store import FakeStore
+from tests.support.fakes import FakeReplica, give_lease
 from tests.support.frontend import OPERATOR, TOKEN, make_frontend
 from tests.unit.editions.test_market import (
     ITEM,

@@ -14,7 +14,8 @@ from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.frontend.routing.view import ClusterView
 from emporium.ops.clock import ManualClock
 from emporium.ops.errors import Unreachable
-from tests.support.fakes import FakeConnections, FakeStore
+from tests.support.fake_store import FakeStore
+from tests.support.fakes import FakeConnections
 
 ADDRESSES = {"catalog": ("h:8001", "h:8002", "h:8003"), "order": ("h:8011", "h:8012", "h:8013")}
 

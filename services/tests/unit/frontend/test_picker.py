@@ -6,7 +6,8 @@ from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.frontend.routing.picker import Picker
 from emporium.frontend.routing.view import ClusterView
 from emporium.replication.messages import Nominate
-from tests.support.fakes import FakeConnections, FakeStore
+from tests.support.fake_store import FakeStore
+from tests.support.fakes import FakeConnections
 from tests.unit.frontend.test_view import ADDRESSES, TIMEOUT, full_view, heartbeat
 
 

@@ -11,7 +11,8 @@ import pytest
 
 from emporium.lab.report.results import BEGIN, END
 from emporium.lab.workload import customer_job
-from tests.support.fake_shop import LOSE, FakeShop
+from tests.support.fake_shop import FakeShop
+from tests.support.fake_store import LOSE
 
 
 @pytest.fixture(autouse=True)
@@ -64,7 +65,7 @@ def test_endless_customers_report_after_sigterm(
         signal.sigtimedwait({signal.SIGTERM}, 0)  # one that was left would end the tests
         signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGTERM})
     (figures,) = json.loads((tmp_path / "customers.json").read_text("utf-8"))
-    assert figures["verified"] == len(shop.orders) > 0
+    assert figures["verified"] == len(shop.sales) > 0
 
 
 def _end_after_an_order(shop: FakeShop, thread: int) -> None:

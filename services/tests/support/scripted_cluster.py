@@ -1,8 +1,5 @@
-"""What a fake frontend (`fake_frontend.py`) knows of a store that doesn't exist.
-
-It shows states that are hard to make with real processes: a purchase whose answer is lost, paused
-and cut replicas, voters that return. Its fields decide everything; tests set them.
-"""
+"""A cluster view, history and event stream for browser tests, with states that are hard to produce
+with real processes: paused and partitioned replicas, returning voters, past failovers."""
 
 from __future__ import annotations
 
@@ -16,20 +13,6 @@ Document = dict[str, Any]
 PERIOD_S = 1.0
 MINUTE = 60_000
 GROUPS = ("order", "catalog")
-BOOKS = (
-    ("1", "How to get a good grade in 677 in 20 minutes a day", "distributed systems", 1000),
-    ("2", "RPCs for Dummies", "distributed systems", 1250),
-    ("3", "Xen and the Art of Surviving Graduate School", "graduate school", 1500),
-    ("4", "Cooking for the Impatient Graduate Student", "graduate school", 2000),
-    ("5", "How to finish Project 3 on time", "distributed systems", 1000),
-    ("6", "Why theory classes are so hard", "graduate school", 1500),
-    ("7", "Spring in the Pioneer Valley", "travel", 1500),
-)
-
-
-def problem(name: str, detail: str, *, definite: bool = True) -> Document:
-    """A problem document."""
-    return {"type": f"urn:emporium:problem:{name}", "detail": detail, "definite": definite}
 
 
 def now_ms() -> int:
@@ -37,7 +20,7 @@ def now_ms() -> int:
     return int(time.time() * 1000)
 
 
-class FakeStore:
+class ScriptedCluster:
     """What the page sees. A test changes the fields; viewers get them with the next event."""
 
     def __init__(self, *, rate: int = 42, history_ms: int = 4 * MINUTE) -> None:
@@ -50,27 +33,16 @@ class FakeStore:
         self.faults: dict[str, list[Document]] = {}
         self.silent: set[str] = set()
         self.learners: dict[str, int] = {}  # by name: the log index at which it stands
-        self.stock = {number: 998 for number, *_ in BOOKS} | {"6": 0}
         self.sides, self.clients = ["buy"], 4
-        self.longest_page = 100  # of the items
-        self.orders: list[Document] = []
-        self.by_key: dict[str, Document] = {}
-        self.restocked: set[str] = set()  # keys
-        self.lost_answers = 0  # so many purchases and restocks are recorded, and not answered
-        self.unknown = 0  # so many are answered 503 without a decision
-        self.forbidden = 0  # so many repeated purchases are answered 403
         self.refuses_streams = False
         self.stream_lasts_s = 60.0
         self.request_timeout_ms = 5_000
         self.dead = False  # it answers nobody any more
-        self.titles = {number: title for number, title, *_ in BOOKS}
         self.stopped_since: int | None = None
         self.modes = dict.fromkeys(GROUPS, "primary-backup")
-        self.token: str | None = None  # None: the operator's routes are open
-        self.private = False  # only the operator sees the orders
+        self.needs_token = False  # for the operator's routes
         self.kubectl: str | None = None
         self.unchecked_since: int | None = None  # 0: there was no check yet
-        self.requests: list[tuple[str, str, str]] = []  # method, path, key
         self.number = 0
         self.changes: list[Document] = []
         self.seconds: list[Document] = []
@@ -206,7 +178,7 @@ class FakeStore:
             "controls": {
                 "by": "supervisor",
                 "actions": ["kill", "start", "pause", "resume", "cut", "heal", "delay"],
-                "token": self.token is not None,
+                "token": self.needs_token,
                 "kubectl": self.kubectl,
             },
         }
@@ -225,34 +197,6 @@ class FakeStore:
         found = {"from": max(start, now - 10 * MINUTE), "to": now, "changes": self.changes}
         return found | {"seconds": self.seconds, "gaps": self.gaps}
 
-    def purchase(self, key: str, wanted: Document) -> tuple[int, Document]:
-        """Buy once for each key. Status 0: the answer is lost."""
-        if self.unknown:
-            self.unknown -= 1
-            return 503, problem("outcome-unknown", "the outcome isn't known", definite=False)
-        known = key in self.by_key
-        if known and self.forbidden:
-            self.forbidden -= 1
-            return 403, problem("forbidden", "another site's page can't buy here")
-        if not known and self.stock[wanted["item"]] < wanted["quantity"]:
-            rejection = problem("out-of-stock", f"item {wanted['item']}: out of stock")
-            return 409, rejection | {"request_id": key}
-        if not known:
-            self._record(key, wanted)
-        if self.lost_answers:
-            self.lost_answers -= 1
-            return 0, {}
-        return 200 if known else 201, self.by_key[key]
-
-    def _record(self, key: str, wanted: Document) -> None:
-        sold = wanted["quantity"] * (1 if wanted["side"] == "buy" else -1)
-        self.stock[wanted["item"]] -= sold
-        price = next(price for number, _, _, price in BOOKS if number == wanted["item"])
-        at = datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
-        order = {"number": len(self.orders) + 1, "price": price, "request_id": key, **wanted}
-        self.orders.append({**order, "committed_at": at})
-        self.by_key[key] = self.orders[-1]
-
     def fault(self, action: str, target: str) -> None:
         """Do what the page's panel asks for, and let another replica lead where one died."""
         role, _, number = target.partition("-")
@@ -267,22 +211,10 @@ class FakeStore:
             self.silent.discard(target)
             self.faults.pop(target, None)
 
-    def audit(self) -> Document:
-        """`/v1/audit`."""
-        items = [
-            {"item": number, "first": 1000, "restocked": 0, "bought": 1000 - stock, "sold": 0}
-            | {"stock": stock, "good": True}
-            for number, stock in self.stock.items()
-        ]
-        replicas = [self.digest(role, number) for role in GROUPS for number in range(3)]
-        equal = None if self.silent else True
-        return {"items": items, "replicas": replicas, "replicas_equal": equal, "good": equal}
-
-    def digest(self, role: str, number: int) -> Document:
-        """An element of an audit's replicas."""
-        own = {"role": role, "id": number}
-        if f"{role}-{number}" in self.silent:
-            return own | {"index": None, "digest": None, "equal": None}
-        others = sum(name.startswith(role) for name in self.silent) < 2
-        state = {"index": self.index, "digest": f"{role}9f3c2ab1d0" * 3}
-        return own | state | {"equal": True if others else None}
+    def tick(self) -> None:
+        """Add one second of background purchases to the history."""
+        if not self.stopped_since:
+            self.index += self.rate
+            at = now_ms() // 1000 * 1000 - 1000
+            self.seconds.append(self.second(at, self.rate, at // 1000 * 7919 % 11 - 5))
+            self.tell("second", self.seconds[-1])
