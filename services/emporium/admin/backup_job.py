@@ -76,7 +76,7 @@ class InClusterPods:
             host, port = (os.environ[f"KUBERNETES_SERVICE_{name}"] for name in ("HOST", "PORT"))
             self.namespace = (ACCOUNT / "namespace").read_text("utf-8")
         except (KeyError, OSError) as error:
-            raise LocalError(f"this is no pod with a ServiceAccount: {error}") from None
+            raise LocalError(f"not running in a pod with a ServiceAccount: {error}") from None
         self.store = store
         self._server = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
@@ -85,7 +85,7 @@ class InClusterPods:
         name = f"{self.store}-{role}"
         found = self._get(f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/{name}")
         if found is None:
-            raise LocalError(f"there is no StatefulSet {name} in {self.namespace}")
+            raise LocalError(f"StatefulSet {name} not found in namespace {self.namespace}")
         return found
 
     def claim(self, pod: str) -> str:
@@ -120,7 +120,7 @@ class InClusterPods:
             answer.raise_for_status()
             return dict(answer.json())
         except (requests.RequestException, OSError, ValueError) as error:
-            raise LocalError(f"the API server: {error}") from None
+            raise LocalError(f"Kubernetes API request failed: {error}") from None
 
     def _execute(self, pod: str, command: Sequence[str]) -> Iterator[bytes]:
         """The output of a command in a pod, piece by piece. Raises LocalError, also at the end, for
@@ -154,7 +154,7 @@ class InClusterPods:
                         case Channel.END:
                             end = message[1:]
         except (websocket.WebSocketException, OSError) as error:
-            raise LocalError(f"{pod} gives no answer: {error}") from None
+            raise LocalError(f"cannot reach {pod}: {error}") from None
         if not end or json.loads(end).get("status") != "Success":
             lines = errors.decode(errors="replace").strip().splitlines()
             raise LocalError(f"{pod}: {(lines or ['the connection was lost'])[-1]}")
@@ -181,7 +181,7 @@ def make_backup(pods: Source, folder: Path, say: Callable[[str], object]) -> Pat
     except DataFolderInUse as error:
         raise LocalError(str(error)) from None
     size = made.stat().st_size
-    say(f"{made.name}: {found.order.ledger_length} orders, {size:,} bytes, read back")
+    say(f"{made.name}: {found.order.ledger_length} orders, {size:,} bytes, verified")
     return made
 
 
@@ -210,7 +210,7 @@ def make_backup_soon(
         except LocalError as error:
             if time.monotonic() + PAUSE_S > until:
                 raise
-            say(f"no backup yet: {error}")
+            say(f"backup failed, retrying: {error}")
             time.sleep(PAUSE_S)
 
 
@@ -243,13 +243,26 @@ def move_to_bucket(s3: Bucket, made: Path, bucket: str, prefix: str, keep: int) 
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """The command line."""
-    parser = argparse.ArgumentParser(prog="backup_job", description="One backup of a store.")
+    parser = argparse.ArgumentParser(prog="backup_job", description="Back up a store from a pod.")
     parser.add_argument("folder", type=Path)
-    parser.add_argument("--store", required=True, help="the prefix of its StatefulSets' names")
-    parser.add_argument("--keep", type=int, default=7, help="how many backups stay")
-    parser.add_argument("--patience", type=int, default=PATIENCE_S, help="s for all tries")
-    parser.add_argument("--bucket", default="", help="of S3; the backups go there")
-    parser.add_argument("--prefix", default="", help="of their keys")
+    parser.add_argument(
+        "--store", required=True, help="Prefix of the store's StatefulSet names (required)."
+    )
+    parser.add_argument(
+        "--keep", type=int, default=7, help="Number of backups to keep (default: %(default)s)."
+    )
+    parser.add_argument(
+        "--patience",
+        type=int,
+        default=PATIENCE_S,
+        help="Time limit for retries in seconds (default: %(default)s).",
+    )
+    parser.add_argument(
+        "--bucket", default="", help="S3 bucket to move the backup to (default: none)."
+    )
+    parser.add_argument(
+        "--prefix", default="", help="Prefix of the S3 object keys (default: none)."
+    )
     given = parser.parse_args(arguments)
 
     def say(line: str) -> None:

@@ -90,7 +90,7 @@ def _defect(log: ReplicaLog) -> str:
     """The reason why a journal can't be used here; empty when it can."""
     if log.contents is None:
         return "; ".join(log.report.problems)
-    return "" if log.report.group else "its journal is new and holds nothing"
+    return "" if log.report.group else "the journal is empty"
 
 
 def _refuse_repeated(folder: StoreFolder, role: str, logs: tuple[ReplicaLog, ...]) -> None:
@@ -98,8 +98,8 @@ def _refuse_repeated(folder: StoreFolder, role: str, logs: tuple[ReplicaLog, ...
     placed = all((folder.replica(log.name) / RESTORE).exists() for log in logs)
     if placed and all(_defect(log) for log in logs):
         raise LocalError(
-            f"the {role} group has its new starting state already",
-            f"{folder.command('up')} forms it",
+            f"a new {role} group is already prepared",
+            f"run {folder.command('up')} to start it",
         )
 
 
@@ -114,9 +114,9 @@ def _refuse_not_pulled(folder: StoreFolder, logs: tuple[ReplicaLog, ...]) -> Non
     ]
     if reasons:
         raise LocalError(
-            f"not every journal was pulled, though it may be whole ({'; '.join(reasons)})",
-            "start those pods, or delete the claims of volumes that are lost for good, then"
-            " `emporium pods pull` into a fresh folder",
+            f"some journals were not pulled and may still be intact ({'; '.join(reasons)})",
+            "start those pods, or delete the claims of permanently lost volumes, then run"
+            " `emporium pods pull` with a new directory",
         )
 
 
@@ -124,16 +124,16 @@ def _choose(role: str, logs: tuple[ReplicaLog, ...]) -> ReplicaLog:
     left = [log for log in logs if not _defect(log)]
     if not left:
         raise LocalError(
-            f"no usable journal is left of the {role} group"
+            f"the {role} group has no usable journal"
             f" ({'; '.join(f'{log.name}: {_defect(log)}' for log in logs)})",
-            "`emporium restore FILE` makes both groups from a backup",
+            "restore both groups with `emporium restore FILE`",
         )
     groups = {log.report.group for log in left}
     if len(groups) > 1:
         listed = ", ".join(f"{log.name}: {log.report.group[:8]}" for log in left)
         raise LocalError(
-            f"the journals that are left belong to different groups ({listed})",
-            "move away the folder of the replica that doesn't belong to this store",
+            f"the surviving journals belong to different groups ({listed})",
+            "move away the directory of the replica that does not belong to this store",
         )
     return max(left, key=lambda log: log.last_position)
 
@@ -147,9 +147,8 @@ def _refuse_majority(
     if len(left) >= majority(len(voters)):
         names = ", ".join(log.name for log in left)
         raise LocalError(
-            f"a majority of the {role} group is left ({names}): it recovers by itself and loses"
-            " nothing",
-            f"{folder.command('up')} starts it",
+            f"the {role} group still has a majority ({names}) and can recover without data loss",
+            f"run {folder.command('up')} to start it",
         )
 
 
@@ -168,22 +167,22 @@ def _other(folder: StoreFolder, role: str, store: dict[str, Any]) -> ReplayedSta
 def explain(plan: ForceNewPlan) -> list[str]:
     """The plan in sentences: what is left, what would be done, what may be lost."""
     role, state, noun = plan.role, plan.state, _COUNTED[plan.role]
-    missing = "; ".join(plan.missing) or "no journal, but most of them belong to learners"
+    missing = "; ".join(plan.missing) or "none, but too few of the journals belong to voters"
     start = (
         f"A new {role} group would start from {plan.chosen.name}: entry {state.index} of epoch"
-        f" {state.epoch}, {plural(state.sales.length, noun)}. Numbers, request ids and the ledger's"
-        " chain stay."
+        f" {state.epoch}, {plural(state.sales.length, noun)}. Order numbers, idempotency keys and"
+        " the ledger's hash chain are preserved."
     )
     lost = (
-        f"Entries after {state.index} that only the lost disks held are gone, also acknowledged"
-        " ones; no journal shows whether there were any."
+        f"Any entries after {state.index} are lost, even if they were acknowledged. The surviving"
+        " journals cannot show whether such entries existed."
     )
     return [
-        f"Lost of the {role} group: {missing}.",
-        f"Left: {_left(plan)}.",
+        f"Lost {role} journals: {missing}.",
+        f"Surviving journals: {_left(plan)}.",
         start,
         lost,
-        "The old journals are set aside in their folders (set-aside-N), not deleted.",
+        "The old journals would be quarantined in set-aside-N in each replica's directory.",
         _consequence(plan),
     ]
 
@@ -200,21 +199,21 @@ def _consequence(plan: ForceNewPlan) -> str:
     """The effect on the other group, in a sentence."""
     if plan.contradicts:
         return (
-            "WARNING: the orders include sales that the catalog's ledger lacks: order refuses every"
-            " purchase (ledger_mismatch), and the store sells nothing. Restore both groups from"
-            " one backup instead."
+            "WARNING: some orders are missing from the catalog's ledger, so the store would"
+            " reject every purchase (ledger_mismatch). Restore both groups from one backup"
+            " instead."
         )
     if plan.other is None:
-        return "WARNING: the other group has lost its majority, too."
+        return "WARNING: the other group has also lost its majority."
     if plan.role == "order":
         return (
-            f"The catalog's ledger holds {plural(plan.other.sales.length, 'sale')}: the new group"
-            " rebuilds from it the missing orders, with the same numbers. No order is lost."
+            f"The catalog's ledger holds {plural(plan.other.sales.length, 'sale')}. The new group"
+            " rebuilds missing orders from it with the same numbers, so no order is lost."
         )
     return (
-        f"All {plan.other.sales.length} orders are in the ledger that is left; order goes on. A"
-        " sale that neither group has any more is lost with its request id: a client that"
-        " repeats it buys again."
+        f"All {plan.other.sales.length} orders are in the surviving ledger, so the order group can"
+        " continue. A sale missing from both groups is lost with its idempotency key, and a"
+        " client that retries it makes a new purchase."
     )
 
 
@@ -233,4 +232,6 @@ def force_new(plan: ForceNewPlan) -> list[str]:
         folders = [plan.folder.replica(name) for name in names]
         return done + place_restore(folders, lines, keys_of_rows)
     except (FatalError, OSError) as error:
-        raise LocalError(f"not finished: {error}", "nothing is lost; run it again") from None
+        raise LocalError(
+            f"force-new failed: {error}", "no data was deleted; run the command again"
+        ) from None

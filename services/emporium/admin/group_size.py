@@ -46,7 +46,7 @@ def remove_voter(folder: StoreFolder, role: str, replica: int, report: Report) -
     if names and len(voters) in GROUP_SIZES:
         launcher.retire(names)
         _record_size(launcher, role)
-        report(f"{' and '.join(names)} stopped; the data stay in the folder")
+        report(f"stopped {' and '.join(names)}; the data is kept")
     return voters
 
 
@@ -72,11 +72,11 @@ def _grow(launcher: Launcher, role: str, replica: int, report: Report) -> None:
     for endpoint in endpoints:
         if endpoint.name not in before:
             launcher.start(endpoint.name)
-            report(f"{endpoint.name} starts as a learner on {endpoint.address}")
+            report(f"starting {endpoint.name} as a learner on {endpoint.address}")
     for endpoint in endpoints:
         if endpoint.name in before:
             _restart(launcher, endpoint.name, report)
-            report(f"{endpoint.name} knows the new addresses")
+            report(f"restarted {endpoint.name} with the new addresses")
         else:
             wait_until_serves(launcher, endpoint.name, SERVES_S, report)
 
@@ -90,7 +90,9 @@ def _wait_for_all(launcher: Launcher, report: Report) -> None:
                 wait_until_serves(launcher, name, SERVES_S, report)
     except LocalError as error:
         start = launcher.folder.command("start NAME")
-        raise LocalError(f"nothing is changed: {error}", f"{start} starts a dead one") from None
+        raise LocalError(
+            f"membership was not changed: {error}", f"start stopped processes with {start}"
+        ) from None
 
 
 def _restart(launcher: Launcher, name: str, report: Report) -> None:
@@ -112,4 +114,4 @@ def _change(
             replica, CHANGE_S, voter=voter
         )
     except VoterChangeError as error:
-        raise LocalError(f"the voters of {role} are as they were: {error}") from None
+        raise LocalError(f"the {role} membership change did not complete: {error}") from None

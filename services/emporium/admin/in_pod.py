@@ -75,7 +75,7 @@ def main(arguments: list[str]) -> int:
             case ["newest"]:
                 found = max(folder.glob(f"*{SUFFIX}"), default=None)
                 if found is None:
-                    raise FileNotFoundError("there is no backup yet")
+                    raise FileNotFoundError("no backup exists yet")
                 with found.open("rb") as file:
                     shutil.copyfileobj(file, sys.stdout.buffer)
             case ["wait"]:

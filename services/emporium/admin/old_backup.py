@@ -25,9 +25,9 @@ def read_parts(path: Path) -> dict[str, tuple[Backup, list[str]]]:
 def _read_part(role: str, part: dict[str, Any]) -> tuple[Backup, list[str]]:
     body = dict(part["body"])
     if part["version"] != VERSION or part["checksum"] != digest_of_body(body):
-        raise Corrupt("the backup doesn't have its checksum")
+        raise Corrupt("checksum mismatch in the backup")
     if body["role"] != role:
-        raise ValueError("its parts are of other roles")
+        raise ValueError("a backup section has the wrong role")
     machine = CatalogState() if role == "catalog" else OrderState()
     machine.start(json.dumps({"restored": body.pop("state")}))
     backup = Backup(**{**body, "voters": tuple(body["voters"]), "head": machine.head()})

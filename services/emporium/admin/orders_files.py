@@ -28,7 +28,7 @@ def compare_files(paths: Mapping[str, Path], file: str, *, running: bool) -> lis
     """The finding on the files called `file`: their SHA-256. They become equal within moments while
     all replicas run. A replica that was killed leaves an older one, which is no error. No finding
     where a store has none. Files that keep growing are compared where they overlap."""
-    title = f"{file} of the replicas"
+    title = f"{file} across replicas"
     versions: dict[str, set[str]] = {name: set() for name in paths}
     deadline = time.monotonic() + (EQUAL_S if running else 0.0)
     while True:
@@ -45,7 +45,7 @@ def compare_files(paths: Mapping[str, Path], file: str, *, running: bool) -> lis
         return []
     detail = ", ".join(f"{name} {text}" for name, text in hashes.items())
     if equal:
-        detail = f"equal at {len(hashes)} replicas: sha256 {next(iter(hashes.values()))}"
+        detail = f"identical on {len(hashes)} replicas: sha256 {next(iter(hashes.values()))}"
     return [Finding(title, equal or not running, detail)]
 
 

@@ -83,7 +83,7 @@ class Pods:
         with tempfile.TemporaryFile() as copied:
             self._run_in(pod, "copy", out=copied)
             copied.seek(0)
-            self.progress(f"{pod}: unpacks its journal")
+            self.progress(f"{pod}: unpacking the journal")
             unpack(pod, copied, folder)
 
     def claim(self, pod: str) -> str:
@@ -97,11 +97,11 @@ class Pods:
 
     def wait_until_gone(self, names: list[str]) -> None:
         """Wait until pods have ended. Raises LocalError after `GONE_S`."""
-        self.progress(f"waits for the end of {', '.join(names)}")
+        self.progress(f"waiting for {', '.join(names)} to terminate")
         until = time.monotonic() + GONE_S
         while left := self._run("get", "pod", *names, "--ignore-not-found", "-o", "name").split():
             if time.monotonic() > until:
-                raise LocalError(f"still there after {GONE_S:.0f} s: {', '.join(left)}")
+                raise LocalError(f"pods did not terminate within {GONE_S:.0f} s: {', '.join(left)}")
             time.sleep(POLL_S)
 
     def place(self, statefulset: dict[str, Any], number: int, state: IO[bytes]) -> str:
@@ -125,7 +125,7 @@ class Pods:
     def _waiting(self, pod: dict[str, Any]) -> Iterator[str]:
         """The name of a pod that runs meanwhile. Raises LocalError."""
         name = pod["metadata"]["name"]
-        self.progress(f"{name}: starts")
+        self.progress(f"{name}: starting")
         self._run("delete", "pod", name, "--ignore-not-found", "--wait")
         self._run("create", "-f", "-", given=json.dumps(pod))
         try:
@@ -174,9 +174,11 @@ class Pods:
                         lambda size: self.progress(f"{about}: {size / 1e6:,.0f} MB"),
                     )
         except FileNotFoundError:
-            raise LocalError(f"there is no {self.kubectl} here", "install it first") from None
+            raise LocalError(f"{self.kubectl} not found", "install it and add it to PATH") from None
         except subprocess.TimeoutExpired:
-            raise LocalError(f"kubectl {words[0]}: no data for {COMMAND_S:.0f} s") from None
+            raise LocalError(
+                f"kubectl {words[0]} timed out after {COMMAND_S:.0f} s without progress"
+            ) from None
         if process.returncode:
             errors = told.decode(errors="replace").strip().splitlines() or ["no output"]
             # kubectl's own last line only repeats that the command failed.
@@ -219,7 +221,7 @@ def unpack(pod: str, stream: IO[bytes], folder: Path) -> None:
     try:
         _unpack(stream, folder)
     except (tarfile.TarError, OSError) as error:
-        raise LocalError(f"{pod}: its answer is no journal: {error}") from None
+        raise LocalError(f"{pod}: cannot unpack the journal: {error}") from None
 
 
 def _unpack(stream: IO[bytes], folder: Path) -> None:
@@ -229,7 +231,7 @@ def _unpack(stream: IO[bytes], folder: Path) -> None:
         for member in tar:
             content = tar.extractfile(member)
             if member.name not in in_pod.COPIED or content is None:
-                raise OSError(f"{member.name!r} is no part of a journal")
+                raise OSError(f"unexpected file {member.name!r} in the archive")
             with (folder / member.name).open("xb") as file:
                 while piece := content.read(1 << 20):
                     file.write(piece)
@@ -275,8 +277,8 @@ def _setting(statefulset: dict[str, Any], name: str) -> str:
         if variable["name"] == f"EMPORIUM_{name}":
             return str(variable.get("value", ""))
     raise LocalError(
-        f"the pods of {statefulset['metadata']['name']} have no setting EMPORIUM_{name}",
-        "--store is the prefix of the names of the release's StatefulSets",
+        f"EMPORIUM_{name} is not set in StatefulSet {statefulset['metadata']['name']}",
+        "--store must be the prefix of the release's StatefulSet names",
     )
 
 
@@ -296,7 +298,9 @@ def pull(pods: Source, folder: StoreFolder) -> Iterator[str]:
     replica whose volume still exists is marked, so that it doesn't count as lost. Raises
     LocalError."""
     if any((folder.root / "replicas").glob("*/*")) or folder.store_file.exists():
-        raise LocalError(f"{folder.root} holds data already", "give a new folder with --data")
+        raise LocalError(
+            f"{folder.root} already contains data", "choose a new directory with --data"
+        )
     store: dict[str, Any] = {}
     for role in GROUPS:
         statefulset = pods.statefulset(role)
@@ -319,7 +323,7 @@ def pull(pods: Source, folder: StoreFolder) -> Iterator[str]:
             yield f"{name}: NOT pulled: {error}{_mark_unless_lost(pods, name, target, error)}"
             continue
         report = verify_journal(target)
-        whole = "; ".join(report.problems) or f"whole, up to entry {report.last_index}"
+        whole = "; ".join(report.problems) or f"intact, up to entry {report.last_index}"
         yield f"{name}: {whole}"
 
 
@@ -331,10 +335,10 @@ def _mark_unless_lost(pods: Source, name: str, target: Path, error: LocalError) 
     except LocalError:  # unknown: the volume may still exist
         lost = False
     if lost:
-        return "; its volume claim is gone, so it counts as lost"
+        return "; its volume claim was deleted, so the journal counts as lost"
     target.mkdir(parents=True, exist_ok=True)
     (target / NOT_PULLED).write_text(f"{error}\n", "utf-8")
-    return "; it may be whole in its volume"
+    return "; the journal may still be intact in its volume"
 
 
 def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
@@ -347,31 +351,34 @@ def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
         have = len(_setting(sets[role], role.upper()).split(","))
         if have != len(states):
             raise LocalError(
-                f"the release has {have} {role} replicas, and {folder.root} has {len(states)}",
-                "install a release with the same number first",
+                f"the release has {have} {role} replicas, but {folder.root} has {len(states)}",
+                "install a release with the same number of replicas first",
             )
     dialect = (read_store(folder) or {}).get("dialect")
     if dialect and any((_dialect(each) or COURSE) != dialect for each in sets.values()):
-        yield f"warning: the data is of a store with dialect {dialect}; set the chart's `dialect`"
+        yield f"warning: the data uses dialect {dialect}; set the chart's `dialect` to match"
     for role in parts:
         pods.scale(role, 0)
         yield f"{role}: stopped"
     for role, states in parts.items():
         pods.wait_until_gone([f"{pods.store}-{role}-{number}" for number in range(len(states))])
         with tempfile.TemporaryFile() as state:
-            pods.progress(f"{role}: reads its starting state")
+            pods.progress(f"{role}: reading the bootstrap state")
             state.writelines(line.encode() for line in placed_lines(states[0].parent, role))
             for number in range(len(states)):
                 yield pods.place(sets[role], number, state)
     for role, states in parts.items():
         pods.scale(role, len(states))
         _use_up(folder, role, len(states))
-        yield f"{role}: {len(states)} replicas start"
+        yield f"{role}: starting {len(states)} replicas"
     for role, states in parts.items():
         for number in range(len(states), GROUP_SIZES[-1]):
             with contextlib.suppress(LocalError):  # the store runs; this is only a hint
                 if claim := pods.claim(f"{pods.store}-{role}-{number}"):
-                    yield f"{claim} has the old group: delete it before {role} gets more replicas"
+                    yield (
+                        f"{claim} holds the old group's data: delete it before adding {role}"
+                        " replicas"
+                    )
 
 
 def _use_up(folder: StoreFolder, role: str, replicas: int) -> None:
@@ -381,7 +388,7 @@ def _use_up(folder: StoreFolder, role: str, replicas: int) -> None:
         for number in range(replicas):
             use_up(folder.replica(f"{role}-{number}"))
     except OSError as error:
-        raise LocalError(f"a starting state can't be renamed: {error}") from None
+        raise LocalError(f"cannot mark the bootstrap state as used: {error}") from None
 
 
 def starting_states(folder: StoreFolder) -> dict[str, list[Path]]:
@@ -394,15 +401,15 @@ def starting_states(folder: StoreFolder) -> dict[str, list[Path]]:
         existing = [file for file in files if file.exists()]
         if existing and len(existing) < len(files):
             raise LocalError(
-                f"{folder.root} has a starting state for {len(existing)} of {len(files)}"
+                f"{folder.root} has a bootstrap state for only {len(existing)} of {len(files)}"
                 f" {role} replicas"
             )
         if existing:
             found[role] = files
     if not found:
         raise LocalError(
-            f"{folder.root} holds no starting state of a group",
-            f"{folder.command('restore FILE')} or"
-            f" {folder.command('group force-new ROLE')} makes one",
+            f"{folder.root} contains no unused bootstrap state",
+            f"run {folder.command('restore FILE')} or {folder.command('group force-new ROLE')}"
+            " first",
         )
     return found

@@ -35,7 +35,7 @@ from emporium.storage.journal_rows import Contents
 from emporium.storage.row_table import Progress, RowsOfFile
 
 PAGE_ROWS_OF_FILE = 10_000  # are read at once
-SHOWS_DAMAGE = "`emporium verify --all` reads every journal whole"
+SHOWS_DAMAGE = "run `emporium verify --all` to check every journal in full"
 
 
 class DamagedState(LocalError):
@@ -162,7 +162,7 @@ def replay(role: str, log: ReplicaLog, upto: int = 0) -> ReplayedState:
     if contents is None and log.report.problems:
         raise LocalError(f"{log.name}: {'; '.join(log.report.problems)}")
     if contents is None or contents.bootstrap is None:
-        raise LocalError(f"{log.name}: the journal holds no group yet")
+        raise LocalError(f"{log.name}: the replica has not joined a group yet")
     machine = CatalogState(log.table) if role == "catalog" else OrderState(log.table)
     with _reading(log.name):
         at, epoch, chain = _start(machine, contents.bootstrap, contents.snapshot, upto)
@@ -174,7 +174,7 @@ def replay(role: str, log: ReplicaLog, upto: int = 0) -> ReplayedState:
                     machine.apply(entry.index, entry.command)
                 at, epoch, chain = entry.index, entry.epoch, entry.chain
     if at != upto:
-        raise LocalError(f"{log.name}: the journal doesn't reach entry {upto} without a gap")
+        raise LocalError(f"{log.name}: the journal is missing entries at or before index {upto}")
     return ReplayedState(log.name, at, epoch, chain, machine)
 
 
@@ -245,6 +245,6 @@ def choose_log(role: str, logs: list[ReplicaLog]) -> ReplicaLog:
                 return max(whole, key=lambda log: log.last_position)
     require_access(logs)
     raise LocalError(
-        f"less than a majority of the {size} {role} journals is whole and of one group",
-        "`emporium verify` shows the state of each",
+        f"no majority of the {size} {role} journals is intact and from the same group",
+        "run `emporium verify` to check each journal",
     )

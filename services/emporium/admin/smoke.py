@@ -44,14 +44,14 @@ def find_problems(get: Get, outside: IsOutside = never_outside) -> list[str]:
         problems = problems_in(cluster, outside)
         items = get("/v1/items")["items"]
         if not items:
-            return [*problems, "the store has no item"]
+            return [*problems, "the store has no items"]
         item = str(items[0]["item"])
         get(f"/v1/items/{quote(item)}?read=linearizable")
         path = f"{item_route(cluster.get('edition', ''))}{quote(item)}"
         if "error" in get(path):  # the toy stores of the course designs put errors into a 200
-            problems.append(f"{path} doesn't show the item")
+            problems.append(f"{path} did not return the item")
     except (OSError, ValueError, KeyError, TypeError) as error:
-        return [f"a frontend gives no valid answer: {error}"]
+        return [f"frontend request failed: {error}"]
     return problems
 
 
@@ -63,15 +63,15 @@ def item_route(edition: str) -> str:
 def problems_in(cluster: Mapping[str, Any], outside: IsOutside = never_outside) -> list[str]:
     """The reasons that a document of `/v1/cluster` shows."""
     problems = [
-        f"{role} has no primary" for role, leader in cluster["leaders"].items() if not leader
+        f"{role} has no leader" for role, leader in cluster["leaders"].items() if not leader
     ]
     for replica in cluster["replicas"]:
         name = f"{replica['role']}-{replica['id']}"
         if not replica["healthy"]:
-            problems.append(f"{name} sends no heartbeats")
+            problems.append(f"{name} is not sending heartbeats")
         elif replica["role"] in cluster["leaders"]:
             problems += [
-                f"{name} isn't {state}"
+                f"{name} is not {state}"
                 for field, state in (("voter", "a voter"), ("caught_up", "caught up"))
                 if not replica.get(field)
                 and not (field == "voter" and outside(replica["role"], replica["id"]))
@@ -90,7 +90,12 @@ def wait_until_healthy(get: Get, seconds: float, outside: IsOutside = never_outs
 def main(arguments: Sequence[str]) -> int:
     """Check each frontend of the settings."""
     parser = argparse.ArgumentParser(prog="emporium.admin.smoke", description=__doc__)
-    parser.add_argument("--seconds", type=float, default=DEADLINE_S, help="how long to wait")
+    parser.add_argument(
+        "--seconds",
+        type=float,
+        default=DEADLINE_S,
+        help="Time to wait for a healthy store, in seconds (default: %(default)g).",
+    )
     seconds = parser.parse_args(arguments).seconds
     try:
         found = settings.read(os.environ, "client")

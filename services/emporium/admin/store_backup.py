@@ -113,7 +113,7 @@ def back_up(
             write_store_backup(path, backup, progress)
         except DamagedState as error:
             progress("")
-            warn(f"{error}; it is left out")
+            warn(f"{error}; skipping this journal")
             damaged.add(error.name)
         else:
             return backup
@@ -154,15 +154,15 @@ def _settings(folder: StoreFolder) -> dict[str, str]:
 def _apart(order: Backup, catalog: Backup) -> LocalError:
     """The error for orders that aren't in the catalog's ledger."""
     return LocalError(
-        f"the {order.ledger_length} orders aren't in the catalog's ledger of"
-        f" {catalog.ledger_length} sales",
-        "one of the groups has lost entries; a store would refuse such a backup",
+        f"catalog and order histories have diverged: the {order.ledger_length} orders do not match"
+        f" the {catalog.ledger_length} sales in the ledger",
+        "one group has lost entries; use an earlier backup",
     )
 
 
 KINDS = (
-    (stat.S_ISLNK, "a link"),
-    (stat.S_ISDIR, "a folder"),
+    (stat.S_ISLNK, "a symbolic link"),
+    (stat.S_ISDIR, "a directory"),
     (stat.S_ISFIFO, "a FIFO"),
     (stat.S_ISSOCK, "a socket"),
 )
@@ -174,13 +174,16 @@ def check_target(path: Path) -> None:
         mode = path.lstat().st_mode
     except FileNotFoundError:
         if not path.parent.is_dir():
-            raise LocalError(f"{path.parent}: there is no such folder") from None
+            raise LocalError(f"{path.parent}: no such directory") from None
         return
     except OSError as error:
         raise LocalError(f"{path}: {error.strerror}") from None
     if not stat.S_ISREG(mode):
         kind = next((name for is_one, name in KINDS if is_one(mode)), "a device")
-        raise LocalError(f"{path} is {kind}; a backup replaces a file only", "give another name")
+        raise LocalError(
+            f"{path} is {kind}; a backup can only replace a regular file",
+            "choose another file name",
+        )
 
 
 def write_store_backup(path: Path, backup: StoreBackup, progress: Progress) -> None:
@@ -212,7 +215,7 @@ def _file_lines(backup: StoreBackup, progress: Progress) -> Iterator[str]:
 def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
     """Read and verify a backup, every line of it. Raises LocalError."""
     head = _head(path)
-    progress(f"reads {path}")
+    progress(f"reading {path}")
     try:
         replicas = {role: head["replicas"][role] for role in GROUPS}
         if head["version"] == old_backup.VERSION:
@@ -234,12 +237,15 @@ def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
             dict(head.get("settings", {})),
         )
         if any(type(count) is not int or count not in GROUP_SIZES for count in replicas.values()):
-            raise LocalError(f"{path}: the backup is damaged: replicas {backup.replicas}")
+            raise LocalError(
+                f"{path}: the backup is corrupt: replica counts must be 1, 3 or 5, got"
+                f" {backup.replicas}"
+            )
         _check_rows(backup, progress)
     except JournalError as error:
-        raise LocalError(f"{path}: the backup is damaged: {error}") from None
+        raise LocalError(f"{path}: the backup is corrupt: {error}") from None
     except (KeyError, TypeError, ValueError, RecursionError):
-        raise LocalError(f"{path}: the backup is damaged: a part has another form") from None
+        raise LocalError(f"{path}: the backup is corrupt: a section is malformed") from None
     return backup
 
 
@@ -250,7 +256,7 @@ def _read_parts(path: Path) -> dict[str, Backup]:
     for role in ROLES:
         part = decode_backup(next(lines, ""))
         if part.role != role:
-            raise ValueError("its parts are of other roles")
+            raise ValueError("a backup section has the wrong role")
         parts[role] = part
         next(islice(lines, part.ledger_length, None), "")  # its rows and its last line
     return parts
@@ -286,7 +292,7 @@ def _edition(path: Path, name: object, preset: dict[str, str]) -> str:
     try:
         return find_edition(str(name), preset.get("like", ""), preset.get("dialect") or COURSE).name
     except EditionError as error:
-        raise LocalError(f"{path}: the backup can't be used here: {error}") from None
+        raise LocalError(f"{path}: cannot restore this backup: {error}") from None
 
 
 def _modes(found: dict[str, str]) -> dict[str, str]:
@@ -300,7 +306,7 @@ def _modes(found: dict[str, str]) -> dict[str, str]:
 def _date(text: object) -> str:
     """The date of a backup, in the form of `write_store_backup`. Raises ValueError."""
     if not isinstance(text, str) or not re.fullmatch(r"[0-9T :.+-]{10,40}", text):
-        raise ValueError("no date")
+        raise ValueError("invalid date")
     return text
 
 
@@ -309,27 +315,26 @@ def _head(path: Path) -> dict[str, Any]:
     LocalError with a text for the user who named a wrong file."""
     try:
         if not stat.S_ISREG(path.stat().st_mode):
-            raise LocalError(f"{path}: this is no backup: it isn't a file")
+            raise LocalError(f"{path}: not a regular file")
         first = next(read_lines(path), "")
         document = json.loads(path.read_text("utf-8") if first == "{\n" else first)
     except OSError as error:
         raise LocalError(f"{path}: {error.strerror}") from None
     except (ValueError, RecursionError, JournalError):
-        raise LocalError(
-            f"{path}: this is no backup, or only a part of one: it isn't JSON"
-        ) from None
+        raise LocalError(f"{path}: the backup is truncated or is not valid JSON") from None
     if not isinstance(document, dict) or document.get("format") != FORMAT:
         raise LocalError(
-            f"{path}: this is no backup of an Emporium store", "`emporium backup FILE` writes one"
+            f"{path}: not an Emporium backup", "create backups with `emporium backup FILE`"
         )
     if document.get("version") not in (VERSION, old_backup.VERSION):
         version = str(document.get("version"))[:40]
         raise LocalError(
-            f"{path}: a backup of version {version}; this program reads version {VERSION}"
+            f"{path}: unsupported backup version {version}; this release reads versions"
+            f" {old_backup.VERSION} and {VERSION}"
         )
     missing = [name for name in ("edition", "made", "replicas") if name not in document]
     if missing:
-        raise LocalError(f"{path}: the backup is damaged: {', '.join(missing)} is missing")
+        raise LocalError(f"{path}: the backup is corrupt: missing {', '.join(missing)}")
     return document
 
 
@@ -337,7 +342,7 @@ def dropped_by(folder: StoreFolder, backup: StoreBackup) -> str:
     """A sentence about what a restore would drop of the store in `folder`; empty for nothing."""
     if (unfinished := read_json(folder.restoring_file)) is not None:
         same = unfinished.get("backup") == backup.catalog.chain
-        return "" if same else "the unfinished restore of another backup is dropped"
+        return "" if same else "an unfinished restore of another backup will be discarded"
     if not folder.store_file.exists() and not any(folder.root.glob(f"replicas/*/{JOURNAL}")):
         return ""
     store = read_store(folder)
@@ -350,16 +355,16 @@ def dropped_by(folder: StoreFolder, backup: StoreBackup) -> str:
         length = backup.catalog.ledger_length
         has_sales = state.has_sales(length, backup.catalog.ledger_chain)
     except LocalError:
-        return "the store's later sales can't be read; they are dropped"
+        return "the store's sales cannot be read; any made after the backup will be discarded"
     if not has_sales:
         return (
-            f"the store's {state.sales.length} sales aren't those of the backup; they are dropped"
+            f"the store's {state.sales.length} sales do not match the backup and will be discarded"
         )
     total = state.sales.length
     if total > length:
-        return f"{total - length} later of the store's {total} sales are dropped"
+        return f"the last {total - length} of {total} sales will be discarded"
     if json.loads(state.machine.head())["items"] != json.loads(backup.catalog.head)["items"]:
-        return "later changes of items are dropped"
+        return "item changes made after the backup will be discarded"
     return ""
 
 
@@ -369,8 +374,8 @@ def check_stopped(folder: StoreFolder) -> None:
     running = launcher.alive_names() if launcher is not None else []
     if running:
         raise LocalError(
-            f"the store in {folder.root} runs ({', '.join(running)})",
-            f"{folder.command('down')} stops it",
+            f"the store in {folder.root} is running ({', '.join(running)})",
+            f"stop it with {folder.command('down')}",
         )
 
 
@@ -394,7 +399,9 @@ def restore(
         folder.restoring_file.unlink()
         sync_folder(folder.root)
     except (FatalError, OSError, LocalError) as error:
-        raise LocalError(f"not restored: {error}", "nothing is lost; try again") from None
+        raise LocalError(
+            f"restore failed: {error}", "no data was deleted; run the command again"
+        ) from None
     return done
 
 

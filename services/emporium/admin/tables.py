@@ -96,7 +96,7 @@ def export(
         summary = f"exported {len(names) - len(failures)} of {len(names)} replicas"
         raise LocalError(
             "\n  ".join([summary, *failures]),
-            f"any earlier files of the failed replicas in {target} are unchanged",
+            f"earlier exports of the failed replicas in {target} are unchanged",
         )
 
 

@@ -54,8 +54,8 @@ def read_logs(
     """The journals of a group, checked; `every_row` of their sales, too. Raises LocalError."""
 
     def read(name: str) -> ReplicaLog:
-        progress(f"journal of {name}")
-        shown: Progress = lambda text: progress(f"journal of {name}: {text}")  # noqa: E731
+        progress(f"checking {name}")
+        shown: Progress = lambda text: progress(f"checking {name}: {text}")  # noqa: E731
         return read_log(name, folder.replica(name), shown if every_row else None)
 
     return [read(name) for name in names]
@@ -91,7 +91,7 @@ def check_journals(logs: list[ReplicaLog]) -> list[Finding]:
             if report.whole
             else "; ".join(report.problems)
         )
-        findings.append(Finding(f"journal of {log.name} is whole", report.whole, detail))
+        findings.append(Finding(f"journal of {log.name} is intact", report.whole, detail))
     return findings
 
 
@@ -153,8 +153,8 @@ class RunningStates:
         wrong = "; ".join(sorted(self._wrong)[:SHOWN])
         detail = f"{sum(map(len, self._states.replicas.values()))} replicas"
         if alone := ", ".join(self._states.alone()):
-            detail = f"{alone}: never seen at an entry that another replica was at"
-        items = self._compared or "the groups were never seen at the same sale"
+            detail = f"cannot compare {alone}: never observed at the same index as another replica"
+        items = self._compared or "the groups were never observed at the same ledger length"
         return [
             Finding(EQUAL, not unequal and not alone, unequal or detail),
             Finding(CONSERVATION, bool(self._compared) and not wrong, wrong or items),
@@ -170,9 +170,9 @@ def compare_journals(role: str, logs: list[ReplicaLog]) -> list[Finding]:
     whole = [log for log in logs if log.contents is not None and log.report.group]
     name = f"{role} journals agree"
     if not whole:
-        return [Finding(name, passed=False, detail="no journal can be compared")]
+        return [Finding(name, passed=False, detail="no usable journal to compare")]
     if len({log.report.group for log in whole}) > 1:
-        return [Finding(name, passed=False, detail="they belong to different groups")]
+        return [Finding(name, passed=False, detail="the journals belong to different groups")]
     common = common_index(whole)
     try:
         reaching = [log for log in whole if log.report.snapshot_index <= common]
@@ -206,8 +206,8 @@ def common_index(logs: list[ReplicaLog]) -> int:
 
 def _tail(log: ReplicaLog, common: int) -> Finding:
     count = log.report.last_index - common
-    detail = f"{count} more after entry {common}, which not every journal has"
-    return Finding(f"journal of {log.name} goes on", passed=True, detail=detail)
+    detail = f"{count} more after entry {common}, the last entry common to all journals"
+    return Finding(f"journal of {log.name} is ahead", passed=True, detail=detail)
 
 
 def compare_groups(logs: dict[str, list[ReplicaLog]]) -> list[Finding]:

@@ -58,7 +58,7 @@ class Group:
             if voters:
                 return voters
             if time.monotonic() > deadline:
-                raise VoterChangeError(f"not done after {seconds:g} s: {reason}")
+                raise VoterChangeError(f"timed out after {seconds:g} s: {reason}")
             if reason != last:
                 self.report(reason)
                 last = reason
@@ -67,7 +67,7 @@ class Group:
     def _ask(self, replica: int, *, voter: bool) -> tuple[list[int], str]:
         """Ask one replica after the other until the leader answers. Returns the voters if the set
         is as it is wanted, else why it isn't yet. Raises VoterChangeError for a refusal."""
-        reason = "no replica answers"
+        reason = "no replica is reachable"
         for address in self.addresses:
             try:
                 answer = direct_request(
@@ -81,7 +81,7 @@ class Group:
                 continue
             if answer.status_code == HTTPStatus.OK:
                 return list(body["voters"]), ""
-            reason = str(body.get("detail", f"replica {replica}: the change isn't committed yet"))
+            reason = str(body.get("detail", f"replica {replica}: the change is not committed yet"))
             if answer.status_code in ASK_AGAIN:
                 break
             if answer.status_code not in ASK_ANOTHER:
@@ -105,7 +105,7 @@ def _wanted(text: str) -> tuple[str, int, tuple[str, ...]]:
     addresses = tuple(filter(None, listed.split(",")))
     if role not in GROUPS or not count.isdecimal() or not 0 < int(count) <= len(addresses):
         raise argparse.ArgumentTypeError(
-            f"{text!r} is not ROLE:NUMBER:ADDRESS,... with at least NUMBER addresses"
+            f"expected ROLE:NUMBER:ADDRESS,... with at least NUMBER addresses, got {text!r}"
         )
     return role, int(count), addresses
 
@@ -114,7 +114,12 @@ def main(arguments: Sequence[str]) -> int:
     """Match the voters of each group that is named. Exit code 0: done; 1: not, with the reason."""
     parser = argparse.ArgumentParser(prog="emporium.admin.voters", description=__doc__)
     parser.add_argument("groups", metavar="ROLE:NUMBER:ADDRESS,...", type=_wanted, nargs="+")
-    parser.add_argument("--seconds", type=float, default=DEADLINE_S, help="how long to wait")
+    parser.add_argument(
+        "--seconds",
+        type=float,
+        default=DEADLINE_S,
+        help="Time limit for all changes, in seconds (default: %(default)g).",
+    )
     options = parser.parse_args(arguments)
     try:
         token = settings.read(os.environ, "client").operator_token

@@ -40,24 +40,34 @@ from emporium.ops.terminal import plural
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    verify = commands.add_parser("verify", help="check every journal, compare the replicas")
+    verify = commands.add_parser("verify", help="Check journals and compare replicas.")
     add_data(verify)
-    verify.add_argument("--all", action="store_true", help="read every sale and order as well")
-    verify.add_argument("--html", metavar="FILE", help="write the findings there, as one page")
+    verify.add_argument(
+        "--all", action="store_true", help="Also check every stored sale and order (default: off)."
+    )
+    verify.add_argument(
+        "--html", metavar="FILE", help="Also write an HTML report to FILE (default: none)."
+    )
     verify.set_defaults(run=verify_store)
-    export = commands.add_parser("export", help="write items and orders of each replica as CSV")
+    export = commands.add_parser("export", help="Export each replica's items and orders as CSV.")
     add_data(export)
-    export.add_argument("folder", metavar="DIR", help="the folder for them; files are replaced")
+    export.add_argument(
+        "folder", metavar="DIR", help="Output directory. Existing files are replaced."
+    )
     export.set_defaults(run=export_store)
-    backup = commands.add_parser("backup", help="write both groups into one file")
+    backup = commands.add_parser("backup", help="Back up the catalog and orders to a file.")
     add_data(backup)
-    backup.add_argument("file", metavar="FILE", help="the new file; an existing file is replaced")
+    backup.add_argument("file", metavar="FILE", help="Backup file to create or replace.")
     backup.set_defaults(run=backup_store)
-    restore = commands.add_parser("restore", help="make new groups from a backup")
+    restore = commands.add_parser("restore", help="Restore a stopped store from a backup.")
     add_data(restore)
-    restore.add_argument("file", metavar="FILE", help="written by `emporium backup`")
-    add_mode(restore, "that of the backup")
-    restore.add_argument("--yes", action="store_true", help="drop what the backup doesn't have")
+    restore.add_argument("file", metavar="FILE", help="File written by `emporium backup`.")
+    add_mode(restore, "the mode in the backup")
+    restore.add_argument(
+        "--yes",
+        action="store_true",
+        help="Discard changes that are not in the backup without asking (default: ask).",
+    )
     restore.set_defaults(run=restore_store)
 
 
@@ -69,7 +79,7 @@ def _data_of(arguments: argparse.Namespace) -> StoreFolder:
         return find_standalone(folder.root if arguments.data else DEFAULT_ROOT) or folder
     if not arguments.data and replica_directories(DEFAULT_ROOT):
         Console(sys.stderr).line(
-            f"Using {folder.root}. For the services started by hand, add --data {DEFAULT_ROOT}.",
+            f"Using {folder.root}. For manually started services, add --data {DEFAULT_ROOT}.",
             "yellow",
         )
     return folder
@@ -96,22 +106,20 @@ def _check_store(
     names = {role: [n for n in members.names[role] if n not in fetching] for role in GROUPS}
     logs = read_groups(folder, names, console.progress, every_row=arguments.all)
     findings = [
-        Finding(f"{name} isn't compared", passed=True, detail=how_far)
+        Finding(f"{name} skipped", passed=True, detail=how_far)
         for name, how_far in fetching.items()
     ]
     findings += [found for role in GROUPS for found in check_journals(logs[role])]
-    walked = "entry and every sale" if arguments.all else "entry"
+    walked = "entry and sale" if arguments.all else "entry"
     if launcher and all(launcher.state(each.name) == "up" for each in replicas):
         console.line(
-            f"Checked: every {walked} of each journal; the state that each process reports."
+            f"Checking every {walked} in each journal, and the state of the running replicas."
         )
         findings += compare_running(launcher, fetching)
         running = True
     else:
-        reason = "some replicas don't run" if launcher else "the store doesn't run"
-        console.line(
-            f"Checked: every {walked} of each journal; the state that they replay to ({reason})."
-        )
+        reason = "some replicas are not running" if launcher else "the store is stopped"
+        console.line(f"Checking every {walked} in each journal, and the replayed state ({reason}).")
         findings += [found for role in GROUPS for found in compare_journals(role, logs[role])]
         findings += compare_groups(logs)
         running = False
@@ -125,14 +133,16 @@ def _check_standalone(
     """Check replicas that were started by hand, by their files alone."""
     names = {role: folder.names(role) for role in GROUPS}
     logs = read_groups(folder, names, console.progress, every_row=arguments.all)
-    walked = "entry and every sale" if arguments.all else "entry"
+    walked = "entry and sale" if arguments.all else "entry"
     findings = [found for role in GROUPS for found in check_journals(logs[role])]
     if folder.single:
-        console.line(f"Checked: every {walked} of one journal, without comparing it to others.")
+        console.line(f"Checking every {walked} in one journal. Replicas are not compared.")
         return findings
-    console.line(f"Checked: every {walked} of each journal in {folder.root}; the replayed state.")
+    console.line(
+        f"Checking every {walked} in each journal in {folder.root}, and the replayed state."
+    )
     if not all(path.exists() for path in folder.directories.values()):
-        console.line("If some replicas are elsewhere, give --data the directory of one replica.")
+        console.line("If some replicas are stored elsewhere, check each separately with --data.")
     findings += [found for role in GROUPS for found in compare_journals(role, logs[role])]
     findings += compare_groups(logs)
     file = _edition(folder.edition).orders_table.file
@@ -157,9 +167,9 @@ def verify_store(arguments: argparse.Namespace, console: Console) -> int:
     wrong = sum(not found.passed for found in findings)
     console.line()
     if wrong:
-        console.line(f"NOT GOOD: {plural(wrong, 'finding')} of {len(findings)}", "red")
+        console.line(f"NOT GOOD: {wrong} of {len(findings)} checks failed", "red")
     else:
-        console.line(f"GOOD: all {len(findings)} checks hold", "green")
+        console.line(f"GOOD: all {len(findings)} checks passed", "green")
     return 1 if wrong else 0
 
 
@@ -206,11 +216,11 @@ def backup_store(arguments: argparse.Namespace, console: Console) -> int:
 def _confirm(console: Console, text: str) -> None:
     """Ask for a confirmation. Raises CommandLineError without a `yes`."""
     if not sys.stdin.isatty():
-        raise CommandLineError(text, "nothing is done yet; `--yes` confirms it")
+        raise CommandLineError(text, "nothing was changed; add --yes to confirm")
     console.line(text, "yellow")
-    console.line("Go on? Type `yes`:")
+    console.line("Type `yes` to continue:")
     if sys.stdin.readline().strip() != "yes":
-        raise CommandLineError("nothing is done", "`yes` would have confirmed it")
+        raise CommandLineError("restore canceled", "nothing was changed")
 
 
 def restore_store(arguments: argparse.Namespace, console: Console) -> int:
@@ -224,7 +234,7 @@ def restore_store(arguments: argparse.Namespace, console: Console) -> int:
     for line in store_backup.restore(folder, backup, arguments.mode, console.progress):
         console.line(f"  {line}")
     console.line(
-        f"{folder.root} holds the backup of {backup.made}:"
-        f" {plural(backup.catalog.ledger_length, 'sale')}. {folder.command('up')} starts it."
+        f"Restored the backup of {backup.made} ({plural(backup.catalog.ledger_length, 'sale')}) to"
+        f" {folder.root}. Run {folder.command('up')} to start the store."
     )
     return 0

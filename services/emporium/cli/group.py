@@ -16,45 +16,53 @@ from emporium.ops.terminal import plural
 
 ACCEPT = "--i-accept-losing-acknowledged-purchases"
 NOT_CONFIRMED = 2
-STEPS = "Voters change one at a time; a group ends at 1, 3 or 5."
+STEPS = "Change voters one at a time until the group has 1, 3 or 5."
 
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
     switchover = commands.add_parser(
         "switchover",
-        help="have another replica lead its group",
-        description="Transfer the leadership of a group while customers go on buying. The replica"
-        " leads until it stops; then the group's mode decides again.",
+        help="Transfer leadership to another replica.",
+        description="Transfer a group's leadership without stopping the store. The chosen"
+        " replica leads until it stops; then the group elects a leader according"
+        " to its mode.",
     )
     add_data(switchover)
-    switchover.add_argument("role", choices=sorted(GROUPS), help="the group")
+    switchover.add_argument("role", choices=sorted(GROUPS), help="Group whose leader changes.")
     switchover.add_argument(
         "--to", type=whole_number(0, max(GROUP_SIZES) - 1), required=True, metavar="ID"
     )
     add_json(switchover)
     switchover.set_defaults(run=run_switchover)
-    group = commands.add_parser("group", help="add or remove voters; force a new group")
+    group = commands.add_parser("group", help="Change membership or recover from majority loss.")
     actions = group.add_subparsers(title="actions", metavar="ACTION", dest="action", required=True)
     for name, summary, run in (
-        ("add", "make a replica a voter, and start it if there is none", run_add),
-        ("remove", "make a voter a learner", run_remove),
+        ("add", "Add a voter, starting the replica if it is new.", run_add),
+        ("remove", "Demote a voter to a learner.", run_remove),
     ):
         change = actions.add_parser(name, help=summary, description=f"{summary}. {STEPS}")
         add_data(change)
-        change.add_argument("role", choices=sorted(GROUPS), help="the group")
-        change.add_argument("id", type=whole_number(0, max(GROUP_SIZES) - 1), help="the replica")
+        change.add_argument("role", choices=sorted(GROUPS), help="Group to change.")
+        change.add_argument(
+            "id", type=whole_number(0, max(GROUP_SIZES) - 1), help="Replica ID, from 0 to 4."
+        )
         change.set_defaults(run=run)
     force = actions.add_parser(
         "force-new",
-        help="begin a new group from the most up-to-date journal that is left",
-        description="After the loss of a majority's disks: begin a new group from the most"
-        " up-to-date journal that is left. Without the confirmation it only explains what it"
-        " would do, and exits with code 2.",
+        help="Rebuild a group after a majority of its disks is lost.",
+        description="Form a new group from the most up-to-date surviving journal after a"
+        " majority of the disks is lost. Without the confirmation flag, print the"
+        " plan and exit with code 2.",
     )
     add_data(force)
-    force.add_argument("role", choices=sorted(GROUPS), help="the group that lost its majority")
-    force.add_argument(ACCEPT, dest="accepted", action="store_true", help="really do it")
+    force.add_argument("role", choices=sorted(GROUPS), help="Group that lost its majority.")
+    force.add_argument(
+        ACCEPT,
+        dest="accepted",
+        action="store_true",
+        help="Replace the group, possibly losing data (default: only print the plan).",
+    )
     force.set_defaults(run=run_force_new)
 
 
@@ -62,7 +70,7 @@ def run_switchover(arguments: argparse.Namespace, console: Console) -> int:
     """Have another replica lead."""
     path = f"/v1/cluster/leaders/{arguments.role}"
     led = operate(arguments, "PUT", path, {"id": arguments.to})
-    text = f"{led['role']}-{led['id']} leads its group, epoch {led['epoch']}"
+    text = f"{led['role']}-{led['id']} is the leader in epoch {led['epoch']}"
     console.line(json.dumps(led) if arguments.json else text)
     return 0
 
@@ -86,9 +94,11 @@ def run_remove(arguments: argparse.Namespace, console: Console) -> int:
 def _show_voters(console: Console, role: str, voters: list[int]) -> None:
     count, lost = len(voters), (len(voters) - 1) // 2
     listed = ", ".join(map(str, voters))
-    console.line(f"{role} has {plural(count, 'voter')} ({listed}): {lost} may be lost")
+    console.line(
+        f"{role} has {plural(count, 'voter')} ({listed}) and tolerates {plural(lost, 'failure')}"
+    )
     if count not in GROUP_SIZES:
-        console.line(f"That is a step on the way. {STEPS}", "red")
+        console.line(f"This group size is transitional. {STEPS}", "red")
 
 
 def run_force_new(arguments: argparse.Namespace, console: Console) -> int:
@@ -100,10 +110,12 @@ def run_force_new(arguments: argparse.Namespace, console: Console) -> int:
     console.line()
     if not arguments.accepted:
         command = folder.command(f"group force-new {arguments.role} {ACCEPT}")
-        console.line("Nothing is done yet. To do it:", "bold")
+        console.line("Nothing was changed. To proceed, run:", "bold")
         console.line(f"  {command.strip('`')}")
         return NOT_CONFIRMED
     for line in force_new.force_new(plan):
         console.line(f"  {line}")
-    console.line(f"{folder.command('up')} forms the new group; then {folder.command('verify')}.")
+    console.line(
+        f"Run {folder.command('up')} to form the new group, then {folder.command('verify')}."
+    )
     return 0

@@ -17,24 +17,36 @@ NOT_CONFIRMED = 2
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    group = commands.add_parser("pods", help="the data of a store on Kubernetes, by kubectl")
+    group = commands.add_parser("pods", help="Copy data to or from a store on Kubernetes.")
     actions = group.add_subparsers(title="actions", metavar="ACTION", dest="action", required=True)
-    pull = actions.add_parser("pull", help="copy the journals of all replicas into a fresh folder")
+    pull = actions.add_parser("pull", help="Copy all replicas' journals to a new directory.")
     pull.set_defaults(run=run_pull)
     place = actions.add_parser(
-        "place", help="copy what `restore` or `group force-new` made into the volumes"
+        "place", help="Install the result of `restore` or `group force-new` in the volumes."
     )
-    place.add_argument(ACCEPT, dest="accepted", action="store_true", help="really do it")
+    place.add_argument(
+        ACCEPT,
+        dest="accepted",
+        action="store_true",
+        help="Stop the affected groups and replace their data (default: only print the plan).",
+    )
     place.set_defaults(run=run_place)
-    fetch = actions.add_parser("fetch", help="copy the newest backup of the chart's CronJob here")
-    fetch.add_argument("file", metavar="FILE", type=Path, help="a new file")
+    fetch = actions.add_parser("fetch", help="Download the latest scheduled backup.")
+    fetch.add_argument("file", metavar="FILE", type=Path, help="Output file. It must not exist.")
     fetch.set_defaults(run=run_fetch)
     for parser in (pull, place):
-        parser.add_argument("--data", metavar="DIR", required=True, help="the data folder")
-    for parser in (pull, fetch, place):
-        parser.add_argument("-n", "--namespace", required=True, help="where the store is")
         parser.add_argument(
-            "--store", metavar="NAME", required=True, help="its StatefulSets are NAME-catalog …"
+            "--data", metavar="DIR", required=True, help="Local data directory (required)."
+        )
+    for parser in (pull, fetch, place):
+        parser.add_argument(
+            "-n", "--namespace", required=True, help="Kubernetes namespace of the store (required)."
+        )
+        parser.add_argument(
+            "--store",
+            metavar="NAME",
+            required=True,
+            help="Prefix of the store's StatefulSet names, as in NAME-catalog (required).",
         )
 
 
@@ -50,8 +62,8 @@ def run_pull(arguments: argparse.Namespace, console: Console) -> int:
         console.progress("")
         console.line(f"  {line}")
         lines.append(line)
-    console.line(f"Now {folder.command('verify')}, or {folder.command('backup FILE')}.")
-    return 0 if all(": whole, up to entry " in line for line in lines) else 1
+    console.line(f"Next, run {folder.command('verify')} or {folder.command('backup FILE')}.")
+    return 0 if all(": intact, up to entry " in line for line in lines) else 1
 
 
 def run_fetch(arguments: argparse.Namespace, console: Console) -> int:
@@ -59,14 +71,14 @@ def run_fetch(arguments: argparse.Namespace, console: Console) -> int:
     path: Path = arguments.file
     check_target(path)
     if path.exists():
-        raise LocalError(f"{path} exists already", "give another name")
+        raise LocalError(f"{path} already exists", "choose another file name")
     try:
         _pods(arguments, console).fetch(path)
         found = read_store_backup(path, console.progress)
     except BaseException:
         path.unlink(missing_ok=True)
         raise
-    console.line(f"{path}: the backup of {found.made}, with {found.order.ledger_length} orders.")
+    console.line(f"{path}: backup of {found.made} with {found.order.ledger_length} orders.")
     return 0
 
 
@@ -76,17 +88,19 @@ def run_place(arguments: argparse.Namespace, console: Console) -> int:
     roles = pods.starting_states(folder)
     if not arguments.accepted:
         console.line(
-            f"{' and '.join(roles)} of {arguments.namespace}/{arguments.store} would stop"
-            " and start again from this folder's data. The old journals are set aside in their"
-            " volumes, not deleted."
+            f"This would stop {' and '.join(roles)} in {arguments.namespace}/{arguments.store} and"
+            f" restart from the data in {folder.root}. The old journals would be quarantined in"
+            " their volumes."
         )
-        console.line(f"Nothing is done yet. To do it, add {ACCEPT}.", "bold")
+        console.line(f"Nothing was changed. To proceed, add {ACCEPT}.", "bold")
         return NOT_CONFIRMED
     try:
         for line in pods.place(_pods(arguments, console), folder):
             console.progress("")
             console.line(f"  {line}")
     except LocalError as error:
-        raise LocalError(f"not finished: {error}", "run it again; nothing is lost") from None
-    console.line("The replicas form their groups now; `helm test` checks the store.")
+        raise LocalError(
+            f"placement failed: {error}", "no data was deleted; run the command again"
+        ) from None
+    console.line("The replicas are forming their groups. Run `helm test` to check the store.")
     return 0

@@ -73,9 +73,9 @@ def item_errors(inventory: Counts, orders: Counts | None = None) -> Iterator[str
     for item, counts in inventory.items():
         expected = counts["initial"] + counts["restocked"] + counts["sold_back"] - counts["bought"]
         if counts["stock"] != expected:
-            yield f"item {item}: stock {counts['stock']}, not {expected}"
+            yield f"item {item}: stock is {counts['stock']}, expected {expected}"
         sums = counts if orders is None else orders.get(item, {})
         for field in ("bought", "sold_back"):
             count, ordered = counts[field], sums.get(field, 0)
             if count != ordered:
-                yield f"item {item}: {field} {count}, and {ordered} by the orders"
+                yield f"item {item}: {field} is {count} in the catalog, but {ordered} in the orders"

@@ -68,7 +68,9 @@ def keys_of_rows(previous: str, texts: Sequence[str]) -> list[str]:
         rest = text[end + len(_CHAIN_BEGINS) :]
         index = rest[_CHAIN_CHARACTERS + 2 : -1]
         if not text.startswith(begin) or rest != f'{hashed}",{index}]' or not index.isdecimal():
-            raise BadState(f"the row after sale {number - 1} isn't the one of sale {number}")
+            raise BadState(
+                f"the row after sale {number - 1} is not a valid record of sale {number}"
+            )
         key = text[len(begin) : text.index('"', len(begin))]
         keys.append(_decode(text)[1] if "\\" in key else key)
         chain = hashed
@@ -80,7 +82,7 @@ def _first_hash(text: str) -> str:
     try:
         return str(_decode(text)[_SALE_FIELDS - 1])
     except (msgspec.DecodeError, LookupError, TypeError) as error:
-        raise BadState(f"the row of sale 1 can't be read: {error}") from None
+        raise BadState(f"cannot decode the row of sale 1: {error}") from None
 
 
 def row_of(index: int, sale: Sale) -> str:
@@ -196,7 +198,7 @@ class Ledger:
         first = self.sale(1)
         begins = first is None or not self.base or first.chain == next_chain(self.base, first)
         if chain != (last[_SALE_FIELDS - 1] if last else self.base) or not begins:
-            raise BrokenLedger(f"the {length} sales of the table aren't those of this state")
+            raise BrokenLedger(f"the {length} stored sales do not match the snapshot")
         self.chain, self._last_index = chain, last[_SALE_FIELDS] if last else 0
 
     def load(self, rows: Iterable[list[Any]]) -> None:
@@ -205,5 +207,5 @@ class Ledger:
         for row in rows:
             sale = Sale(*row[:_SALE_FIELDS])
             if not self.fits(sale):
-                raise BrokenLedger(f"sale {sale.number} doesn't follow sale {self.length}")
+                raise BrokenLedger(f"sale {sale.number} does not follow sale {self.length}")
             self.append(0, sale)

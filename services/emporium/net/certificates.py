@@ -40,9 +40,9 @@ class Certificates:
                 try:
                     self._acceptor, self._connector = self._load()
                 except OSError as error:  # half replaced, perhaps: the rest is another change
-                    _log.warning("the new certificates can't be used: %s", error)
+                    _log.warning("cannot reload TLS certificates: %s", error)
                 else:
-                    _log.info("new certificates are used")
+                    _log.info("reloaded TLS certificates")
             return self._connector if connecting else self._acceptor
 
     def _identities(self) -> list[tuple[int, int]]:

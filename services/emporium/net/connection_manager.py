@@ -62,7 +62,7 @@ class CallInFlight:
     def wait(self, timeout_ms: float) -> tuple[object, dict[str, float]]:
         """The answer and its timings in ms by tier. Raises CallError, Overloaded."""
         if not self._ready.acquire(timeout=max(timeout_ms, 0) / 1000):
-            self.end(TimedOut(f"no answer within {timeout_ms:.0f} ms"))
+            self.end(TimedOut(f"No response within {timeout_ms:.0f} ms."))
             self._ready.acquire()  # the thread that ended the call releases the lock at once
         self._ready.release()
         if self._error is not None:
@@ -162,11 +162,11 @@ class ConnectionManager:
         full = len(self._calls) >= CALLS_IN_FLIGHT
         call = CallInFlight(self._calls, next(self._numbers), stream, done)
         if full:
-            call.end(Overloaded(detail="too many calls are in flight"))
+            call.end(Overloaded(detail="Too many internal calls are in flight."))
         elif stream is None:
-            call.end(Unreachable("there is no stream to it", sent=False))
+            call.end(Unreachable(f"Not connected to {role}-{replica}.", sent=False))
         elif not stream.send(Ask(call.id, timeout_ms, self.trace_of(payload), payload)):
-            call.end(Unreachable(f"nothing could be sent to {stream.peer}", sent=False))
+            call.end(Unreachable(f"Cannot send to {stream.peer}.", sent=False))
         return call
 
     def reconnect_now(self, role: str, replica: int) -> None:
@@ -239,7 +239,7 @@ class ConnectionManager:
         """A stream has ended, and its calls end with it."""
         for call in list(self._calls.values()):
             if call.stream is stream:
-                call.end(Unreachable(f"the stream to {stream.peer} was lost", sent=True))
+                call.end(Unreachable(f"The connection to {stream.peer} was lost.", sent=True))
         for on_disconnect in self._on_disconnect:
             on_disconnect(stream.peer.role, stream.peer.replica)
 

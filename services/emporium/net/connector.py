@@ -73,7 +73,7 @@ class Connector:
         self._wake.set()
         stream = self.stream
         if stream is not None:
-            stream.close("closed here")
+            stream.close("closed locally")
 
     def join(self) -> None:
         """Wait until the thread has ended, no longer than a handshake may take."""
@@ -99,7 +99,7 @@ class Connector:
             return self._connect_and_read()
         except Exception:  # noqa: BLE001 (logged)
             # An error in a callback must not end the connector.
-            _log.exception("the stream to %s was given up", self.peer)
+            _log.exception("closed the connection to %s after an internal error", self.peer)
             return False
 
     def _connect_and_read(self) -> bool:
@@ -112,7 +112,7 @@ class Connector:
         self._logged = ""
         self.stream = stream
         if self._closing:
-            stream.close("closed here")
+            stream.close("closed locally")
         try:
             self._on_up(stream)
             stream.read(self._on_record)
@@ -120,7 +120,7 @@ class Connector:
             stream.release()
             self.stream = None
             self._on_lost(stream)
-        _log.debug("lost the stream to %s: %s", self.peer, stream.reason)
+        _log.debug("lost the connection to %s: %s", self.peer, stream.reason)
         return True
 
     def _connect(self) -> Stream:
@@ -141,9 +141,9 @@ class Connector:
         """Log a refused handshake once; a failed connect is only worth a debug line."""
         if isinstance(error, FrameError) and str(error) != self._logged:
             self._logged = str(error)
-            _log.warning("no stream to %s: %s", self.peer, error)
+            _log.warning("cannot connect to %s: %s", self.peer, error)
         else:
-            _log.debug("no stream to %s: %s", self.peer, error)
+            _log.debug("cannot connect to %s: %s", self.peer, error)
 
 
 def probe(address: tuple[str, int], timeout_s: float) -> bool:

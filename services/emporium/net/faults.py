@@ -83,10 +83,13 @@ class FaultTable:
             raise ValueError("to: expected a JSON object")  # noqa: TRY004 (a bad request)
         unknown = set(document) - {"to", "loss", "delay_ms", "duplicate", "cut"}
         if unknown:
-            raise ValueError(f"{min(map(str, unknown))}: no such field")
+            raise ValueError(
+                f"{min(map(str, unknown))}: unknown field; expected to, loss, delay_ms, duplicate"
+                " or cut"
+            )
         to = document.get("to")
         if not isinstance(to, str) or not to:
-            raise ValueError("to: expected a name as in catalog-1, or *")
+            raise ValueError("to: expected a process name such as catalog-1, or *")
         cut = document.get("cut", False)
         if not isinstance(cut, bool):
             raise ValueError("cut: expected true or false")  # noqa: TRY004 (a bad request)

@@ -164,7 +164,7 @@ def unpack(body: bytes) -> object:
     try:
         return wire.decode(body)
     except wire.WireError as error:
-        raise FrameError(f"no message: {error}") from None
+        raise FrameError(f"invalid message: {error}") from None
 
 
 def plain_frame(record: object) -> bytes:
@@ -189,7 +189,7 @@ def body_length(prefix: bytes, bound: int = MAXIMUM_BODY_BYTES) -> int:
     """The length that a 4-byte prefix says. Raises FrameError above the bound."""
     length: int = _LENGTH.unpack(prefix)[0]
     if length > bound:
-        raise FrameError(f"a frame of {length} bytes is above the bound of {bound}")
+        raise FrameError(f"a frame of {length} bytes exceeds the limit of {bound}")
     return length
 
 
@@ -197,13 +197,13 @@ def _check_version(body: bytes, own: Versions) -> None:
     try:
         plain = json.loads(body)
     except (ValueError, RecursionError):
-        raise FrameError("no handshake: the first bytes are no JSON") from None
+        raise FrameError("the handshake is not valid JSON") from None
     match plain:
         case ["Challenge", int(newest), int(oldest), *_]:
             choose_version(own, Versions(newest, oldest))
         case ["Introduction", int(version), *_] if not own.oldest <= version <= own.newest:
             told = str(version)[:20]
-            raise FrameError(f"message version {told} isn't spoken here, this side speaks {own}")
+            raise FrameError(f"unsupported message version {told}; this process supports {own}")
 
 
 def choose_version(own: Versions, offered: Versions) -> int:
@@ -211,7 +211,7 @@ def choose_version(own: Versions, offered: Versions) -> int:
     version = min(own.newest, offered.newest)
     if version < max(own.oldest, offered.oldest):
         raise FrameError(
-            f"no message version in common: the other side speaks {offered}, this side {own}"
+            f"no common message version: the peer supports {offered}, this process supports {own}"
         )
     return version
 
@@ -254,7 +254,7 @@ def choose_secret(
         expected = _proof(secret, "connector", challenge, introduction)
         if any(_same(expected, proof) for proof in introduction.proofs[:2]):
             return secret
-    raise FrameError("wrong secret: the connector proves none that is known here")
+    raise FrameError("wrong secret: the connecting peer failed authentication")
 
 
 def welcome(secret: bytes, challenge: Challenge, introduction: Introduction) -> Welcome:
@@ -269,7 +269,7 @@ def confirm_secret(
     for secret in secrets:
         if _same(_proof(secret, "acceptor", challenge, introduction), answer.proof):
             return secret
-    raise FrameError("wrong secret: the acceptor proves none that is known here")
+    raise FrameError("wrong secret: the accepting peer failed authentication")
 
 
 def _same(left: str, right: str) -> bool:

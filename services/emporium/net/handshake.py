@@ -78,7 +78,7 @@ class Handshake:
             while (stream := self.advance()) is None:
                 left_ms = until - SYSTEM.now_ms()
                 if left_ms <= 0:
-                    raise TimeoutError("the handshake takes too long")
+                    raise TimeoutError("the handshake timed out")
                 selector.modify(self.connection, self.events)
                 selector.select(left_ms / 1000)
         return stream
@@ -109,7 +109,9 @@ class Handshake:
         body = yield from self._receive()
         challenge = frames.plain_record(body, frames.Challenge, versions)
         if (challenge.role, challenge.replica) != (expected.role, expected.replica):
-            raise FrameError(f"{challenge.role[:20]}-{challenge.replica} is there, not {expected}")
+            raise FrameError(
+                f"expected peer {expected}, got {challenge.role[:20]}-{challenge.replica}"
+            )
         check_certificate(self.connection, expected)
         nonce = random_secrets.token_hex(frames.NONCE_BYTES)
         introduction = frames.introduce(secrets, challenge, versions, self._own, nonce)
@@ -124,7 +126,7 @@ class Handshake:
     def _stream(
         self, peer: Peer, version: int, key: bytes, directions: tuple[bytes, bytes]
     ) -> Stream:
-        _log.debug("a stream with %s: message version %d", peer, version)
+        _log.debug("connected to %s: message version %d", peer, version)
         sock = FrameSocket(self.connection)
         sock.start()
         incoming, outgoing = (frames.MessageAuthenticator(key, each) for each in directions)
@@ -145,7 +147,7 @@ class Handshake:
         """A short frame, which the system takes at once unless the other side reads nothing."""
         frame = frames.plain_frame(record)
         if self.connection.send(frame) < len(frame):
-            raise BlockingIOError("the other side reads nothing")
+            raise BlockingIOError("the peer is not reading")
 
     def _receive(self) -> Generator[int, None, bytes]:
         """The body of the next frame, and not one byte beyond it."""
@@ -165,6 +167,6 @@ class Handshake:
                 yield selectors.EVENT_WRITE
                 continue
             if not part:
-                raise self._left("the other side left during the handshake")
+                raise self._left("the peer disconnected during the handshake")
             data += part
         return data

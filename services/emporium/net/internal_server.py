@@ -102,7 +102,7 @@ class InternalServer:
         if self._thread is not None:
             self._thread.join(timeout=1.0)
         for stream in self._streams:
-            stream.close("closed here")
+            stream.close("closed locally")
 
     def _listen(self) -> socket.socket:
         family = socket.getaddrinfo(self._host, self.port, type=socket.SOCK_STREAM)[0][0]
@@ -119,7 +119,7 @@ class InternalServer:
                 if error.errno != errno.EADDRINUSE or SYSTEM.now_ms() > give_up_ms:
                     address = Address(self._host, self.port)
                     raise FatalError(
-                        f"the internal port {address} can't be opened: {error}"
+                        f"cannot listen on the internal port {address}: {error}"
                     ) from error
                 SYSTEM.sleep_ms(50)
             else:
@@ -134,7 +134,7 @@ class InternalServer:
                     self._run_once(listener)
                 except Exception:  # noqa: BLE001 (logged)
                     # The system has no memory or thread for one connection: the port stays open.
-                    _log.exception("a connection could not be handled")
+                    _log.exception("cannot handle an incoming connection")
             for handshake in self._handshakes.all():
                 self._reject(handshake)
 
@@ -159,7 +159,7 @@ class InternalServer:
             tune(connection)
             handshake = Handshake(connection, self._own, self._credentials, self._faults)
         except OSError as error:  # it is closed already
-            _log.debug("a connection ended at once: %s", error)
+            _log.debug("connection closed before the handshake: %s", error)
             connection.close()
             return
         pushed_out = self._handshakes.take(handshake, str(address[0]), SYSTEM.now_ms())
@@ -176,7 +176,7 @@ class InternalServer:
         if handshake is not None:
             self._reject(handshake)
             return
-        _log.warning("no connection is accepted for a moment", extra=logs.fields(error=error))
+        _log.warning("temporarily unable to accept connections", extra=logs.fields(error=error))
         SYSTEM.sleep_ms(descriptors.REST_MS)
 
     def _advance(self, handshake: Handshake) -> None:
@@ -185,10 +185,10 @@ class InternalServer:
             stream = handshake.advance()
         except FrameError as error:
             self.refused += 1
-            _log.warning("a connection was refused: %s", error)
+            _log.warning("rejected a connection: %s", error)
             self._reject(handshake)
         except (OSError, ValueError) as error:  # resets: a probe, or a peer that died
-            _log.debug("a connection ended during the handshake: %s", error)
+            _log.debug("connection closed during the handshake: %s", error)
             self._reject(handshake)
         except BaseException:
             self._reject(handshake)
@@ -214,9 +214,9 @@ class InternalServer:
             kept = (one for one in self._streams if one is not oldest)  # its thread may end later
             self._streams = (*kept, stream)
             if self._listener is None:
-                stream.close("closed here")
+                stream.close("closed locally")
         if oldest is not None:
-            oldest.close("a newer stream has taken its place")
+            oldest.close("replaced by a newer connection")
         thread = threading.Thread(
             target=self._serve, args=(stream,), name=f"read-{stream.peer}", daemon=True
         )
@@ -224,7 +224,7 @@ class InternalServer:
             thread.start()
         except RuntimeError as error:  # the system has no thread: the peer connects again
             self.refused += 1
-            _log.warning("no stream with %s: %s", stream.peer, error)
+            _log.warning("cannot serve the connection from %s: %s", stream.peer, error)
             self._forget(stream)
 
     def _oldest_of_most(self) -> Stream:

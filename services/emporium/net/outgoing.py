@@ -43,7 +43,7 @@ class Outgoing:
             kind = _kind(record)
             self._count(kind, target, error)
         if isinstance(record, Answered):
-            reason = f"the {kind} is too large for one message"
+            reason = f"The {kind} response exceeds the message size limit."
             return frames.pack(replace(record, payload=Unavailable(reason)))
         return None
 
@@ -56,7 +56,7 @@ class Outgoing:
                 self._logged[kind] = now
         if not silent:
             details = logs.fields(kind=kind, to=target, reason=error)
-            _log.error("a message can't be sent", extra=details)
+            _log.error("cannot send a message", extra=details)
 
 
 PROCESS = Outgoing()

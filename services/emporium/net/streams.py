@@ -230,17 +230,17 @@ class Stream:
             while not self.closed:
                 data = self._socket.receive()
                 if not data:
-                    self.close("the other side closed it")
+                    self.close("closed by the peer")
                     break
                 reader.feed(data)
                 self._hand_on(reader, on_record)
         except (OSError, ValueError) as error:
             self.close(str(error))
             if isinstance(error, FrameError):
-                _log.warning("from %s: %s", self._name, error)
+                _log.warning("invalid frame from %s: %s", self._name, error)
         except Exception:  # noqa: BLE001 (logged)
             # A handler's fault ends its stream; the connector goes on with a new one.
-            _log.exception("a message from %s could not be handled", self._name)
+            _log.exception("cannot handle a message from %s", self._name)
         finally:
             self.release()
 
@@ -261,7 +261,7 @@ class Stream:
     def release(self) -> None:
         """Close the stream and its socket. Only the reader's thread, or its creator when there is
         none, may call it."""
-        self.close("the reader ended")
+        self.close("the reader stopped")
         self._socket.close()
 
     def close(self, reason: str) -> None:

@@ -324,7 +324,7 @@ class Driver:
         except FatalError as error:
             self._end(f"{error.title}: {error.detail}", error.exit_code)
         except Exception as error:  # noqa: BLE001 (logged; the process ends)
-            _log.exception("the replica is in an impossible state")
+            _log.exception("internal error in the replica")
             self._end(f"{type(error).__name__}: {error}", FatalError.exit_code)
 
     def _end(self, sentence: str, exit_code: int) -> None:
@@ -460,4 +460,6 @@ class Driver:
         if count < LOGGED_A_WINDOW:
             _log.info(report.name.replace("_", " "), extra=logs.fields(detail=report.detail))
         elif count == LOGGED_A_WINDOW:
-            _log.info(report.name.replace("_", " "), extra=logs.fields(detail="and more of these"))
+            _log.info(
+                report.name.replace("_", " "), extra=logs.fields(detail="further events suppressed")
+            )

@@ -126,7 +126,7 @@ class ReplicaHandle:
         OutcomeUnknown when there is a request id, else TimedOut."""
         running = self._running
         if running is None:
-            raise errors.NotServing("this replica is shut down")
+            raise errors.NotServing("This replica is shut down.")
         with self._permits as waited_ms:
             return self._ask(running, payload, timeout_ms - waited_ms, request_id)
 
@@ -138,7 +138,7 @@ class ReplicaHandle:
         self._waiters.add(waiter)
         try:
             if not running.driver.submit(Request(waiter, payload, started + timeout_ms)):
-                raise errors.Overloaded(detail="the queue of the replica is full")
+                raise errors.Overloaded(detail="The replica's request queue is full.")
             if self._running is not running:  # shut down meanwhile: perhaps no thread answers it
                 waiter.answer(None, ())
             answered = waiter.wait(timeout_ms + ANSWER_GRACE_MS)
@@ -158,8 +158,8 @@ class ReplicaHandle:
         if request_id:
             return errors.OutcomeUnknown(request_id)
         if answered:
-            return errors.Abandoned("the replica was shut down")
-        return errors.TimedOut(f"no answer within {timeout_ms:.0f} ms")
+            return errors.Abandoned("The replica was shut down.")
+        return errors.TimedOut(f"No response within {timeout_ms:.0f} ms.")
 
     def change_voters(
         self, replica: int, timeout_ms: float, *, voter: bool
@@ -172,7 +172,7 @@ class ReplicaHandle:
         if isinstance(answer, VotersChanging):
             return list(answer.voters), bool(answer.index)
         if not isinstance(answer, ChangeRefused):
-            raise errors.NotServing("the replica gave no answer about its voters")
+            raise errors.NotServing("The replica did not respond to the membership change.")
         if answer.reason == NOT_LEADING:
             raise errors.Misdirected(answer.leader)
         refusal = errors.NoMajority if answer.reason == NO_MAJORITY else errors.VotersBusy
@@ -182,7 +182,7 @@ class ReplicaHandle:
         """Deliver a nomination (PROTOCOL 2.5). Raises NotServing."""
         running = self._running
         if running is None or not running.driver.submit(Nominated(replica, epoch)):
-            raise errors.NotServing("this replica is shut down or overloaded")
+            raise errors.NotServing("This replica is shut down or overloaded.")
 
     # --- status ---
 
@@ -226,10 +226,10 @@ class ReplicaHandle:
         status = self.status()
         if not status["up"]:
             stopped = self.starting or "shut down"
-            return stopped if self._running is None else "the driver doesn't answer"
+            return stopped if self._running is None else "the driver is not responding"
         if not status.get("voter", True) and not status.get("outside", False):
-            return "a learner: not yet in the voter set"
-        return "" if status.get("serving") else "not caught up, or no majority is heard"
+            return "learner awaiting promotion to voter"
+        return "" if status.get("serving") else "not caught up, or cannot reach a majority"
 
     def step_age_ms(self) -> float:
         """How long ago the driver's last step ended; 0 when it is shut down on purpose."""
@@ -265,7 +265,7 @@ class ReplicaHandle:
             if lacks_many(status):
                 with self._changing:
                     if running is self._running:  # no fault hook was quicker
-                        self.starting = "looks for a replica that has the rows"
+                        self.starting = "looking for a replica to copy rows from"
                         self._shutdown(anew=True)
                         self._start()
                         gc.unfreeze()  # the old state goes, and the new one stays (`http.serve`)
@@ -301,13 +301,13 @@ class ReplicaHandle:
         self.start()
         if not self.wait_until(lambda status: bool(status.get("serving")), timeout_ms):
             waited = self._clock.now_ms() - started
-            raise errors.NotServing(f"not serving again after {waited:.0f} ms")
+            raise errors.NotServing(f"The replica did not recover within {waited:.0f} ms.")
 
     def require_started(self) -> None:
         """Raises NotServing while rows are copied: a fault hook would wait for minutes, and then
         stop the replica that has just begun."""
         if self.starting:
-            raise errors.NotServing(f"this replica {self.starting}")
+            raise errors.NotServing(f"This replica is {self.starting}.")
 
     def leave(self, timeout_ms: float = LEAVE_MS) -> None:
         """SIGTERM: transfer the leadership; return when another replica has it, when there is no
@@ -319,7 +319,7 @@ class ReplicaHandle:
         if self.status().get("group_voters") == 1:
             return
         if not self.wait_until(lambda status: not status.get("leading"), timeout_ms):
-            _log.warning("no replica took the leadership over in time")
+            _log.warning("leadership transfer timed out")
 
     def wait_until(self, condition: Callable[[dict[str, Any]], bool], timeout_ms: float) -> bool:
         """Wait for a condition of the status; False when the time is over."""
@@ -470,8 +470,8 @@ def _core_settings(
         return replace(own, data=restore_bootstrap(backup, opened.journal.table), bootstrap_bytes=0)
     if settings.role == "catalog" and folder.had_journal:  # orders are rebuilt from the ledger
         _log.warning(
-            "this replica lost its journal and waits to rejoin its group; if no catalog replica has"
-            " a journal left, run `emporium restore FILE`"
+            "this replica lost its journal and is waiting to rejoin its group; if no catalog"
+            " replica has a journal left, run `emporium restore FILE`"
         )
         return replace(own, join_only=True)
     return settings.core(data()) if callable(data) else own
@@ -482,6 +482,6 @@ def _warn_of_lease(core: Core) -> None:
     replica, asked = core.replica, core.replica.settings.lease_ms
     if replica.bootstrap is not None and replica.lease_ms != asked:
         _log.warning(
-            "EMPORIUM_LEASE_MS has no effect: the group keeps the lease that it was formed with",
+            "EMPORIUM_LEASE_MS has no effect: the lease duration is fixed when the group forms",
             extra=logs.fields(asked_ms=f"{asked:g}", lease_ms=f"{replica.lease_ms:g}"),
         )

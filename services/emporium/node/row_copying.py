@@ -92,7 +92,7 @@ def copy_rows(
         if sources and _copy(path, keys_of, connections, sources, progress):
             return True
     except (ValueError, OSError, sqlite3.Error) as error:
-        _log.warning("the rows couldn't be copied", extra=logs.fields(error=error))
+        _log.warning("row copy failed", extra=logs.fields(error=error))
     finally:
         connections.close()
     path.unlink(missing_ok=True)
@@ -170,7 +170,7 @@ def _copy(
         parts = _Parts(copy, connections, sources)
         while copy.ask() is not None:
             if PROCESS.shutting_down:
-                raise FatalError("it was stopped while it copied rows")
+                raise FatalError("stopped while copying rows")
             if SYSTEM.now_ms() - received > PATIENCE_MS:
                 return False
             try:
@@ -186,7 +186,7 @@ def _copy(
                 SYSTEM.sleep_ms(connections.connect_timeout_ms)
                 continue
             received = SYSTEM.now_ms()
-            progress(f"copies the rows of {parts.source}: {copy.rows:,} of {last:,}")
+            progress(f"copying rows from {parts.source}: {copy.rows:,} of {last:,}")
         copy.check()
     seconds = round((received - began) / 1000, 1)
     _log.info("rows copied", extra=logs.fields(rows=last, seconds=seconds))

@@ -158,7 +158,7 @@ class TableWriter:
         except OSError as error:  # a part of the text may be there: it begins anew
             self._file = self._kind(self._path, self._table)
             if not self._troubled:
-                _log.warning("the table can't be written", extra=logs.fields(detail=str(error)))
+                _log.warning("cannot write the CSV file", extra=logs.fields(detail=str(error)))
             self._troubled = True
         return max(INTERVAL_MS, SHARE * (SYSTEM.processor_ms() - started))
 

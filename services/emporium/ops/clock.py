@@ -80,7 +80,7 @@ class ManualClock:
     def advance(self, duration_ms: float) -> None:
         """Move both clocks forward. Raises ValueError for going back."""
         if duration_ms < 0:
-            raise ValueError(f"a monotonic clock can't go back by {-duration_ms:g} ms")
+            raise ValueError(f"cannot move a monotonic clock back by {-duration_ms:g} ms")
         self._now_ms += duration_ms
         self._stamp_ms += duration_ms
 

@@ -32,5 +32,5 @@ def ask_json(
             answer = line.getresponse()
             found = json.loads(answer.read())
         except (OSError, http.client.HTTPException, ValueError) as error:
-            raise NotServing(f"{address} doesn't answer: {error}") from None
+            raise NotServing(f"The request to {address} failed: {error}") from None
     return answer.status, found if isinstance(found, dict) else {}

@@ -58,7 +58,7 @@ class Lifecycle:
             try:
                 action()
             except Exception:  # noqa: BLE001 (logged)
-                _log.exception("a part couldn't shut down gracefully")
+                _log.exception("a shutdown handler failed")
 
 
 PROCESS = Lifecycle()

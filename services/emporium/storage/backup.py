@@ -90,16 +90,16 @@ def decode_backup(text: str) -> Backup:
     try:
         document = json.loads(text)
     except ValueError:
-        raise Corrupt("the backup is no JSON, or only a part of it") from None
+        raise Corrupt("the backup is truncated or is not valid JSON") from None
     if not isinstance(document, dict) or document.get("format") != FORMAT:
-        raise Corrupt("the file is no backup of Emporium")
+        raise Corrupt("the file is not an Emporium backup")
     version, body = document.get("version"), document.get("body")
     if isinstance(version, int) and version != VERSION:
-        raise JournalError(f"the backup has version {version}; this program reads {VERSION} alone")
+        raise JournalError(f"unsupported backup version {version}; expected {VERSION}")
     if version != VERSION or not isinstance(body, dict):
-        raise Corrupt(f"the backup has the unknown version {version!r}")
+        raise Corrupt(f"malformed backup header (version {version!r})")
     if document.get("checksum") != digest_of_body(body):
-        raise Corrupt("the backup doesn't have its checksum")
+        raise Corrupt("checksum mismatch in the backup header")
     return _from_body(body)
 
 
@@ -111,7 +111,7 @@ def digest_of_body(body: Mapping[str, Any]) -> str:
 
 def _from_body(body: dict[str, Any]) -> Backup:
     if set(body) != {field.name for field in fields(Backup)}:
-        raise Corrupt(f"the backup has the fields {', '.join(sorted(body))}")
+        raise Corrupt(f"unexpected set of backup fields: {', '.join(sorted(body))}")
     voters = body["voters"]
     integers = ("index", "epoch", "ledger_length", "stamp")
     wrong = [name for name in integers if type(body[name]) is not int]
@@ -120,7 +120,7 @@ def _from_body(body: dict[str, Any]) -> Backup:
     if not isinstance(voters, list) or not all(type(voter) is int for voter in voters):
         wrong.append("voters")
     if wrong:
-        raise Corrupt(f"the backup's {', '.join(wrong)} can't be read")
+        raise Corrupt(f"invalid backup fields: {', '.join(wrong)}")
     return Backup(**{**body, "voters": tuple(voters)})
 
 
@@ -136,7 +136,7 @@ def read_rows(lines: Iterator[str], count: int) -> Iterator[str]:
     except ValueError:
         end = None
     if end != {"rows": count, "checksum": digest.hexdigest()}:
-        raise Corrupt("the rows of the backup don't have their checksum")
+        raise Corrupt("checksum mismatch in the backup's rows")
 
 
 def read_lines(path: Path) -> Iterator[str]:
@@ -146,7 +146,7 @@ def read_lines(path: Path) -> Iterator[str]:
             while line := file.readline(LONGEST_LINE):
                 yield line
         except UnicodeDecodeError as error:
-            raise Corrupt(f"the backup is no text: {error}") from None
+            raise Corrupt(f"the backup is not valid UTF-8: {error}") from None
 
 
 # --- the check of a journal ---
@@ -207,9 +207,9 @@ def _check_journal(
     path: Path, show_rows: Progress | None, keys_of: KeysOf
 ) -> tuple[JournalReport, rows.Contents | None]:
     if not path.is_file():
-        return JournalReport(str(path), (f"there is no journal at {path}",)), None
+        return JournalReport(str(path), (f"no journal found at {path}",)), None
     note = path.with_name(POISONED)
-    problems = [f"there is a note that it is poisoned, {note}"] if note.exists() else []
+    problems = [f"the journal is marked as poisoned; see {note}"] if note.exists() else []
     slots = read_slots(
         path.with_name(HIGH_WATER_MARK)
     )  # first: the journal only moves away from it
@@ -220,7 +220,9 @@ def _check_journal(
     except sqlite3.Error as error:
         if not is_corruption(error):
             raise
-        return JournalReport(str(path), (*problems, f"SQLite can't read it: {error}")), None
+        return JournalReport(
+            str(path), (*problems, f"SQLite cannot read the journal: {error}")
+        ), None
     if reason := behind(slots, contents.state):
         problems.append(reason)
     high_water_mark = max((slot.counter for slot in slots), default=-1)
@@ -236,7 +238,7 @@ def _read(path: Path, show_rows: Progress | None, keys_of: KeysOf) -> rows.Conte
         try:
             contents = rows.read_contents(connection)
         except (ValueError, OverflowError) as error:
-            raise Corrupt(f"the journal is broken: {error}") from error
+            raise Corrupt(f"the journal is corrupt: {error}") from error
         rows.quick_check(connection)
         if show_rows is not None:
             length = contents.snapshot.rows if contents.snapshot else 0

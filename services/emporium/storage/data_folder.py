@@ -99,8 +99,8 @@ class FolderLock:
                 owner = os.pread(file, 32, 0).decode("ascii", "replace").strip() or "unknown"
                 os.close(file)
                 raise DataFolderInUse(
-                    f"the data folder {self._path.parent} is in use by another process"
-                    f" (process id {owner}); waited {wait_ms:g} ms for it"
+                    f"the data directory {self._path.parent} is in use by another process (PID"
+                    f" {owner}); gave up after {wait_ms:g} ms"
                 )
             self._clock.sleep_ms(_RETRY_LOCK_MS)
         self._file = file
@@ -161,7 +161,7 @@ class _Beginning:
             try:
                 use_up(self._folder)
             except OSError as error:
-                detail = f"the backup in {self._folder} can't be renamed: {error}"
+                detail = f"cannot mark the backup in {self._folder} as used: {error}"
                 raise JournalError(detail) from error
 
     def close(self) -> None:
@@ -228,7 +228,7 @@ class DataFolder:
         except OSError as error:
             self.close()
             kind = DiskFull if is_full(error, self.folder / JOURNAL) else JournalError
-            raise kind(f"the data folder {self.folder} can't be used: {error}") from error
+            raise kind(f"cannot use the data directory {self.folder}: {error}") from error
         except FatalError:
             self.close()
             raise
@@ -252,7 +252,7 @@ class DataFolder:
             "To rebuild the orders from the catalog, move that directory away (on Kubernetes,"
             " delete the pod and its volume claim)."
             if self._role == "order"
-            else "To go back to a backup, run `emporium restore FILE` (on Kubernetes, followed by"
+            else "To restore a backup, run `emporium restore FILE` (on Kubernetes, followed by"
             " `emporium pods place`)."
         )
         if (self.folder / POISONED).exists():
@@ -286,14 +286,14 @@ class DataFolder:
             raise self._needs_operator(reason)
         place = set_aside(self.folder)
         opened = self._found(AMNESIAC)
-        sentence = f"{reason}: set aside as {place.name}; {opened.sentence}"
+        sentence = f"{reason}: quarantined in {place.name}; {opened.sentence}"
         return Opened(opened.journal, opened.durable, AMNESIAC, sentence)
 
     def _drop_rows(self, reason: str) -> None:
         """The rows from which the journal was to begin are damaged: each start would find them
         again. Raises JournalError for those of a backup, which only a person can place anew."""
         if (self.folder / RESTORE).exists():
-            raise JournalError(f"the rows of the restored backup: {reason}; restore it again")
+            raise JournalError(f"the restored rows are corrupt: {reason}; run the restore again")
         remove_restored_rows(self.folder)
 
     def _poisoned(self) -> str:
@@ -301,7 +301,7 @@ class DataFolder:
         if not note.exists():
             return ""
         text = note.read_text(encoding="utf-8", errors="replace").strip("\0 \n")  # or lost
-        return f"the journal is poisoned ({text or 'no reason is noted'})"
+        return f"the journal is poisoned ({text or 'no reason recorded'})"
 
     def _found(self, outcome: str) -> Opened:
         for half in self.folder.glob(f"{RESTORED_ROWS}.*"):
@@ -341,9 +341,9 @@ class DataFolder:
 
 def _describe(outcome: str, durable: Durable) -> str:
     if outcome == FRESH:
-        return f"the data folder is empty: a new journal, incarnation {durable.incarnation}"
+        return f"created a journal in an empty data directory, incarnation {durable.incarnation}"
     if outcome == AMNESIAC:
-        return f"begins anew as a learner, incarnation {durable.incarnation}"
+        return f"reinitialized as a learner, incarnation {durable.incarnation}"
     snapshot = durable.snapshot.index if durable.snapshot else 0
     last = durable.entries[-1].index if durable.entries else snapshot
     return (
@@ -375,4 +375,6 @@ def _new_place(folder: Path) -> Path:
             place = folder / f"{_SET_ASIDE}{number}"
             place.mkdir(mode=0o700)
             return place
-    raise OSError(errno.EMLINK, f"there are {_MOST_SET_ASIDE} set aside journals in {folder}")
+    raise OSError(
+        errno.EMLINK, f"{folder} has reached the limit of {_MOST_SET_ASIDE} quarantined journals"
+    )

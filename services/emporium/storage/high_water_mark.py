@@ -73,16 +73,18 @@ def behind(slots: Sequence[Slot], state: JournalState) -> str:
     """
     for slot in slots:
         if slot.incarnation != state.incarnation:
-            return f"the high-water mark belongs to another journal, incarnation {slot.incarnation}"
+            return (
+                f"the durability marker belongs to another journal, incarnation {slot.incarnation}"
+            )
         if slot.counter > state.counter:
             return (
-                f"the journal is at transaction {state.counter},"
-                f" its high-water mark at {slot.counter}"
+                f"the journal ends at transaction {state.counter}, but its durability marker is at"
+                f" {slot.counter}"
             )
         if slot.voted_epoch > state.voted_epoch:
             return (
-                f"the journal's promise is of epoch {state.voted_epoch},"
-                f" its high-water mark's of {slot.voted_epoch}"
+                f"the journal's last vote is in epoch {state.voted_epoch}, but its durability"
+                f" marker records epoch {slot.voted_epoch}"
             )
     return ""
 
@@ -126,4 +128,4 @@ def leave_mark(path: Path, state: JournalState) -> None:
 def _write(file: int, data: bytes, offset: int) -> None:
     written = os.pwrite(file, data, offset)
     if written != len(data):
-        raise OSError(f"only {written} of {len(data)} bytes of the high-water mark were written")
+        raise OSError(f"short write to the durability marker: {written} of {len(data)} bytes")

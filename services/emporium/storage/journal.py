@@ -123,7 +123,7 @@ class Journal:
     def table(self) -> RowTable:
         """The rows of the state, as the disk has them. What they raise is fatal."""
         if self._connection is None:
-            raise JournalError("the journal isn't open")
+            raise JournalError("the journal is not open")
         return row_table.SqliteRows(self._connection, partial(reading_failed, path=self.path))
 
     # --- open and close ---
@@ -137,11 +137,11 @@ class Journal:
         """
         check_version()
         if problem := access_problem(self.path, write=True):
-            raise JournalError(f"the journal can't be opened: {problem}")
+            raise JournalError(f"cannot open the journal: {problem}")
         try:
             self._make_missing()
             if not self.path.stat().st_size:  # SQLite would delete its write-ahead log
-                raise Corrupt("the journal is broken: the file is empty")
+                raise Corrupt("the journal is corrupt: the file is empty")
             slots = read_slots(self._high_water_path)
             self._sync()
             self._connection = self._connect(self.path)
@@ -156,7 +156,7 @@ class Journal:
             raise opening_failed(error, self.path) from error
         except (ValueError, OverflowError) as error:  # text or numbers that no valid row has
             self._close_unchanged()
-            raise Corrupt(f"the journal is broken: {error}") from error
+            raise Corrupt(f"the journal is corrupt: {error}") from error
         except JournalError:
             self._close_unchanged()
             raise
@@ -174,7 +174,7 @@ class Journal:
             return
         for name in (HIGH_WATER_MARK, f"{JOURNAL}-wal", f"{JOURNAL}-shm"):
             if self.path.with_name(name).exists():
-                raise Corrupt(f"the journal is gone, but {name} is there")
+                raise Corrupt(f"the journal is missing, but {name} exists")
         temporary = self.path.with_name(RESTORED_ROWS)
         if not temporary.exists():
             temporary = self.path.with_name(TEMPORARY)
@@ -211,7 +211,9 @@ class Journal:
         rows.quick_check(connection)
         (mode,) = connection.execute("PRAGMA journal_mode = WAL").fetchone()
         if mode != "wal":
-            raise JournalError(f"the file system gives no write-ahead log, only {mode!r}")
+            raise JournalError(
+                f"the file system does not support SQLite's write-ahead log (journal mode {mode!r})"
+            )
         connection.execute("PRAGMA wal_autocheckpoint = 0")
         connection.execute("PRAGMA synchronous = FULL")
         if sys.platform == "darwin":
@@ -275,7 +277,7 @@ class Journal:
         """
         connection = self._connection
         if connection is None:
-            raise JournalError("the journal isn't open")
+            raise JournalError("the journal is not open")
         try:
             if persist.fetched:
                 retry_busy(partial(self._put_fetched, connection, persist))
@@ -371,7 +373,9 @@ def create_tables(connection: sqlite3.Connection, state: rows.JournalState) -> N
 
 def _vote(state: rows.JournalState, voted_for: VotedFor) -> rows.JournalState:
     if voted_for.epoch < state.voted_epoch:
-        raise JournalError(f"epoch {state.voted_epoch} is promised, {voted_for.epoch} is older")
+        raise JournalError(
+            f"cannot vote in epoch {voted_for.epoch} after voting in epoch {state.voted_epoch}"
+        )
     return replace(state, voted_epoch=voted_for.epoch, candidate=voted_for.candidate)
 
 
@@ -391,7 +395,7 @@ def _truncate(
     they are deleted only together with a newer snapshot that replaces it."""
     index = persist.truncate_from or 0
     if index <= max(state.base_index, state.snapshot_index) and persist.snapshot is None:
-        raise JournalError(f"entry {index} is covered by the snapshot and can't be truncated")
+        raise JournalError(f"cannot truncate entry {index}: it is covered by the snapshot")
     if index > state.last_index:
         return state
     connection.execute('DELETE FROM entries WHERE "index" >= ?', (index,))
@@ -406,7 +410,7 @@ def _put_snapshot(
     from the leader, and the local entries are older or were never committed."""
     index, chain = snapshot.index, snapshot.chain
     if index < max(state.base_index, state.snapshot_index):
-        raise JournalError(f"the snapshot at {index} is older than what the journal has")
+        raise JournalError(f"the snapshot at {index} is older than the stored snapshot")
     connection.execute(_INSERT_DOCUMENT, rows.document_row(rows.SNAPSHOT, snapshot))
     if index > state.last_index or _chain_at(connection, state, index) != chain:
         connection.execute("DELETE FROM entries")
@@ -424,7 +428,7 @@ def _put_sections(
     connection.executemany(_INSERT_SECTION, texts)
     found = {name for (name,) in connection.execute("SELECT name FROM sections")}
     if missing := set(snapshot.sections) - found:
-        raise JournalError(f"the snapshot's section {min(missing)!r} isn't in the journal")
+        raise JournalError(f"snapshot section {min(missing)!r} is missing from the journal")
     old = [(name,) for name in found.difference(snapshot.sections)]
     connection.executemany("DELETE FROM sections WHERE name = ?", old)
 
@@ -436,7 +440,7 @@ def _compact(
     if index <= state.base_index:
         return state
     if index > state.snapshot_index:
-        raise JournalError(f"entry {index} isn't covered by the snapshot: it can't be compacted")
+        raise JournalError(f"cannot compact entry {index}: it is not covered by the snapshot")
     chain = _chain_at(connection, state, index)
     connection.execute('DELETE FROM entries WHERE "index" <= ?', (index,))
     return replace(state, base_index=index, base_chain=chain)
@@ -459,5 +463,5 @@ def _chain_at(connection: sqlite3.Connection, state: rows.JournalState, index: i
     query = 'SELECT chain FROM entries WHERE "index" = ?'
     row = connection.execute(query, (index,)).fetchone()
     if row is None:
-        raise JournalError(f"entry {index} isn't in the journal")
+        raise JournalError(f"entry {index} is missing from the journal")
     return str(row[0])

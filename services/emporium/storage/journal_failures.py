@@ -128,15 +128,15 @@ def poisoned(action: str, error: Exception, path: Path) -> JournalError:
     reason = f"{action} the journal failed: {error} ({_name(error)})"
     poison(path, reason)
     return JournalError(
-        f"{reason}; if its group has other replicas, this replica will start again without it,"
-        " as a learner"
+        f"{reason}; if the group has other replicas, this replica will rejoin as a learner with a"
+        " new journal"
     )
 
 
 def unavailable(action: str, error: Exception, path: Path) -> JournalError:
     """The error for a journal that cannot be "opened", "read" or "written" but is not corrupt."""
     cause = access_problem(path, write=action != "read") or f"{error} ({_name(error)})"
-    return JournalError(f"the journal {path} can't be {action}: {cause}")
+    return JournalError(f"the journal {path} cannot be {action}: {cause}")
 
 
 def writing_failed(error: Exception, path: Path) -> JournalError:
@@ -163,7 +163,7 @@ def opening_failed(error: Exception, path: Path) -> JournalError:
         return writing_failed(error, path)
     bad_header = code == sqlite3.SQLITE_READONLY and _bad_write_version(path)
     if (is_corruption(error) or bad_header) and _may_write(path):
-        return Corrupt(f"the journal is broken: {error} ({_name(error)})")
+        return Corrupt(f"the journal is corrupt: {error} ({_name(error)})")
     return unavailable("opened", error, path)
 
 

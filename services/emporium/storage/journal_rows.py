@@ -160,9 +160,9 @@ def check_follows(entries: Iterable[Entry], index: int, chain: str) -> tuple[int
     for entry in entries:
         expected = chain_hash(chain, entry.epoch, entry.index, entry.kind, entry.command)
         if entry.index != index + 1:
-            raise JournalError(f"entry {entry.index} can't follow entry {index}")
+            raise JournalError(f"entry {entry.index} cannot follow entry {index}")
         if entry.chain != expected:
-            raise JournalError(f"entry {entry.index} doesn't have the chain hash of its place")
+            raise JournalError(f"chain hash mismatch at entry {entry.index}")
         index, chain = entry.index, entry.chain
     return index, chain
 
@@ -178,7 +178,7 @@ def read_contents(connection: sqlite3.Connection) -> Contents:
         snapshot = _read_document(connection, SNAPSHOT)
         entries = _read_entries(connection, state)
         if not isinstance(bootstrap, Entry | None) or not isinstance(snapshot, Snapshot | None):
-            raise Corrupt("bootstrap entry or snapshot is another record")
+            raise Corrupt("the bootstrap entry or snapshot has the wrong record type")
         _check_documents(state, bootstrap, snapshot, entries)
         if snapshot is not None:
             snapshot = with_sections(snapshot, _read_sections(connection))
@@ -194,20 +194,20 @@ def quick_check(connection: sqlite3.Connection, tables: Iterable[str] = BOUNDED)
     for table in tables:
         (found,) = connection.execute(f"PRAGMA quick_check({table})").fetchone()
         if found != "ok":
-            raise Corrupt(f"SQLite's check says: {found}")
+            raise Corrupt(f"SQLite integrity check failed: {found}")
 
 
 def read_version(connection: sqlite3.Connection) -> int:
     """The format version. Raises JournalError for another one, Corrupt for an unreadable one."""
     rows = connection.execute("SELECT version, checksum FROM format").fetchall()
     if len(rows) != 1 or rows[0][1] != checksum("format", rows[0][0]):
-        raise Corrupt("the journal's format version can't be read")
+        raise Corrupt("cannot read the journal's format version")
     version = int(rows[0][0])
     if version != FORMAT_VERSION:
         raise JournalError(
-            f"the journal has format {version} and this program reads {FORMAT_VERSION} alone: take"
-            " a backup with the version that wrote it, and restore that with this one (the journal"
-            " is left as it is)"
+            f"unsupported journal format {version}; this release reads format {FORMAT_VERSION}."
+            " The journal is unchanged. Open it with the release that wrote it, and see"
+            " docs/UPGRADING.md"
         )
     return version
 
@@ -218,7 +218,7 @@ def _read_state(connection: sqlite3.Connection) -> JournalState:
         raise Corrupt(f"the journal has {len(rows)} state rows instead of one")
     *values, found = rows[0]
     if found != checksum(*values):
-        raise Corrupt("the journal's state row doesn't have its checksum")
+        raise Corrupt("checksum mismatch in the journal's state row")
     return JournalState(*values)
 
 
@@ -230,11 +230,11 @@ def _read_document(connection: sqlite3.Connection, name: str) -> object:
         return None
     text, found = rows[0]
     if found != checksum(name, text):
-        raise Corrupt(f"the {name} doesn't have its checksum")
+        raise Corrupt(f"checksum mismatch in the {name}")
     try:
         return wire.decode(text)
     except wire.WireError as error:
-        raise Corrupt(f"the {name} can't be read: {error}") from None
+        raise Corrupt(f"cannot decode the {name}: {error}") from None
 
 
 def _read_sections(connection: sqlite3.Connection) -> dict[str, str]:
@@ -242,7 +242,7 @@ def _read_sections(connection: sqlite3.Connection) -> dict[str, str]:
     texts = {}
     for name, text, found in connection.execute("SELECT name, text, checksum FROM sections"):
         if found != checksum(name, text):
-            raise Corrupt(f"section {name!r} of the snapshot doesn't have its checksum")
+            raise Corrupt(f"checksum mismatch in snapshot section {name!r}")
         texts[name] = text
     return texts
 
@@ -256,9 +256,9 @@ def _read_entries(connection: sqlite3.Connection, state: JournalState) -> tuple[
         if found != index + 1:
             raise Corrupt(f"entry {index + 1} is missing: {found} comes after {index}")
         if check != entry_checksum(found, epoch, kind, command, link):
-            raise Corrupt(f"entry {found} doesn't have its checksum")
+            raise Corrupt(f"checksum mismatch in entry {found}")
         if link != chain_hash(chain, epoch, found, kind, command):
-            raise Corrupt(f"the chain is broken at entry {found}")
+            raise Corrupt(f"chain hash mismatch at entry {found}")
         entries.append(Entry(epoch, found, kind, command, link))
         index, chain = found, link
     if (index, chain) != (state.last_index, state.last_chain):
@@ -274,14 +274,14 @@ def _check_documents(
 ) -> None:
     """Check that bootstrap entry and snapshot are those that the state names, and fit the log."""
     if (bootstrap.chain if bootstrap else "") != state.bootstrap:
-        raise Corrupt("the bootstrap entry isn't the one that the state names")
+        raise Corrupt("the bootstrap entry does not match the journal's state row")
     if (snapshot.index if snapshot else 0) != state.snapshot_index:
         raise Corrupt(f"the snapshot at {state.snapshot_index} is missing")
     if snapshot is None:
         return
     if not state.base_index <= snapshot.index <= state.last_index:
-        raise Corrupt(f"the snapshot at {snapshot.index} isn't within the log")
+        raise Corrupt(f"the snapshot at {snapshot.index} is outside the log's index range")
     at = snapshot.index - state.base_index
     chain = entries[at - 1].chain if at else state.base_chain
     if chain != snapshot.chain:
-        raise Corrupt(f"the chain at entry {snapshot.index} isn't the snapshot's")
+        raise Corrupt(f"the chain hash at entry {snapshot.index} does not match the snapshot")

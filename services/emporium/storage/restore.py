@@ -81,13 +81,17 @@ def staged_restore(
             for partial in folder.glob(f"{RESTORED_ROWS}.*"):  # of an attempt that was killed
                 partial.unlink()
         left = [folder for folder in folders if not _is_placed(folder, backup)]
-        done = [f"{each.name}: has this backup already" for each in folders if each not in left]
+        done = [
+            f"{each.name}: already restored from this backup"
+            for each in folders
+            if each not in left
+        ]
         tables = [folder / f"{RESTORED_ROWS}.new" for folder in left]
         for table in tables:
             stack.callback(table.unlink, missing_ok=True)
             if table == tables[0]:
                 write_rows(table, read_rows(lines, backup.ledger_length), keys_of)
-            progress(f"{table.parent.name}: writes its table")
+            progress(f"{table.parent.name}: writing rows")
             if table != tables[0]:
                 shutil.copy(tables[0], table)
         yield lambda: done + [place(table.parent, backup, table) for table in tables]
@@ -104,7 +108,7 @@ def retire(folders: Iterable[Path]) -> list[str]:
             (folder / RESTORE).unlink(missing_ok=True)
             if _has_old(folder):
                 aside = set_aside(folder)
-                done.append(f"{folder.name}: its old journal is set aside as {aside.name}")
+                done.append(f"{folder.name}: old journal quarantined in {aside.name}")
     return done
 
 
@@ -128,7 +132,7 @@ def write_rows(path: Path, texts: Iterator[str], keys_of: KeysOf) -> None:
     try:
         _write_rows(path, texts, keys_of)
     except sqlite3.Error as error:
-        raise JournalError(f"{path.parent}: the rows can't be written: {error}") from error
+        raise JournalError(f"{path.parent}: cannot write rows: {error}") from error
 
 
 def _write_rows(path: Path, texts: Iterator[str], keys_of: KeysOf) -> None:
@@ -141,7 +145,7 @@ def _write_rows(path: Path, texts: Iterator[str], keys_of: KeysOf) -> None:
             try:
                 incoming.take(page)
             except ValueError as error:
-                raise Corrupt(f"the backup can't be used: {error}") from error
+                raise Corrupt(f"the backup contains invalid rows: {error}") from error
             if incoming.room <= 0:
                 _write(incoming, connection)
         _write(incoming, connection)
@@ -169,9 +173,9 @@ def place(folder: Path, backup: Backup, rows: Path) -> str:
     own.replace(folder / RESTORED_ROWS)
     sync_folder(folder)
     # The old journal goes last: cut short, it still counts.
-    done = f"{folder.name}: starts a new group from the backup at entry {backup.index}"
+    done = f"{folder.name}: ready to form a new group from entry {backup.index}"
     if _has_old(folder):
-        done += f"; the old journal is set aside as {set_aside(folder).name}"
+        done += f"; old journal quarantined in {set_aside(folder).name}"
     return done
 
 
@@ -185,7 +189,7 @@ def placed_backup(folder: Path, role: str) -> Backup | None:
     except FileNotFoundError:
         return None
     if backup.role != role:
-        raise JournalError(f"the backup in {folder} is of role {backup.role}, not of {role}")
+        raise JournalError(f"the backup in {folder} is for role {backup.role}, expected {role}")
     return backup
 
 
@@ -194,7 +198,7 @@ def placed_lines(folder: Path, role: str) -> Iterator[str]:
     Raises as `placed_backup`, and LookupError without one."""
     backup = placed_backup(folder, role)
     if backup is None:
-        raise LookupError(f"no backup is placed in {folder}")
+        raise LookupError(f"no restored backup found in {folder}")
     table = row_table.RowsOfFile(folder / RESTORED_ROWS)
     pages = (table.after(after, PAGE_ROWS) for after in range(0, backup.ledger_length, PAGE_ROWS))
     return backup_lines(backup, (text for page in pages for text in page))
@@ -205,7 +209,7 @@ def restore_bootstrap(backup: Backup, table: RowTable) -> str:
     JournalError when the journal's `table` lacks the rows."""
     if table.last < backup.ledger_length:
         raise JournalError(
-            f"the rows of the restored backup are gone: the journal has {table.last} of"
-            f" {backup.ledger_length}; restore it again"
+            f"restored rows are missing: the journal has {table.last} of {backup.ledger_length};"
+            " run the restore again"
         )
     return json.dumps({"restored": backup.head})

@@ -63,7 +63,7 @@ def _check(part: bytes) -> None:
         connection.create_function("crc32", 2, crc32, deterministic=True)
         wrong = connection.execute(_WRONG).fetchone()
     if wrong:
-        raise ValueError(f"row {wrong[0]} doesn't have its checksum")
+        raise ValueError(f"checksum mismatch in row {wrong[0]}")
 
 
 class RowSource:
@@ -141,16 +141,16 @@ class RowCopy:
         """Take the next part, which `write` writes. Raises ValueError for one that can't be
         read."""
         if not isinstance(copied, CopiedRows) or copied.group != self._group:
-            raise ValueError("it isn't of the group")
+            raise ValueError("the response does not contain rows of this group")
         if not copied.part or copied.last < self.last:
-            raise ValueError(f"it doesn't have {self.last} rows")
+            raise ValueError(f"the source has fewer than {self.last} rows")
         try:
             self._connection.deserialize(copied.part, name="part")
             self._part = copied.part
             self._taken = self._after_part(self._written)
             self._part_rows = self._taken.row - self.rows or self._part_rows
         except (sqlite3.Error, TypeError) as error:
-            raise ValueError(f"a part can't be read: {error}") from error
+            raise ValueError(f"cannot read a batch of rows: {error}") from error
 
     def _after_part(self, place: _CopiedUpTo) -> _CopiedUpTo:
         """Where the copy is when the part is written."""
@@ -168,7 +168,10 @@ class RowCopy:
             (count,) = self._read(_COUNT)
             first, last = self._read(_FIRST)[0], self._taken.row
             if (first, last) != (self.rows + 1, self.rows + count):
-                raise ValueError(f"{count} rows after row {self.rows} go from {first} to {last}")
+                raise ValueError(
+                    f"expected {count} consecutive rows after row {self.rows}, got {first} to"
+                    f" {last}"
+                )
             (previous,) = self._read(_WRITTEN_TEXT, self.rows) or ("",)
             self._keys_of(previous, self._read(_TEXT, first))
             self._connection.execute("INSERT INTO main.rows SELECT * FROM part.rows")

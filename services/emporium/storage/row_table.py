@@ -96,9 +96,9 @@ def _checked(found: Iterable[tuple[int, str, int]], after: int) -> list[str]:
     texts = []
     for expected, (number, text, checksum) in enumerate(found, after + 1):
         if number != expected:
-            raise Corrupt(f"row {expected} of the state is missing")
+            raise Corrupt(f"row {expected} is missing")
         if checksum != row_checksum(number, text):
-            raise Corrupt(f"row {number} of the state doesn't have its checksum")
+            raise Corrupt(f"checksum mismatch in row {number}")
         texts.append(text)
     return texts
 
@@ -128,7 +128,7 @@ class SqliteRows:
         found = []
         for number, wanted, whole in self._read(_FIND, {"hash": key_hash(key)}):
             if not whole:
-                raise self._failed(Corrupt("a key of the state's rows doesn't have its checksum"))
+                raise self._failed(Corrupt("checksum mismatch in the row index"))
             if wanted and (text := self.text(number)) is not None:
                 found.append((number, text))
         return found
@@ -201,7 +201,7 @@ class RowsOfFile:
 
     def _failed(self, error: Exception) -> JournalError:
         if is_corruption(error):
-            return Corrupt(f"the rows of the state can't be read: {error}")
+            return Corrupt(f"cannot read the stored rows: {error}")
         return unavailable("read", error, self._path)
 
 
@@ -213,10 +213,10 @@ def check_rows(
     for table in ("rows", "row_keys"):
         (found,) = connection.execute(f"PRAGMA integrity_check({table})").fetchone()
         if found != "ok":
-            raise Corrupt(f"SQLite's check of the state's rows says: {found}")
+            raise Corrupt(f"SQLite integrity check of the rows failed: {found}")
     keys = "SELECT count(*) FROM row_keys WHERE number <= ?"
     if connection.execute(keys, (number,)).fetchone()[0] < number:
-        raise Corrupt("the index lacks keys of the state's rows")
+        raise Corrupt("keys are missing from the row index")
     after, previous = 0, ""
     while after < number:
         if after % SHOWN_ROWS == 0:
@@ -224,7 +224,7 @@ def check_rows(
         count = min(PAGE_ROWS, number - after)  # rows above may be of another state
         rows = _checked(connection.execute(_AFTER, (after, count)), after)
         if not rows:
-            raise Corrupt(f"the rows of the state end with row {after}")
+            raise Corrupt(f"rows after row {after} are missing")
         try:
             keys_of(previous, rows)
         except ValueError as error:
@@ -235,4 +235,4 @@ def check_rows(
 def check_last_row(connection: sqlite3.Connection, number: int) -> None:
     """Check that the table reaches row `number`, and that this one is whole. Raises Corrupt."""
     if number and not _checked(connection.execute(_AFTER, (number - 1, 1)), number - 1):
-        raise Corrupt(f"row {number} of the state is missing")
+        raise Corrupt(f"row {number} is missing")

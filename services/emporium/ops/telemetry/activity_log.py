@@ -164,5 +164,5 @@ class ActivityLog:
     def _refused(self, count: int, problem: Exception) -> None:
         """Count lost lines; log the first loss."""
         if not self.dropped:
-            _log.warning("the activity log can't be written", extra=logs.fields(error=problem))
+            _log.warning("cannot write the activity log", extra=logs.fields(error=problem))
         self.dropped += count

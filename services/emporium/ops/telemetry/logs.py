@@ -219,4 +219,6 @@ def _thread_ended(ended: threading.ExceptHookArgs) -> None:
         return
     name = ended.thread.name if ended.thread else "unknown"
     cause = (ended.exc_type, ended.exc_value, ended.exc_traceback)
-    logger("threads").error("a thread ended by an error", exc_info=cause, extra=fields(thread=name))
+    logger("threads").error(
+        "unhandled exception in a thread", exc_info=cause, extra=fields(thread=name)
+    )

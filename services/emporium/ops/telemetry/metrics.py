@@ -95,7 +95,7 @@ class RequestLoadCollector(Collector):
             yield gauge
         refused = CounterMetricFamily(
             "emporium_requests_refused",
-            "Requests and connections ended without their answer, by reason",
+            "Requests and connections rejected or dropped, by reason",
             labels=[*names, "reason"],
         )
         for reason, count in self._traffic.refused().items():
@@ -112,22 +112,25 @@ class Metrics:
         ProcessCollector(registry=self.registry)
         build = Gauge(
             "emporium_build_info",
-            "1, with the version of the program",
+            "Always 1, labeled with the Emporium version",
             ("version",),
             registry=self.registry,
         )
         build.labels(version=VERSION).set(1)
         peak = Gauge(
             "emporium_peak_memory_bytes",
-            "The most memory that the process has had",
+            "Peak resident memory of the process in bytes",
             registry=self.registry,
         )
         peak.set_function(lambda: peak_bytes(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss))
         self._labels = {"role": role, "id": str(replica)}
         self._by_route: dict[tuple[str, int], tuple[Counter, Histogram]] = {}
-        self._requests = self._counter("requests", "Requests answered", "route", "status")
+        self._requests = self._counter("requests", "Completed HTTP requests", "route", "status")
         self._seconds = self._histogram(
-            "request_seconds", "From the first byte of a request to its answer", SECONDS, "route"
+            "request_seconds",
+            "Request latency from the first byte to the response",
+            SECONDS,
+            "route",
         )
 
     def _counter(self, name: str, text: str, *labels: str) -> Counter:
@@ -169,11 +172,11 @@ class FrontendMetrics(Metrics):
         """Nothing has been sold."""
         super().__init__("frontend", replica)
         self._purchases = self._counter(
-            "purchases", "Purchases answered, by outcome and its reason", "outcome", "reason"
+            "purchases", "Completed purchase requests, by outcome and reason", "outcome", "reason"
         )
         self._by_outcome = {each: self._outcome(*each) for each in OUTCOMES}
         self._purchase = self._histogram(
-            "purchase_seconds", "From the start of a purchase to its decision", SECONDS
+            "purchase_seconds", "Time from the start of a purchase to its outcome", SECONDS
         ).labels(**self._labels)
 
     def _outcome(self, outcome: str, reason: str) -> Counter:
@@ -195,23 +198,28 @@ class ReplicaMetrics(Metrics):
         super().__init__(role, replica)
         if mode:
             names = (*self._labels, "mode")
-            shown = Gauge("emporium_mode_info", "1, with the mode", names, registry=self.registry)
+            shown = Gauge(
+                "emporium_mode_info",
+                "Always 1, labeled with the replication mode",
+                names,
+                registry=self.registry,
+            )
             shown.labels(**self._labels, mode=mode).set(1)
-        self._events = self._counter("events", "What happened, by name", "event")
+        self._events = self._counter("events", "Replica events, by name", "event")
         self._leaderships = self._counter(
-            "leadership_changes", "Changes of the leadership to this replica"
+            "leadership_changes", "Times this replica became the leader"
         ).labels(**self._labels)
         self._step = self._histogram(
-            "step_seconds", "One step of the driver with all its effects", SECONDS
+            "step_seconds", "Duration of a driver step, including its effects", SECONDS
         ).labels(**self._labels)
         self._processor = self._histogram(
-            "step_processor_seconds", "Processor time of one step, without any waiting", SECONDS
+            "step_processor_seconds", "CPU time of a driver step", SECONDS
         ).labels(**self._labels)
         self._step_events = self._histogram(
-            "step_events", "Events that one step took from the queue", SIZES
+            "step_events", "Events processed per driver step", SIZES
         ).labels(**self._labels)
         self._sync = self._histogram(
-            "journal_sync_seconds", "One durable write of the journal", SECONDS
+            "journal_sync_seconds", "Duration of a durable journal write", SECONDS
         ).labels(**self._labels)
 
     def report(self, event: str, count: int = 1) -> None:

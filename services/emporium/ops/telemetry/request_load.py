@@ -53,8 +53,8 @@ class RequestLoad:
     def numbers(self) -> dict[str, tuple[int, str]]:
         """Number and meaning, by name."""
         return {
-            "requests_waiting": (self._waiting, "Requests that wait for a permit"),
-            "requests_without_thread": (self._unbegun, "Whole requests that no thread has yet"),
+            "requests_waiting": (self._waiting, "Requests queued for a concurrency slot"),
+            "requests_without_thread": (self._unbegun, "Received requests waiting for a thread"),
         }
 
     def refused(self) -> dict[str, int]:
@@ -67,7 +67,7 @@ class RequestLoad:
         with self._lock:
             since = self._unbegun_since
             at_capacity = self._unbegun > 0 and self._clock.now_ms() - since > AT_CAPACITY_MS
-        return "no request thread was free for a while" if at_capacity else ""
+        return "all request threads are busy" if at_capacity else ""
 
 
 REQUEST_LOAD = RequestLoad()

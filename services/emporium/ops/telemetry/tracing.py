@@ -119,9 +119,9 @@ def configure(role: str, replica: int, environ: Mapping[str, str]) -> None:
         from opentelemetry.sdk.trace.export import BatchSpanProcessor  # noqa: PLC0415
     except ImportError as error:
         raise SettingsError(
-            f"a collector of traces is set ({' or '.join(ENDPOINTS)}), and OpenTelemetry isn't"
-            " installed here; in a checkout: pipx install --force '.[traces]', or pip install"
-            " '.[traces]' into an environment of yours"
+            f"a trace collector is configured ({' or '.join(ENDPOINTS)}), but OpenTelemetry is not"
+            " installed; in a checkout, run pipx install --force '.[traces]' or pip install"
+            " '.[traces]'"
         ) from error
     own = {
         "service.name": role,
@@ -135,7 +135,7 @@ def configure(role: str, replica: int, environ: Mapping[str, str]) -> None:
         provider = trace.TracerProvider(resource=resources.Resource.create(own).merge(named))
         provider.add_span_processor(BatchSpanProcessor(OTLPSpanExporter()))
     except ValueError as error:
-        _log.warning(f"traces are off: an OTEL_ variable is invalid: {error}")
+        _log.warning(f"tracing is disabled: an OTEL_ variable is invalid: {error}")
         return
     PROCESS.on_stop(provider.shutdown)
     _tracer = Tracer(provider)
@@ -152,7 +152,7 @@ def _wanted(environ: Mapping[str, str]) -> bool:
     exporters = _known_values(environ, EXPORTER, KNOWN_EXPORTERS) or ["otlp"]
     for exporter in exporters:
         if exporter not in {"otlp", "none"}:
-            _log.warning(f"{EXPORTER}: no traces go to {exporter}; only otlp is supported")
+            _log.warning(f"{EXPORTER}: ignoring {exporter}; only otlp is supported")
     return "otlp" in exporters and _uses_http(environ)
 
 
@@ -161,7 +161,9 @@ def _uses_http(environ: Mapping[str, str]) -> bool:
     for name in PROTOCOLS:
         if protocols := _known_values(environ, name, ("http/protobuf", "grpc")):
             if protocols[0] == "grpc":
-                _log.warning(f"traces are off: {name} is grpc; only http/protobuf is supported")
+                _log.warning(
+                    f"tracing is disabled: {name} is grpc; only http/protobuf is supported"
+                )
             return protocols[0] != "grpc"
     return True
 
