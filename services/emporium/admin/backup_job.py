@@ -244,25 +244,23 @@ def move_to_bucket(s3: Bucket, made: Path, bucket: str, prefix: str, keep: int) 
 def main(arguments: Sequence[str] | None = None) -> int:
     """The command line."""
     parser = argparse.ArgumentParser(prog="backup_job", description="Back up a store from a pod.")
-    parser.add_argument("folder", type=Path)
+    parser.add_argument("folder", type=Path, help="directory for backups and temporary files")
     parser.add_argument(
-        "--store", required=True, help="Prefix of the store's StatefulSet names (required)."
+        "--store", required=True, help="prefix of the store's StatefulSet names (required)"
     )
     parser.add_argument(
-        "--keep", type=int, default=7, help="Number of backups to keep (default: %(default)s)."
+        "--keep", type=int, default=7, help="number of backups to keep (default: %(default)s)"
     )
     parser.add_argument(
         "--patience",
         type=int,
         default=PATIENCE_S,
-        help="Time limit for retries in seconds (default: %(default)s).",
+        help="time limit for retries in seconds (default: %(default)s)",
     )
     parser.add_argument(
-        "--bucket", default="", help="S3 bucket to move the backup to (default: none)."
+        "--bucket", default="", help="S3 bucket to move the backup to (default: none)"
     )
-    parser.add_argument(
-        "--prefix", default="", help="Prefix of the S3 object keys (default: none)."
-    )
+    parser.add_argument("--prefix", default="", help="prefix of the S3 object keys (default: none)")
     given = parser.parse_args(arguments)
 
     def say(line: str) -> None:

@@ -89,12 +89,16 @@ def wait_until_healthy(get: Get, seconds: float, outside: IsOutside = never_outs
 
 def main(arguments: Sequence[str]) -> int:
     """Check each frontend of the settings."""
-    parser = argparse.ArgumentParser(prog="emporium.admin.smoke", description=__doc__)
+    parser = argparse.ArgumentParser(
+        prog="emporium.admin.smoke",
+        description="Wait until every frontend reports a healthy store and serves an item."
+        " Reads its settings from EMPORIUM_ variables and changes no data.",
+    )
     parser.add_argument(
         "--seconds",
         type=float,
         default=DEADLINE_S,
-        help="Time to wait for a healthy store, in seconds (default: %(default)g).",
+        help="time to wait for a healthy store, in seconds (default: %(default)g)",
     )
     seconds = parser.parse_args(arguments).seconds
     try:

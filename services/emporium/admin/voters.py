@@ -112,13 +112,22 @@ def _wanted(text: str) -> tuple[str, int, tuple[str, ...]]:
 
 def main(arguments: Sequence[str]) -> int:
     """Match the voters of each group that is named. Exit code 0: done; 1: not, with the reason."""
-    parser = argparse.ArgumentParser(prog="emporium.admin.voters", description=__doc__)
-    parser.add_argument("groups", metavar="ROLE:NUMBER:ADDRESS,...", type=_wanted, nargs="+")
+    parser = argparse.ArgumentParser(
+        prog="emporium.admin.voters",
+        description="Resize running groups by adding or removing one voter at a time.",
+    )
+    parser.add_argument(
+        "groups",
+        metavar="ROLE:NUMBER:ADDRESS,...",
+        type=_wanted,
+        nargs="+",
+        help="group, target number of voters, and all replica addresses in ID order",
+    )
     parser.add_argument(
         "--seconds",
         type=float,
         default=DEADLINE_S,
-        help="Time limit for all changes, in seconds (default: %(default)g).",
+        help="time limit for all changes, in seconds (default: %(default)g)",
     )
     options = parser.parse_args(arguments)
     try:

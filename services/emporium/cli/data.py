@@ -40,33 +40,33 @@ from emporium.ops.terminal import plural
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    verify = commands.add_parser("verify", help="Check journals and compare replicas.")
+    verify = commands.add_parser("verify", help="check journals and compare replicas")
     add_data(verify)
     verify.add_argument(
-        "--all", action="store_true", help="Also check every stored sale and order (default: off)."
+        "--all", action="store_true", help="also check every stored sale and order (default: off)"
     )
     verify.add_argument(
-        "--html", metavar="FILE", help="Also write an HTML report to FILE (default: none)."
+        "--html", metavar="FILE", help="also write an HTML report to FILE (default: none)"
     )
     verify.set_defaults(run=verify_store)
-    export = commands.add_parser("export", help="Export each replica's items and orders as CSV.")
+    export = commands.add_parser("export", help="export each replica's items and orders as CSV")
     add_data(export)
     export.add_argument(
-        "folder", metavar="DIR", help="Output directory. Existing files are replaced."
+        "folder", metavar="DIR", help="output directory; existing files are replaced"
     )
     export.set_defaults(run=export_store)
-    backup = commands.add_parser("backup", help="Back up the catalog and orders to a file.")
+    backup = commands.add_parser("backup", help="back up the catalog and orders to a file")
     add_data(backup)
-    backup.add_argument("file", metavar="FILE", help="Backup file to create or replace.")
+    backup.add_argument("file", metavar="FILE", help="backup file to create or replace")
     backup.set_defaults(run=backup_store)
-    restore = commands.add_parser("restore", help="Restore a stopped store from a backup.")
+    restore = commands.add_parser("restore", help="restore a stopped store from a backup")
     add_data(restore)
-    restore.add_argument("file", metavar="FILE", help="File written by `emporium backup`.")
+    restore.add_argument("file", metavar="FILE", help="file written by `emporium backup`")
     add_mode(restore, "the mode in the backup")
     restore.add_argument(
         "--yes",
         action="store_true",
-        help="Discard changes that are not in the backup without asking (default: ask).",
+        help="discard changes that are not in the backup without asking (default: ask)",
     )
     restore.set_defaults(run=restore_store)
 

@@ -23,45 +23,51 @@ def register(commands: Commands) -> None:
     """Add the parsers."""
     switchover = commands.add_parser(
         "switchover",
-        help="Transfer leadership to another replica.",
+        help="transfer leadership to another replica",
         description="Transfer a group's leadership without stopping the store. The chosen"
         " replica leads until it stops; then the group elects a leader according"
         " to its mode.",
     )
     add_data(switchover)
-    switchover.add_argument("role", choices=sorted(GROUPS), help="Group whose leader changes.")
+    switchover.add_argument("role", choices=sorted(GROUPS), help="group whose leader changes")
     switchover.add_argument(
-        "--to", type=whole_number(0, max(GROUP_SIZES) - 1), required=True, metavar="ID"
+        "--to",
+        type=whole_number(0, max(GROUP_SIZES) - 1),
+        required=True,
+        metavar="ID",
+        help="replica ID of the new leader (required)",
     )
     add_json(switchover)
     switchover.set_defaults(run=run_switchover)
-    group = commands.add_parser("group", help="Change membership or recover from majority loss.")
+    group = commands.add_parser("group", help="change membership or recover from majority loss")
     actions = group.add_subparsers(title="actions", metavar="ACTION", dest="action", required=True)
     for name, summary, run in (
-        ("add", "Add a voter, starting the replica if it is new.", run_add),
-        ("remove", "Demote a voter to a learner.", run_remove),
+        ("add", "add a voter, starting the replica if it is new", run_add),
+        ("remove", "demote a voter to a learner", run_remove),
     ):
-        change = actions.add_parser(name, help=summary, description=f"{summary}. {STEPS}")
+        change = actions.add_parser(
+            name, help=summary, description=f"{summary.capitalize()}. {STEPS}"
+        )
         add_data(change)
-        change.add_argument("role", choices=sorted(GROUPS), help="Group to change.")
+        change.add_argument("role", choices=sorted(GROUPS), help="group to change")
         change.add_argument(
-            "id", type=whole_number(0, max(GROUP_SIZES) - 1), help="Replica ID, from 0 to 4."
+            "id", type=whole_number(0, max(GROUP_SIZES) - 1), help="replica ID, from 0 to 4"
         )
         change.set_defaults(run=run)
     force = actions.add_parser(
         "force-new",
-        help="Rebuild a group after a majority of its disks is lost.",
+        help="rebuild a group after a majority of its disks is lost",
         description="Form a new group from the most up-to-date surviving journal after a"
         " majority of the disks is lost. Without the confirmation flag, print the"
         " plan and exit with code 2.",
     )
     add_data(force)
-    force.add_argument("role", choices=sorted(GROUPS), help="Group that lost its majority.")
+    force.add_argument("role", choices=sorted(GROUPS), help="group that lost its majority")
     force.add_argument(
         ACCEPT,
         dest="accepted",
         action="store_true",
-        help="Replace the group, possibly losing data (default: only print the plan).",
+        help="replace the group, possibly losing data (default: only print the plan)",
     )
     force.set_defaults(run=run_force_new)
 

@@ -17,36 +17,34 @@ NOT_CONFIRMED = 2
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    group = commands.add_parser("pods", help="Copy data to or from a store on Kubernetes.")
+    group = commands.add_parser("pods", help="copy data to or from a store on Kubernetes")
     actions = group.add_subparsers(title="actions", metavar="ACTION", dest="action", required=True)
-    pull = actions.add_parser("pull", help="Copy all replicas' journals to a new directory.")
+    pull = actions.add_parser("pull", help="copy all replicas' journals to a new directory")
     pull.set_defaults(run=run_pull)
-    place = actions.add_parser(
-        "place", help="Install the result of `restore` or `group force-new` in the volumes."
-    )
+    place = actions.add_parser("place", help="write restored or recovered data to the volumes")
     place.add_argument(
         ACCEPT,
         dest="accepted",
         action="store_true",
-        help="Stop the affected groups and replace their data (default: only print the plan).",
+        help="stop the affected groups and replace their data (default: only print the plan)",
     )
     place.set_defaults(run=run_place)
-    fetch = actions.add_parser("fetch", help="Download the latest scheduled backup.")
-    fetch.add_argument("file", metavar="FILE", type=Path, help="Output file. It must not exist.")
+    fetch = actions.add_parser("fetch", help="download the latest scheduled backup")
+    fetch.add_argument("file", metavar="FILE", type=Path, help="output file; it must not exist")
     fetch.set_defaults(run=run_fetch)
     for parser in (pull, place):
         parser.add_argument(
-            "--data", metavar="DIR", required=True, help="Local data directory (required)."
+            "--data", metavar="DIR", required=True, help="local data directory (required)"
         )
     for parser in (pull, fetch, place):
         parser.add_argument(
-            "-n", "--namespace", required=True, help="Kubernetes namespace of the store (required)."
+            "-n", "--namespace", required=True, help="Kubernetes namespace of the store (required)"
         )
         parser.add_argument(
             "--store",
             metavar="NAME",
             required=True,
-            help="Prefix of the store's StatefulSet names, as in NAME-catalog (required).",
+            help="prefix of the store's StatefulSet names, as in NAME-catalog (required)",
         )
 
 

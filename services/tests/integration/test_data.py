@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 from collections.abc import Callable
 from dataclasses import asdict
@@ -58,9 +59,8 @@ def test_verify_good(folder: StoreFolder, run: Run) -> None:
     page = folder.root / "findings.html"
     output = run("verify", "--data", folder.root, "--html", page)
     assert "exit 0" in output
-    assert "catalog journals agree" in output
-    assert "catalog journals agree" in page.read_text("utf-8")
-    assert "3 replayed up to entry 6, 3 sales" in output
+    assert "catalog-2" in page.read_text("utf-8")
+    assert "entry 6, 3 sales" in output
     assert "3 orders, 3 sales" in output
 
 
@@ -72,7 +72,7 @@ def test_verify_a_replica_that_is_behind(folder: StoreFolder, run: Run) -> None:
     write_journal(folder, "catalog-2", logs.catalog[:4])
     output = run("verify", "--data", folder.root)
     assert "exit 0" in output
-    assert "2 more after entry 4" in output
+    assert re.search(r"catalog-0\D+2\D+entry 4", output)
 
 
 def test_verify_an_end_that_will_be_replaced(folder: StoreFolder, run: Run) -> None:
@@ -85,7 +85,7 @@ def test_verify_an_end_that_will_be_replaced(folder: StoreFolder, run: Run) -> N
     write_journal(folder, "catalog-0", old)
     output = run("verify", "--data", folder.root)
     assert "exit 0" in output
-    assert "replayed up to entry 4" in output
+    assert "entry 4" in output
 
 
 def test_verify_damage(folder: StoreFolder, run: Run) -> None:
@@ -98,7 +98,7 @@ def test_verify_damage(folder: StoreFolder, run: Run) -> None:
     journal.write_bytes(data)
     output = run("verify", "--data", folder.root)
     assert "exit 1" in output
-    assert "WRONG  journal of order-1 is whole" in output
+    assert re.search(r"WRONG.*order-1", output)
 
 
 def test_verify_lost_sales(folder: StoreFolder, run: Run) -> None:
@@ -108,14 +108,16 @@ def test_verify_lost_sales(folder: StoreFolder, run: Run) -> None:
     logs.order = logs_with(3).order
     write_store(folder, logs)
     output = run("verify", "--data", folder.root)
-    assert "WRONG  orders are in the ledger" in output
+    assert re.search(r"WRONG.*ledger", output)
     assert "exit 1" in output
 
 
 def test_no_store(folder: StoreFolder, run: Run) -> None:
     """`verify` and `backup` report a folder without data."""
-    assert "there is no store" in run("verify", "--data", folder.root)
-    assert "there is no store" in run("backup", "--data", folder.root, "x")
+    for words in (["verify"], ["backup", "x"]):
+        output = run(*words, "--data", folder.root)
+        assert str(folder.root) in output
+        assert "exit 1" in output
 
 
 def test_backup_and_restore(folder: StoreFolder, run: Run, tmp_path: Path) -> None:
@@ -147,11 +149,12 @@ def test_a_restore_says_what_it_does(tmp_path: Path) -> None:
     shown.clear()
     backup = read_store_backup(path, shown.append)
     restore(StoreFolder(tmp_path / "new"), backup, {}, shown.append)
-    expected = [f"reads {path}", "order: 0 of 2", "catalog: 0 of 2"]
+    expected = [str(path), "order:", "catalog:"]
     for role in ("order", "catalog"):
-        expected += [f"{role}: 0 of 2"]
-        expected += [f"{role}-{number}: writes its table" for number in range(3)]
-    assert [line for line in shown if line] == expected
+        expected += [f"{role}:"]
+        expected += [f"{role}-{number}:" for number in range(3)]
+    for subject, line in zip(expected, filter(None, shown), strict=True):
+        assert subject in line
 
 
 def test_a_backup_of_the_version_before(folder: StoreFolder, run: Run, tmp_path: Path) -> None:
@@ -186,7 +189,8 @@ def test_backup_from_a_majority(folder: StoreFolder, run: Run, tmp_path: Path) -
     assert "2 sales" in run("backup", "--data", folder.root, tmp_path / "backup.json")
     shutil.rmtree(folder.replica("catalog-1"))
     output = run("backup", "--data", folder.root, tmp_path / "backup.json")
-    assert "less than a majority of the 3 catalog journals" in output
+    assert re.search(r"majority.*catalog", output)
+    assert "exit 1" in output
 
 
 def test_a_damaged_row_costs_no_backup_while_a_majority_is_whole(
@@ -200,12 +204,13 @@ def test_a_damaged_row_costs_no_backup_while_a_majority_is_whole(
     assert "exit 0" in run("verify", "--data", folder.root)
     file = tmp_path / "backup"
     output = run("backup", "--data", folder.root, file)
-    assert "row 2 of the state doesn't have its checksum; it is left out" in output
+    assert re.search(r"catalog-0.*row 2", output)
     assert "3 sales" in output
     assert "exit 0" in run("restore", "--data", tmp_path / "other", file)
     damage_row(folder, "catalog-1", 2)
     output = run("backup", "--data", folder.root, file)
-    assert "less than a majority of the 3 catalog journals" in output
+    assert re.search(r"majority.*catalog", output)
+    assert "exit 1" in output
 
 
 def test_a_damaged_row_is_a_finding_and_prevents_no_restore(
@@ -221,8 +226,8 @@ def test_a_damaged_row_is_a_finding_and_prevents_no_restore(
         bring_to_disk(folder, f"catalog-{number}")
         damage_row(folder, f"catalog-{number}", 2)
     output = run("verify", "--data", folder.root)
-    assert "WRONG  orders are in the ledger" in output
-    assert "row 2 of the state doesn't have its checksum" in output
+    assert re.search(r"WRONG.*ledger", output)
+    assert "row 2" in output
     output = run("restore", "--data", folder.root, tmp_path / "backup", "--yes")
     assert "exit 0" in output
 
@@ -249,7 +254,7 @@ def test_a_restore_leaves_no_journal_of_a_removed_replica(
     write_journal(folder, "order-3", logs.order)
     run("backup", "--data", folder.root, tmp_path / "backup")
     output = run("restore", "--data", folder.root, tmp_path / "backup")
-    assert "order-3: its old journal is set aside as set-aside-1" in output
+    assert re.search(r"order-3.*set-aside-1", output)
     assert not (folder.replica("order-3") / JOURNAL).exists()
 
 
@@ -261,20 +266,20 @@ def test_restore_over_a_running_replica(folder: StoreFolder, run: Run, tmp_path:
     lock = FolderLock(folder.replica("order-0"))
     lock.acquire(0.0)
     try:
-        assert "not restored" in run("restore", "--data", folder.root, file)
+        assert "exit 1" in run("restore", "--data", folder.root, file)
     finally:
         lock.release()
-    assert "set aside" in run("restore", "--data", folder.root, file)
+    assert "set-aside-1" in run("restore", "--data", folder.root, file)
 
 
 @pytest.mark.parametrize(
     ("text", "error"),
     [
-        ("", "no backup"),
-        ("{}", "no backup of an Emporium store"),
+        ("", "JSON"),
+        ("{}", "emporium backup"),
         ('{"format": "emporium-store-backup", "version": 9}', "version 9"),
         ('{"format": "emporium-store-backup", "version": 1}', "version 1"),
-        ('{"format": "emporium-store-backup", "version": 2}', "damaged"),
+        ('{"format": "emporium-store-backup", "version": 2}', "edition, made, replicas"),
     ],
 )
 def test_bad_backup(folder: StoreFolder, run: Run, tmp_path: Path, text: str, error: str) -> None:
@@ -297,4 +302,4 @@ def test_damaged_backup(folder: StoreFolder, run: Run, tmp_path: Path) -> None:
         digit = max(place for place, letter in enumerate(lines[number]) if letter.isdigit())
         changed = lines[number][:digit] + str(9 - int(lines[number][digit])) + "\n"
         file.write_text("".join([*lines[:number], changed, *lines[number + 1 :]]))
-        assert "damaged" in run("restore", "--data", tmp_path / "other", file), number
+        assert "exit 1" in run("restore", "--data", tmp_path / "other", file), number

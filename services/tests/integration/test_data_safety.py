@@ -6,6 +6,7 @@ import gc
 import io
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -241,7 +242,7 @@ def test_commands_on_a_copy_leave_the_original_alone(tmp_path, run):
         up.ready()
         shutil.copytree(original.root, copy.root, ignore=shutil.ignore_patterns("output"))
         for command in ("status", "down", "kill catalog-0", "pause order-0", "restock 1 1"):
-            assert "no store runs" in run(copy, *command.split(), code=1)
+            assert str(copy.root) in run(copy, *command.split(), code=1)
         if sys.platform == "linux":  # the run file of an earlier release
             content = json.loads(copy.run_file.read_text())
             del content["directory"]
@@ -252,12 +253,12 @@ def test_commands_on_a_copy_leave_the_original_alone(tmp_path, run):
         run(StoreFolder(tmp_path / "link"), "status")
         moved = StoreFolder(original.root.rename(tmp_path / "moved"))
         assert Launcher.running(moved).supervisor().pid == up.process.pid
-        up.prints("was moved or deleted")
+        up.prints("deleted")
     assert not original.root.exists()
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("catalogs", [1, 3])
+@pytest.mark.parametrize("catalogs", [pytest.param(1, marks=pytest.mark.long), 3])
 def test_deleted_store_waits_for_a_restore(tmp_path, run, catalogs):
     """Neither the automatic restart nor the next `up` serves the initial stock."""
     folder = StoreFolder(tmp_path / "data")
@@ -266,11 +267,11 @@ def test_deleted_store_waits_for_a_restore(tmp_path, run, catalogs):
         buy(folder)
         run(folder, "backup", tmp_path / "backup")
         shutil.rmtree(folder.root / "replicas")
-        for number in range(catalogs):
-            up.prints(f"catalog-{number} can't be started")
-    with running(folder, catalogs) as up:
-        assert up.ends() == 1
-        assert "emporium restore" in up.text
+        eventually(
+            lambda: len(set(re.findall(r"(catalog-\d).*missing", up.text))) == catalogs,
+            "every restart is rejected",
+        )
+    assert "emporium restore" in run(folder, "up", "--config", tmp_path / "config", code=1)
     run(folder, "restore", tmp_path / "backup", "--yes")
     with running(folder, catalogs) as up:
         up.ready()
@@ -285,7 +286,7 @@ def test_status_shows_a_ledger_mismatch(tmp_path, run, capsys):
 
     def shown():
         code = cli.main(["status", "--data", str(folder.root)])
-        return "ledger mismatch" in capsys.readouterr().out and code == 1
+        return "mismatch" in capsys.readouterr().out and code == 1
 
     with running(folder) as up:
         up.ready()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from pathlib import Path
 
@@ -60,10 +61,9 @@ def test_without_the_confirmation_it_only_explains(
     with code 2."""
     store_that_lost(folder, "order")
     output = run(capsys, folder, "order")
-    assert "order-0: there is no journal" in output
-    assert "order-2: there is no journal" in output
-    assert "would start from order-1: entry 5 of epoch 1, 3 orders" in output
-    assert "Nothing is done yet" in output
+    assert str(folder.replica("order-0") / JOURNAL) in output
+    assert str(folder.replica("order-2") / JOURNAL) in output
+    assert re.search(r"order-1\D+5\D+1\D+3 orders", output)
     assert f"group force-new order {ACCEPT}" in output
     assert "exit 2" in output
     assert not folder.replica("order-0").exists()
@@ -74,7 +74,7 @@ def test_without_the_confirmation_it_only_explains(
 def test_a_majority_needs_no_force(folder: StoreFolder, capsys: pytest.CaptureFixture[str]) -> None:
     """A group with a majority recovers by itself and is refused."""
     write_store(folder, logs_with(3))
-    assert "a majority of the order group is left" in run(capsys, folder, "order", ACCEPT)
+    assert "exit 1" in run(capsys, folder, "order", ACCEPT)
     lose(folder, "order-0")
     output = run(capsys, folder, "order", ACCEPT)
     assert "(order-1, order-2)" in output
@@ -93,7 +93,7 @@ def test_a_replica_that_came_back_empty_counts_as_lost(
     journal.open()
     journal.close()
     output = run(capsys, folder, "order", ACCEPT)
-    assert "order-0: its journal is new and holds nothing" in output
+    assert re.search(r"order-0: .*order-2: ", output)
     assert "exit 0" in output
 
 
@@ -110,7 +110,9 @@ def test_the_ledger_stays_the_same(folder: StoreFolder, capsys: pytest.CaptureFi
         assert (machine.ledger.length, machine.ledger.chain) == (3, logs.sales[-1].chain)
         assert not (folder.replica(f"catalog-{number}") / JOURNAL).exists()
     assert not (folder.replica("order-0") / "restore").exists()
-    assert "has its new starting state already" in run(capsys, folder, "catalog", ACCEPT)
+    repeated = run(capsys, folder, "catalog", ACCEPT)
+    assert "emporium up" in repeated
+    assert "exit 1" in repeated
 
 
 def test_the_newest_epoch_wins_over_the_longest_log(
@@ -128,7 +130,7 @@ def test_the_newest_epoch_wins_over_the_longest_log(
     write_journal(folder, "order-3", newer)
     write_journal(folder, "order-4", logs.order)
     output = run(capsys, folder, "order")
-    assert "would start from order-3: entry 5 of epoch 2, 2 orders" in output
+    assert re.search(r"order-3\D+5\D+2\D+2 orders", output)
 
 
 def test_a_catalog_that_lost_sales_has_a_warning(
@@ -140,8 +142,7 @@ def test_a_catalog_that_lost_sales_has_a_warning(
     lose(folder, *(f"catalog-{number}" for number in VOTERS))
     write_journal(folder, "catalog-2", logs.catalog[:5])
     output = run(capsys, folder, "catalog")
-    assert "WARNING: the orders include sales that the catalog's ledger lacks" in output
-    assert "Restore both groups from one backup" in output
+    assert re.search(r"WARNING.*ledger_mismatch", output)
     assert "exit 2" in output
 
 
@@ -152,7 +153,7 @@ def test_a_damaged_journal_is_named_and_not_used(
     store_that_lost(folder, "order")
     (folder.replica("order-1") / "poisoned").write_text("a failed fsync\n")
     output = run(capsys, folder, "order", ACCEPT)
-    assert "no usable journal is left of the order group" in output
+    assert "emporium restore" in output
     assert "poisoned" in output
     assert "exit 1" in output
 
@@ -164,7 +165,8 @@ def test_journals_of_different_groups_are_refused(
     logs = store_that_lost(folder, "order")
     write_journal(folder, "order-0", logs.catalog)
     output = run(capsys, folder, "order", ACCEPT)
-    assert "belong to different groups" in output
+    assert logs.catalog[0].chain[:8] in output
+    assert "exit 1" in output
     assert (folder.replica("order-1") / JOURNAL).exists()
 
 
@@ -180,7 +182,7 @@ def test_a_running_replica_prevents_it(
         output = run(capsys, folder, "order", ACCEPT)
     finally:
         lock.release()
-    assert "not finished" in output
+    assert str(folder.replica("order-1")) in output
     assert "exit 1" in output
     assert "exit 0" in run(capsys, folder, "order", ACCEPT)
     assert (folder.replica("order-1") / "set-aside-1" / JOURNAL).exists()

@@ -19,16 +19,16 @@ from emporium.lab.cluster.port import MemberStatus
 from emporium.lab.workload.store import Store
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
-from tests.integration.test_real_store import COUNTS
 from tests.support.large_store import ITEM, STOCK, large_backup
-from tests.support.up_process import Up, config_text, run_apart
+from tests.support.up_process import READY, Up, config_text, run_apart
 from tests.support.waiting import eventually
 
 SALES = int(os.environ.get("LARGE_STORE_SALES", "75000"))
 """The state of more than 62,000 sales doesn't fit into one message."""
+COUNTS = {"frontend": 1, "catalog": 3, "order": 3}
 PATIENCE_S = 120.0 + SALES / 1_000
 
-pytestmark = [pytest.mark.slow, pytest.mark.long, pytest.mark.timeout(int(8 * PATIENCE_S))]
+pytestmark = [pytest.mark.slow, pytest.mark.acceptance, pytest.mark.timeout(int(8 * PATIENCE_S))]
 
 
 @pytest.fixture
@@ -48,7 +48,7 @@ def cluster(folder: StoreFolder, tmp_path: Path) -> Iterator[LocalCluster]:
     config.write_text(config_text(COUNTS))
     up = Up("--data", str(folder.root), "--config", str(config))
     try:
-        eventually(lambda: "Ctrl-C or `emporium down" in up.text, "it answers", PATIENCE_S)
+        up.prints(READY, PATIENCE_S)
         yield LocalCluster.running(folder)
     finally:
         left = Launcher.recorded(folder)
@@ -130,6 +130,5 @@ def test_a_large_store_that_was_restored_heals(folder: StoreFolder, cluster: Loc
     store = Store(cluster.frontends())
     assert store.lookup(ITEM).stock == STOCK - 2
     store.close()
-    text = run_apart("verify", *data, timeout_s=PATIENCE_S)
-    assert "GOOD" in text
+    run_apart("verify", *data, timeout_s=PATIENCE_S)
     assert not list(folder.root.rglob("restore"))

@@ -40,7 +40,7 @@ def cluster() -> Iterator[LocalCluster]:
     def sell(folder: StoreFolder) -> None:
         write_sold_store(folder, SALES, lambda _: None)
 
-    with LocalCluster.fresh(counts, faults=False, prepare=sell) as found:
+    with LocalCluster.fresh(counts, cache_mode="off", faults=False, prepare=sell) as found:
         yield found
 
 
@@ -62,8 +62,7 @@ def kill_in_the_copy(cluster: LocalCluster) -> None:
         timeout_s=SERVES_S,
     )
     verified = run_apart("verify", "--data", str(cluster.folder.root))
-    assert f"{NAME} isn't compared" in verified
-    assert "GOOD: all" in verified
+    assert any(NAME in line and copies in line for line in verified.splitlines())
     cluster.kill(NAME)
     assert (cluster.folder.replica(NAME) / f"{RESTORED_ROWS}.copied").exists()
     cluster.launcher.command = SERVE

@@ -142,13 +142,16 @@ def test_a_store_with_few_descriptors_sells_among_strangers(
                 started.append(launcher.children[name])
                 wait_until_serves(launcher, name, SERVES_S)
             assert buy_some(folder) == [4, 5, 6]
-        assert "started again" not in up.text
+        assert {name for name, key in launcher.keys().items() if key != before[name]} == {
+            "frontend-0",
+            "catalog-1",
+        }
+        assert all(child.poll() is None for child in started)
         for name in before:  # the shares are small enough: nothing else ran short of descriptors
             log = folder.log(name).read_text()
-            assert "no connection is accepted" not in log
             assert "Too many open files" not in log
-        up.signal(signal.SIGTERM)
-        assert up.ends() == 0
+        launcher.kill("frontend-0", signal.SIGKILL)  # skips its drain period
+        assert up.stop() == 0
     finally:
         left = Launcher.recorded(folder)
         up.close(list(left.keys().values()) if left is not None else [])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from pathlib import Path
 
@@ -47,9 +48,9 @@ def test_certificates_are_replaced_under_a_running_store_and_bind_roles(tmp_path
         shown = (f"EMPORIUM_{name}={path}" for name, path in zip(FILES, stolen, strict=True))
         cluster.launcher.command = ("env", *shown, *SERVE)
         cluster.start("catalog-2")
-        line = "the certificate is for emporium:frontend, not for emporium:catalog-2"
+        line = "emporium:frontend.*emporium:catalog-2"
         log = cluster.folder.log("catalog-2")
-        eventually(lambda: line in log.read_text(), line, timeout_s=SERVES_S)
+        eventually(lambda: re.search(line, log.read_text()), line, timeout_s=SERVES_S)
         assert not cluster.replicas("catalog")[2].serving
         assert isinstance(store.buy(BOOK), Recorded)
         store.close()

@@ -49,7 +49,7 @@ def journals(
 def test_learners_make_no_majority() -> None:
     """3 and 4 may lack what 0 and 1 have acknowledged."""
     assert choose_log("order", journals(lost=(2,))).name == "order-0"
-    with pytest.raises(LocalError, match="a majority of the 3 order journals"):
+    with pytest.raises(LocalError, match=r"majority\D+3"):
         choose_log("order", journals(lost=(0, 1)))
 
 
@@ -57,12 +57,12 @@ def test_nor_does_one_that_has_lost_its_disk() -> None:
     """It has a voter's id, and may lack what 0 and 1 have acknowledged."""
     assert choose_log("order", journals(returned=(0,))).name == "order-1"
     assert choose_log("order", journals()[1:]).name == "order-1", "a log may be left out"
-    with pytest.raises(LocalError, match="a majority of the 3 order journals"):
+    with pytest.raises(LocalError, match=r"majority\D+3"):
         choose_log("order", journals(lost=(1,), returned=(2,)))
 
 
 def test_added_voters_do() -> None:
     """Three of five are left."""
     assert choose_log("order", journals(3, 4, lost=(0, 1))).name == "order-2"
-    with pytest.raises(LocalError, match="a majority of the 4 order journals"):
+    with pytest.raises(LocalError, match=r"majority\D+4"):
         choose_log("order", journals(3, lost=(0, 1)))

@@ -8,6 +8,7 @@ import pytest
 
 from emporium.admin.digests import Digest
 from emporium.admin.verify import RunningStates
+from emporium.ledger.compared_states import item_errors
 
 
 def state(name: str, sales: int, **other: object) -> Digest:
@@ -64,7 +65,7 @@ def test_a_finding_stays_and_is_listed_once() -> None:
     unequal = [state("catalog-0", 5), state("catalog-1", 5, digest="other")]
     sums = state("order-0", 5, inventory={"1": {"bought": 4, "sold_back": 0}})
     later = [state(name, 6) for name in ("catalog-0", "catalog-1", "order-0")]
-    error = "item 1: bought 5, and 4 by the orders"
+    [error] = item_errors(unequal[0].inventory, sums.inventory)
     expected = [
         "digest: catalog-0 catalog 5, catalog-1 other",
         f"catalog-0, {error}; catalog-1, {error}",

@@ -53,20 +53,22 @@ def test_the_editions_own_route_has_to_show_the_item(edition: str, path: str) ->
     document = cluster() | {"edition": edition}
     assert smoke.find_problems(answers(document, [{"item": "7"}], path)) == []
     problems = smoke.find_problems(answers(document, [{"item": "7"}], "/another/7"))
-    assert problems == [f"{path} doesn't show the item"]
+    assert [path in problem for problem in problems] == [True]
 
 
 @pytest.mark.parametrize(
     ("changes", "problem"),
     [
-        ({"healthy": False}, "catalog-1 sends no heartbeats"),
-        ({"voter": False}, "catalog-1 isn't a voter"),
-        ({"caught_up": False}, "catalog-1 isn't caught up"),
+        ({"healthy": False}, "heartbeat"),
+        ({"voter": False}, "voter"),
+        ({"caught_up": False}, "caught up"),
     ],
 )
 def test_an_unhealthy_replica_is_named(changes: dict[str, Any], problem: str) -> None:
     """Each problem is one sentence."""
-    assert smoke.find_problems(answers(cluster(**changes), [{"item": "7"}])) == [problem]
+    [found] = smoke.find_problems(answers(cluster(**changes), [{"item": "7"}]))
+    assert "catalog-1" in found
+    assert problem in found
 
 
 def test_a_learner_outside_of_the_voter_set_has_to_be_caught_up() -> None:
@@ -79,19 +81,21 @@ def test_a_learner_outside_of_the_voter_set_has_to_be_caught_up() -> None:
     items = [{"item": "7"}]
     assert smoke.find_problems(answers(cluster(voter=False), items), outside) == []
     problems = smoke.find_problems(answers(cluster(voter=False, caught_up=False), items), outside)
-    assert problems == ["catalog-1 isn't caught up"]
+    assert ["caught up" in problem for problem in problems] == [True]
 
 
 def test_a_group_without_a_leader_is_named() -> None:
     """The group of the orders has no primary."""
     document = cluster()
     document["leaders"]["order"] = None
-    assert smoke.find_problems(answers(document, [{"item": "7"}])) == ["order has no primary"]
+    [problem] = smoke.find_problems(answers(document, [{"item": "7"}]))
+    assert "order" in problem
 
 
 def test_a_store_without_items_isnt_healthy() -> None:
     """At least one item must be there."""
-    assert smoke.find_problems(answers(cluster(), [])) == ["the store has no item"]
+    [problem] = smoke.find_problems(answers(cluster(), []))
+    assert "item" in problem
 
 
 def test_a_frontend_that_fails_is_a_problem() -> None:
@@ -100,4 +104,5 @@ def test_a_frontend_that_fails_is_a_problem() -> None:
     def get(path: str) -> Any:
         raise ConnectionRefusedError(path)
 
-    assert smoke.wait_until_healthy(get, 0.0) == ["a frontend gives no valid answer: /v1/cluster"]
+    [problem] = smoke.wait_until_healthy(get, 0.0)
+    assert "/v1/cluster" in problem

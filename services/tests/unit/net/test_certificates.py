@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from pathlib import Path
 
@@ -62,8 +63,8 @@ def test_a_peer_is_who_its_certificate_names(
         listening(credentials(authority, "emporium:catalog")) as listener,
         dialling(listener.server.port, credentials(authority, *uris), own) as connections,
     ):
-        reason = f"the certificate is for {', '.join(uris) or 'no role'}, not for emporium:{own}"
-        eventually(lambda: f"rejected: {reason}" in caplog.text, "a line")
+        reason = f"rejected: .*{', '.join(uris)}.*emporium:{own}"
+        eventually(lambda: re.search(reason, caplog.text), "a line")
         assert not connections.connected("catalog", 0)
         assert listener.changes == []
 
@@ -102,7 +103,7 @@ def test_replaced_certificates_are_used_without_a_restart(
         write(renewed[:1])  # a certificate without its key
         with dialling(listener.server.port, before) as connections:
             eventually(lambda: connections.connected("catalog", 0), "the old ones")
-            assert "the new certificates can't be used" in caplog.text
+            assert "KEY_VALUES_MISMATCH" in caplog.text
             write(renewed)
             with dialling(listener.server.port, after) as newer:
                 eventually(lambda: newer.connected("catalog", 0), "the new ones")

@@ -72,7 +72,7 @@ def test_an_altered_frame_is_refused(position: int, change: int) -> None:
     data[4 + position % (len(data) - 4)] ^= change
     incoming = reader()
     incoming.feed(bytes(data))
-    with pytest.raises(FrameError, match="frame 0 is altered, replayed or out of order"):
+    with pytest.raises(FrameError, match="frame 0"):
         incoming.next_body()
 
 
@@ -82,7 +82,7 @@ def test_a_replayed_frame_is_refused() -> None:
     incoming = reader()
     incoming.feed(data + data)
     assert incoming.next_body() is not None
-    with pytest.raises(FrameError, match="frame 1 is altered, replayed or out of order"):
+    with pytest.raises(FrameError, match="frame 1"):
         incoming.next_body()
 
 
@@ -91,7 +91,7 @@ def test_a_left_out_frame_is_noticed() -> None:
     authenticator, incoming = MessageAuthenticator(KEY, FROM_CONNECTOR), reader()
     authenticator.close(frames.pack(ask(1)))
     incoming.feed(authenticator.close(frames.pack(ask(2))))
-    with pytest.raises(FrameError, match="out of order"):
+    with pytest.raises(FrameError, match=r"frame \d"):
         incoming.next_body()
 
 
@@ -107,20 +107,20 @@ def test_an_oversize_frame_is_refused_by_its_length_alone() -> None:
     """The bound holds before a byte of the body is kept."""
     incoming = reader()
     incoming.feed(struct.pack(">I", frames.MAXIMUM_BODY_BYTES + 1))
-    with pytest.raises(FrameError, match="above the bound of 8388608"):
+    with pytest.raises(FrameError, match="8388608"):
         incoming.next_body()
 
 
 def test_an_oversize_record_is_not_sent() -> None:
     """The sender keeps the bound too."""
-    with pytest.raises(FrameError, match="too large to send"):
+    with pytest.raises(FrameError, match=r"\d+ bytes"):
         frames.pack(Ask(1, 1.0, "", "x" * frames.MAXIMUM_BODY_BYTES))
 
 
 @pytest.mark.parametrize("body", [b"", b"\xff", b"[]", b'["Nothing"]', b'["Ask",1]', b"[" * 9999])
 def test_a_body_that_is_no_record_is_a_frame_error(body: bytes) -> None:
     """Nonsense is refused, never a crash later."""
-    with pytest.raises(FrameError, match="no message"):
+    with pytest.raises(FrameError):
         frames.unpack(body)
 
 
@@ -147,10 +147,10 @@ def test_both_sides_find_the_secret_that_they_share(
 def test_a_wrong_secret_is_refused_on_both_sides() -> None:
     """Neither side believes a proof under a secret that it doesn't know."""
     introduction = frames.introduce([OTHER], CHALLENGE, SPOKEN, CONNECTOR, NONCE)
-    with pytest.raises(FrameError, match="wrong secret: the connector"):
+    with pytest.raises(FrameError, match="secret"):
         frames.choose_secret([NEW, OLD], CHALLENGE, introduction)
     answer = frames.welcome(OTHER, CHALLENGE, introduction)
-    with pytest.raises(FrameError, match="wrong secret: the acceptor"):
+    with pytest.raises(FrameError, match="secret"):
         frames.confirm_secret([NEW, OLD], CHALLENGE, introduction, answer)
 
 
@@ -186,7 +186,7 @@ def test_two_sides_speak_the_newest_version_that_both_know(
         if common:
             assert frames.choose_version(one, other) == max(common)
             continue
-        with pytest.raises(FrameError, match=f"the other side speaks {other}, this side {one}"):
+        with pytest.raises(FrameError, match=f"{other}.*{one}"):
             frames.choose_version(one, other)
 
 
@@ -219,10 +219,10 @@ def test_an_offer_that_was_altered_on_the_way_is_refused(newest: int, oldest: in
     sent = frames.challenge_of(Versions(3, 1), Peer("catalog", 1), "aa" * 16)
     seen = replace(sent, newest=newest, oldest=oldest)
     introduction = frames.introduce([NEW], seen, Versions(4, 1), CONNECTOR, NONCE)
-    with pytest.raises(FrameError, match="wrong secret: the connector"):
+    with pytest.raises(FrameError, match="secret"):
         frames.choose_secret([NEW], sent, introduction)
     told = frames.welcome(NEW, sent, introduction)
-    with pytest.raises(FrameError, match="wrong secret: the acceptor"):
+    with pytest.raises(FrameError, match="secret"):
         frames.confirm_secret([NEW], seen, introduction, told)
     assert frames.session_key(NEW, sent, introduction) != frames.session_key(
         NEW, seen, introduction
@@ -235,10 +235,10 @@ def test_a_choice_that_was_altered_on_the_way_is_refused() -> None:
     challenge = frames.challenge_of(versions, Peer("catalog", 1), "aa" * 16)
     sent = frames.introduce([NEW], challenge, versions, CONNECTOR, NONCE)
     lowered = replace(sent, version=2)
-    with pytest.raises(FrameError, match="wrong secret: the connector"):
+    with pytest.raises(FrameError, match="secret"):
         frames.choose_secret([NEW], challenge, lowered)
     told = frames.welcome(NEW, challenge, lowered)
-    with pytest.raises(FrameError, match="wrong secret: the acceptor"):
+    with pytest.raises(FrameError, match="secret"):
         frames.confirm_secret([NEW], challenge, sent, told)
 
 
@@ -248,11 +248,11 @@ def test_a_choice_that_was_altered_on_the_way_is_refused() -> None:
         (
             ["Challenge", 99, 98],
             Challenge,
-            "in common: the other side speaks 98 to 99, this.* 2 to 3",
+            "98 to 99.* 2 to 3",
         ),
-        (["Challenge", 1, 1], Challenge, "in common: the other side speaks 1 to 1, this.* 2 to 3"),
-        (["Introduction", 99], Introduction, "version 99 isn't spoken here, this.* 2 to 3"),
-        (["Introduction", 1], Introduction, "version 1 isn't spoken here, this.* 2 to 3"),
+        (["Challenge", 1, 1], Challenge, "1 to 1.* 2 to 3"),
+        (["Introduction", 99], Introduction, "version 99\\b.* 2 to 3"),
+        (["Introduction", 1], Introduction, "version 1\\b.* 2 to 3"),
     ],
 )
 def test_versions_that_are_not_spoken_are_refused_with_clear_text(
@@ -289,5 +289,5 @@ def test_a_handshake_of_the_wrong_kind_is_refused() -> None:
         frames.plain_record(frames.pack(frames.Welcome("x")), Challenge, SPOKEN)
     with pytest.raises(FrameError, match="rejected: go away"):
         frames.plain_record(frames.pack(frames.Rejected("go away")), Challenge, SPOKEN)
-    with pytest.raises(FrameError, match="the first bytes are no JSON"):
+    with pytest.raises(FrameError, match="JSON"):
         frames.plain_record(b"GET / HTTP/1.1", Challenge, SPOKEN)

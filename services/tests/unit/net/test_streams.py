@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import socket
 import struct
 from dataclasses import replace
@@ -79,8 +80,8 @@ def test_a_wrong_secret_is_refused_and_said(caplog: pytest.LogCaptureFixture) ->
         eventually(lambda: listener.server.refused > 1, "refusals")
         assert not connections.connected("catalog", 0)
         assert listener.changes == []
-        eventually(lambda: "rejected: wrong secret" in caplog.text, "a line")
-        assert caplog.text.count("no stream to catalog-0") == 1
+        eventually(lambda: re.search(r"catalog-0.*secret", caplog.text), "a line")
+        assert len(re.findall(r"catalog-0.*secret", caplog.text)) == 1
 
 
 @pytest.mark.parametrize(
@@ -133,9 +134,8 @@ def test_a_message_version_that_was_not_offered_is_refused_with_clear_text() -> 
         body = b'["Introduction",3,"frontend",0,"x",["y"]]'
         connection.sendall(struct.pack(">I", len(body)) + body)
         refusal = receive_record(connection)
-        assert refusal == frames.Rejected(
-            "message version 3 isn't spoken here, this side speaks 1 to 2"
-        )
+        assert isinstance(refusal, frames.Rejected)
+        assert re.findall(r"\d+", refusal.reason) == ["3", "1", "2"]
         assert connection.recv(1) == b""
 
 
@@ -166,15 +166,15 @@ def test_programs_of_neighbouring_versions_talk(
         eventually(lambda: seen == [RENEW], "an answer")
         (accepted,), (dialled,) = listener.server.streams(), connections.streams()
         assert (accepted.version, dialled.version) == (agreed, agreed)
-        assert f"a stream with frontend-0: message version {agreed}" in caplog.text
-        assert f"a stream with catalog-0: message version {agreed}" in caplog.text
+        assert re.search(rf"frontend-0\D+version {agreed}", caplog.text)
+        assert re.search(rf"catalog-0\D+version {agreed}", caplog.text)
 
 
 @pytest.mark.parametrize(
     ("acceptor", "connector", "said"),
     [
-        ((1, 1), (2, 2), "the other side speaks 1 to 1, this side 2 to 2"),
-        ((2, 2), (1, 1), "the other side speaks 2 to 2, this side 1 to 1"),
+        ((1, 1), (2, 2), "1 to 1.*2 to 2"),
+        ((2, 2), (1, 1), "2 to 2.*1 to 1"),
     ],
 )
 def test_programs_without_a_common_version_do_not_talk(
@@ -188,9 +188,9 @@ def test_programs_without_a_common_version_do_not_talk(
         listening(speaking(*acceptor)) as listener,
         dialling(listener.server.port, speaking(*connector)) as connections,
     ):
-        eventually(lambda: said in caplog.text, "a line")
+        eventually(lambda: re.search(said, caplog.text), "a line")
         never(lambda: connections.streams() or listener.changes, "a stream", for_s=0.1)
-        assert caplog.text.count("no message version in common") == 1
+        assert len(re.findall(said, caplog.text)) == 1
 
 
 @pytest.mark.parametrize("newest", [1, 3])
@@ -206,7 +206,7 @@ def test_an_offer_altered_on_the_way_is_refused(newest: int) -> None:
         connection.sendall(frames.plain_frame(introduction))
         refusal = receive_record(connection)
         assert isinstance(refusal, frames.Rejected)
-        assert "wrong secret" in refusal.reason
+        assert "secret" in refusal.reason
         assert connection.recv(1) == b""
         assert listener.changes == []
 
@@ -223,7 +223,7 @@ def test_a_stranger_at_the_address_is_not_believed(caplog: pytest.LogCaptureFixt
     )
     listener.start()
     with dialling(listener.port):
-        eventually(lambda: "order-1 is there, not catalog-0" in caplog.text, "a line")
+        eventually(lambda: "order-1" in caplog.text, "a line")
     listener.close()
 
 
@@ -277,7 +277,7 @@ def test_a_taken_port_is_a_clear_fatal_error(monkeypatch: pytest.MonkeyPatch) ->
             lambda _stream, _record: None,
             lambda _stream, *, up: None,  # noqa: ARG005 the callback's signature
         )
-        with pytest.raises(FatalError, match=r"internal port 127.0.0.1:.* can't be opened"):
+        with pytest.raises(FatalError, match=r"127\.0\.0\.1:\d+"):
             second.start()
 
 
@@ -365,7 +365,7 @@ def test_a_handler_that_fails_ends_its_stream_and_the_connector_comes_back(
 
     with listening(handle=fail) as listener, dialling(listener.server.port) as connections:
         eventually(lambda: connections.send("catalog", 0, RENEW), "a stream")
-        eventually(lambda: "could not be handled" in caplog.text, "a line")
+        eventually(lambda: "KeyError" in caplog.text, "a line")
 
         def heard_again() -> bool:
             connections.send(
@@ -397,7 +397,7 @@ def test_a_callback_that_fails_does_not_end_the_connector(
         connections.on_disconnect(told)
         connections.start()
         eventually(listener.server.streams, "a stream")[0].close("by the test")
-        eventually(lambda: "was given up" in caplog.text, "a line")
+        eventually(lambda: "KeyError" in caplog.text, "a line")
         eventually(lambda: connections.send("catalog", 0, RENEW), "a new stream")
         eventually(lambda: listener.records == [RENEW], "the record")
         connections.close()

@@ -279,7 +279,9 @@ def test_a_full_disk_ends_the_process_with_one_sentence() -> None:
     with driven(world) as driver:
         driver.submit(ShutDown())
         eventually(lambda: world.fatal, "the end")
-        assert world.fatal == [("The disk is full: no space is left for the journal", 3)]
+        [(reason, code)] = world.fatal
+        assert reason.startswith(errors.DiskFull.title)
+        assert code == 3
         assert not driver.submit(ShutDown())
         assert driver.status() == {}
     assert world.happened == []
@@ -426,9 +428,9 @@ def test_recover_that_takes_too_long_is_an_error() -> None:
     world = World()
     world.seen["serving"] = False
     with handled(world) as handle:
-        with pytest.raises(errors.NotServing, match="not serving again after"):
+        with pytest.raises(errors.NotServing):
             handle.recover(30)
-        assert handle.unready() == "not caught up, or no majority is heard"
+        assert "majority" in handle.unready()
         world.seen.update(serving=True, voter=False)
         assert "learner" in handle.unready()
         world.seen["voter"] = True

@@ -74,7 +74,7 @@ def test_while_rows_are_copied_it_isnt_started() -> None:
     with handled(World()) as handle:
         handle.require_started()
         handle.starting = "copies the rows of order-1"
-        with pytest.raises(NotServing, match="this replica copies the rows of order-1"):
+        with pytest.raises(NotServing, match=handle.starting):
             handle.require_started()
 
 

@@ -37,5 +37,5 @@ def test_a_manual_clock_moves_only_when_told() -> None:
 
 def test_a_manual_clock_refuses_to_go_back() -> None:
     """No monotonic clock does."""
-    with pytest.raises(ValueError, match="can't go back by 1 ms"):
+    with pytest.raises(ValueError, match="1 ms"):
         ManualClock().advance(-1)

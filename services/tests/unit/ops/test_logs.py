@@ -85,7 +85,7 @@ def test_a_thread_that_fails_says_so(out: io.StringIO) -> None:
     thread.start()
     thread.join()
     (line,) = out.getvalue().splitlines()
-    assert 'message="a thread ended by an error" thread=peer-2' in line
+    assert "thread=peer-2" in line
     assert "ZeroDivisionError" in line
 
 

@@ -72,7 +72,7 @@ def test_alive_is_a_driver_that_steps(server: HealthServer, process: Process) ->
     process.age_ms = 10_000.0
     answer = get(server, "/healthz")
     assert answer.status_code == 503
-    assert answer.text == "last step 10000 ms ago\n"
+    assert "10000 ms" in answer.text
 
 
 def test_unready_says_why(server: HealthServer, process: Process) -> None:
@@ -237,7 +237,7 @@ def test_an_error_inside_is_an_answer_too(server: HealthServer, process: Process
 
 def test_a_taken_port_is_fatal_and_named(server: HealthServer, process: Process) -> None:
     """The line says which port."""
-    with pytest.raises(FatalError, match=f"health port 127.0.0.1:{server.port}: Address"):
+    with pytest.raises(FatalError, match=f"127.0.0.1:{server.port}.*Address"):
         HealthServer("127.0.0.1", server.port, process.health(), Metrics("order", 0))
 
 

@@ -78,13 +78,13 @@ def test_changed_byte_of_a_backup_is_found(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "reason"),
     [
-        ("", "no JSON"),
-        ("[]", "no backup"),
-        ('{"format": "other"}', "no backup"),
-        ('{"format": "emporium-backup"}', "unknown version"),
+        ("", "JSON"),
+        ("[]", "Emporium"),
+        ('{"format": "other"}', "Emporium"),
+        ('{"format": "emporium-backup"}', "version"),
         ('{"format": "emporium-backup", "version": 3, "body": {}}', "checksum"),
-        ('{"format": "emporium-backup", "version": 2}', "version 2; this program reads 3 alone"),
-        ('{"format": "emporium-backup", "version": 1}', "version 1; this program reads 3 alone"),
+        ('{"format": "emporium-backup", "version": 2}', "version 2.*3"),
+        ('{"format": "emporium-backup", "version": 1}', "version 1.*3"),
     ],
 )
 def test_other_file_is_refused(text: str, reason: str) -> None:
@@ -103,7 +103,7 @@ def test_backup_with_a_field_of_another_kind_is_refused() -> None:
 def test_a_file_that_is_no_text_is_no_backup(tmp_path: Path) -> None:
     """The error says so."""
     (tmp_path / "noise").write_bytes(b"\xff\xfe")
-    with pytest.raises(Corrupt, match="no text"):
+    with pytest.raises(Corrupt, match="UTF-8"):
         list(read_lines(tmp_path / "noise"))
 
 
@@ -177,11 +177,11 @@ def test_journal_behind_its_mark_is_reported(folder: Path) -> None:
     """The check judges as a start would."""
     incarnation = verify_journal(folder).incarnation
     (folder / HIGH_WATER_MARK).write_bytes(Slot(incarnation, 99, 1, 0).encode())
-    assert "its high-water mark at 99" in verify_journal(folder).problems[0]
+    assert "99" in verify_journal(folder).problems[0]
 
 
 def test_poison_and_absence_are_reported(folder: Path, tmp_path: Path) -> None:
     """A note and a missing journal are problems."""
     (folder / POISONED).write_text("planted")
     assert "poisoned" in verify_journal(folder).problems[0]
-    assert "no journal" in verify_journal(tmp_path / "none").problems[0]
+    assert str(tmp_path / "none") in verify_journal(tmp_path / "none").problems[0]

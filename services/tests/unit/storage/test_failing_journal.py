@@ -41,7 +41,7 @@ def test_the_write_of_that_order_fails_and_poisons_the_journal(tmp_path: Path) -
     _, opened, log = open_folder(tmp_path)
     for number in (1, 2):
         opened.journal.write(Persist(entries=[order(log, number)]))
-    with pytest.raises(JournalError, match="simulated by EMPORIUM_FAIL_STORE"):
+    with pytest.raises(JournalError, match="EMPORIUM_FAIL_STORE"):
         opened.journal.write(Persist(entries=[order(log, FAILS_AT)]))
     assert (tmp_path / FAILED_ONCE).exists()
     opened.journal.close()

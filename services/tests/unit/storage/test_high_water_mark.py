@@ -77,10 +77,10 @@ def test_flipped_byte_makes_a_slot_unreadable() -> None:
         (8, 1, "aa", ""),
         (9, 1, "aa", ""),  # killed between commit and high-water mark
         (900, 4, "aa", ""),
-        (7, 1, "aa", "at transaction 7, its high-water mark at 8"),
-        (0, 1, "aa", "its high-water mark at"),
-        (9, 0, "aa", "promise is of epoch 0"),
-        (9, 1, "bb", "another journal"),
+        (7, 1, "aa", "transaction 7"),
+        (0, 1, "aa", "transaction 0"),
+        (9, 0, "aa", "epoch 0"),
+        (9, 1, "bb", "incarnation aa"),
     ],
 )
 def test_journal_is_judged_by_the_newest_slot(

@@ -57,8 +57,8 @@ def test_every_replica_begins_with_the_rows_in_a_journal_of_its_own(
     """The old journal is set aside. The incarnations are new ones."""
     before = open_folder(folder).durable.incarnation
     done = place_restore(folder, tmp_path / "new")
-    assert "set aside as set-aside-1" in done[0]
-    assert "set aside" not in done[1]
+    assert "set-aside-1" in done[0]
+    assert "set-aside" not in done[1]
     assert placed_backup(folder, "catalog") == BACKUP
     assert restored_words(folder) == restored_words(tmp_path / "new") == ["é", "b", "c"]
     found = [open_folder(each) for each in (folder, tmp_path / "new")]
@@ -124,7 +124,7 @@ def test_a_repeated_restore_leaves_what_is_placed(folder: Path, tmp_path: Path) 
     place_restore(folder)
     before = (folder / RESTORED_ROWS).stat().st_ino
     done = place_restore(folder, tmp_path / "new")
-    assert done[0] == "old: has this backup already"
+    assert done[0].startswith("old:")
     assert place_restore(folder) == done[:1]
     assert (folder / RESTORED_ROWS).stat().st_ino == before
     assert restored_words(folder) == restored_words(tmp_path / "new") == ["é", "b", "c"]
@@ -158,7 +158,7 @@ def test_a_start_without_the_rows_is_refused(tmp_path: Path) -> None:
     data_folder = DataFolder(tmp_path)
     found = data_folder.open()
     assert found.outcome == FRESH
-    with pytest.raises(JournalError, match="has 0 of 3; restore it again"):
+    with pytest.raises(JournalError, match="0 of 3"):
         restore_bootstrap(BACKUP, found.journal.table)
     data_folder.close()
 
@@ -187,7 +187,7 @@ def test_nothing_is_restored_without_a_backup(folder: Path) -> None:
 def test_backup_of_another_role_is_refused(tmp_path: Path) -> None:
     """The order's backup doesn't go into a catalog."""
     place_restore(tmp_path)
-    with pytest.raises(JournalError, match="of role catalog, not of order"):
+    with pytest.raises(JournalError, match=r"catalog.*order"):
         placed_backup(tmp_path, "order")
 
 
@@ -213,6 +213,6 @@ def test_a_full_disk_is_an_error_and_leaves_no_half_table(
         return connection
 
     monkeypatch.setattr(restore, "connect", small)
-    with pytest.raises(JournalError, match="the rows can't be written: database or disk is full"):
+    with pytest.raises(JournalError, match="database or disk is full"):
         place_restore(tmp_path / "new")
     assert [path.name for path in (tmp_path / "new").iterdir()] == ["lock"]

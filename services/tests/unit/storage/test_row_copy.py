@@ -110,7 +110,7 @@ def test_a_source_without_the_rows_is_refused(table: Path, tmp_path: Path) -> No
         other = RowSource(table, lambda: "another group", lambda: SALES).part(ask)
         nothing = CopiedRows(GROUP, SALES, b"no database" * 999)
         for answer in (behind, gone, other, None, nothing):
-            with pytest.raises(ValueError, match=r"have 300 rows|can't be read|of the group"):
+            with pytest.raises(ValueError, match=r"300|read|group"):
                 copy.take(answer)
         assert copy.ask() == ask
 
@@ -122,6 +122,6 @@ def test_an_index_without_all_keys_is_no_copy(table: Path, tmp_path: Path) -> No
         connection.commit()
     with (
         contextlib.closing(RowCopy(tmp_path / "copy", keys_of_rows, GROUP, SALES)) as copy,
-        pytest.raises(ValueError, match="299 keys for 300 rows"),
+        pytest.raises(ValueError, match=r"299\D+300"),
     ):
         copy_all(copy, RowSource(table, lambda: GROUP, lambda: SALES))

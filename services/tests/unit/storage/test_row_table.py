@@ -77,5 +77,5 @@ def test_the_check_of_all_rows_finds_one_that_is_whole_and_doesnt_follow() -> No
     """Its checksum says nothing about the one before."""
     with contextlib.closing(table()) as connection:
         put_rows(connection, [], [Row(70, "key 70", "row 7")])
-        with pytest.raises(Corrupt, match="row 7 doesn't follow row 69"):
+        with pytest.raises(Corrupt, match=r"\b7\D+69"):
             check_rows(connection, len(ROWS), lambda _: None, follows)
