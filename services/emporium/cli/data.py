@@ -30,7 +30,6 @@ from emporium.cli.options import Commands, add_data, folder_of, store_in
 from emporium.contracts.edition import Edition
 from emporium.contracts.roles import GROUPS
 from emporium.editions import EditionError, find_edition
-from emporium.lab.report import html_report
 from emporium.lab.report.results import Report, ScenarioResult
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import StoreFolder
@@ -162,7 +161,7 @@ def verify_store(arguments: argparse.Namespace, console: Console) -> int:
     show_findings(console, findings)
     if arguments.html:
         result = ScenarioResult(0, "verify", f"The store in {folder.root}.", findings)
-        page = html_report.page(Report("Emporium verify", [result]).to_plain())
+        page = Report("Emporium verify", [result]).to_html()
         Path(arguments.html).write_text(page, encoding="utf-8")
     wrong = sum(not found.passed for found in findings)
     console.line()

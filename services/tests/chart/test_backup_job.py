@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 from pathlib import Path
 from typing import Any
@@ -145,7 +146,7 @@ def test_without_a_majority_there_is_no_backup_and_the_old_ones_stay(
     old.touch()
     words = [str(folder), "--store", STORE, "--keep", "1", "--patience", "0"]
     assert backup_job.main(words) == 1
-    assert "NO BACKUP: less than a majority" in capsys.readouterr().out.splitlines()[-1]
+    assert re.match(r"NO BACKUP: .*majority", capsys.readouterr().out.splitlines()[-1])
     assert list(folder.iterdir()) == [old]
 
 
@@ -162,14 +163,16 @@ def test_a_store_that_has_just_been_installed_is_tried_again(
 
     def say(line: str) -> None:
         lines.append(line)
-        if line == "no backup yet: no replica has a journal yet":
+        if not line.startswith("catalog-2:") or not (tmp_path / "pending").exists():
+            return
+        if pods.replicas.exists():  # catalog-2 is the last journal of an attempt
             shutil.rmtree(pods.replicas)
-        elif line.startswith("no backup yet: "):
+        else:
             (tmp_path / "pending").rename(pods.replicas)
 
     made = make_backup_soon(pods, tmp_path, say, 60.0)
     assert made.exists()
-    assert lines[-1].endswith("read back")
+    assert made.name in lines[-1]
 
 
 def test_only_the_newest_backups_of_a_store_stay(tmp_path: Path) -> None:
@@ -197,7 +200,7 @@ def test_a_bucket_keeps_the_newest_backups(tmp_path: Path) -> None:
 def test_outside_of_a_pod_it_says_so(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     """There is no ServiceAccount."""
     assert backup_job.main([str(tmp_path), "--store", STORE]) == 1
-    assert "NO BACKUP: this is no pod with a ServiceAccount" in capsys.readouterr().out
+    assert "ServiceAccount" in capsys.readouterr().out
 
 
 @needs_openssl

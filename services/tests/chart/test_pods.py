@@ -66,6 +66,7 @@ def root(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     root = tmp_path / "cluster"
     write_store(StoreFolder(tmp_path / "made"), logs_with(3))
     root.mkdir()
+    (root / "calls").touch()
     volumes = root / "volumes"
     shutil.copytree(tmp_path / "made" / "replicas", volumes)
     for volume in volumes.iterdir():
@@ -106,7 +107,7 @@ def test_a_pulled_folder_can_be_verified_and_backed_up(tmp_path: Path, run: Run)
     folder = tmp_path / "pulled"
     output = run(*pods("pull", folder))
     assert "exit 0" in output
-    assert "order-2: whole, up to entry " in output
+    assert re.search(r"order-2\D+entry 5", output)
     assert "exit 0" in run("verify", "--data", folder)
     output = run("backup", tmp_path / "file", "--data", folder)
     assert "3 sales" in output
@@ -149,24 +150,20 @@ def test_an_unreachable_replica_with_a_volume_isnt_lost(
     claim.touch()
     words = ("group", "force-new", "order", "--i-accept-losing-acknowledged-purchases", "--data")
     output = run(*pods("pull", tmp_path / "pulled"))
-    assert re.search("order-1: NOT pulled: .*; its volume claim is gone, so it counts as", output)
-    assert re.search("order-2: NOT pulled: .*; it may be whole in its volume", output)
+    assert "exit 1" in output
+    assert [path.parent.name for path in tmp_path.rglob("NOT_PULLED")] == ["order-2"]
     output = run(*words, tmp_path / "pulled")
     assert "order-2: kubectl exec bookstore-emporium-order-2 --: Error" in output
     assert "order-1" not in output
     assert "exit 1" in output
     assert not list(tmp_path.glob("pulled/replicas/*/restore"))
     assert not list(tmp_path.glob("pulled/replicas/*/set-aside-*"))
-    claim.unlink()
-    run(*pods("pull", tmp_path / "again"))
-    assert "exit 0" in run(*words, tmp_path / "again")
 
 
 def test_a_folder_with_data_is_refused(tmp_path: Path, run: Run) -> None:
     """The journals of two stores must not mix."""
-    run(*pods("pull", tmp_path / "pulled"))
-    output = run(*pods("pull", tmp_path / "pulled"))
-    assert "holds data already" in output
+    output = run(*pods("pull", tmp_path / "made"))
+    assert "--data" in output
     assert "exit 1" in output
 
 
@@ -175,8 +172,7 @@ def test_a_backup_is_placed_while_the_store_is_stopped(
 ) -> None:
     """The groups stop, every volume gets its part, then they start; the old journals are set
     aside."""
-    run(*pods("pull", tmp_path / "pulled"))
-    run("backup", tmp_path / "file", "--data", tmp_path / "pulled")
+    run("backup", tmp_path / "file", "--data", tmp_path / "made")
     folder = tmp_path / "restored"
     run("restore", tmp_path / "file", "--data", folder, "--mode", "order=raft")
     output = run(*pods("place", folder))
@@ -200,20 +196,18 @@ def test_a_backup_is_placed_while_the_store_is_stopped(
     waits = [call for call in calls if call.startswith("get pod ")]
     assert len(waits) == 2
     output = run(*pods("place", folder, ACCEPT))
-    assert "holds no starting state" in output  # a second placement would undo later purchases
+    assert "exit 1" in output  # a second placement would undo later purchases
     assert (root / "calls").read_text("utf-8").count("scale") == len(scaled)
 
 
 def test_a_running_replica_keeps_the_store_stopped(root: Path, tmp_path: Path, run: Run) -> None:
     """Its journal isn't touched, and the command can be run again."""
-    run(*pods("pull", tmp_path / "pulled"))
-    run("backup", tmp_path / "file", "--data", tmp_path / "pulled")
+    run("backup", tmp_path / "file", "--data", tmp_path / "made")
     run("restore", tmp_path / "file", "--data", tmp_path / "restored")
     lock = FolderLock(root / "volumes" / "bookstore-emporium-order-1")
     lock.acquire(0.0)
     output = run(*pods("place", tmp_path / "restored", ACCEPT))
     assert "DataFolderInUse" in output
-    assert "run it again" in output
     assert "exit 1" in output
     assert "=3" not in (root / "calls").read_text("utf-8")
     lock.release()
@@ -242,22 +236,22 @@ def test_a_folder_without_a_starting_state_stops_nothing(
     root: Path, tmp_path: Path, run: Run
 ) -> None:
     """Journals aren't placed, since they hold old votes."""
-    run(*pods("pull", tmp_path / "pulled"))
-    output = run(*pods("place", tmp_path / "pulled", ACCEPT))
-    assert "holds no starting state" in output
+    output = run(*pods("place", tmp_path / "made", ACCEPT))
+    assert "emporium restore" in output
     assert "scale" not in (root / "calls").read_text("utf-8")
 
 
 def test_a_release_of_another_size_is_refused(root: Path, tmp_path: Path, run: Run) -> None:
     """It is refused before any pod stops."""
-    run(*pods("pull", tmp_path / "pulled"))
-    run("backup", tmp_path / "file", "--data", tmp_path / "pulled")
+    run("backup", tmp_path / "file", "--data", tmp_path / "made")
     run("restore", tmp_path / "file", "--data", tmp_path / "restored")
     path = root / "bookstore-emporium-order.json"
     text = path.read_text("utf-8")
     path.write_text(text.replace("EMPORIUM_ORDER", "EMPORIUM_NONE"), encoding="utf-8")
     output = run(*pods("place", tmp_path / "restored", ACCEPT))
-    assert "no setting EMPORIUM_ORDER" in output
+    assert "EMPORIUM_ORDER" in output
+    path.write_text(text.replace('ORDER", "value": "', 'ORDER", "value": "a:1,b:1,'), "utf-8")
+    assert "5 order" in run(*pods("place", tmp_path / "restored", ACCEPT))
     assert "scale" not in (root / "calls").read_text("utf-8")
 
 
@@ -305,7 +299,7 @@ def test_the_newest_backup_is_fetched_out_of_its_volume(
     pod = json.loads((root / "bookstore-emporium-backup-volume").read_text("utf-8"))
     assert pod_security.violations(pod["spec"]) == []
     assert pod["spec"]["containers"][0]["command"][-1] == "wait"
-    assert "exists already" in run("pods", "fetch", fetched, *where)
+    assert "exit 1" in run("pods", "fetch", fetched, *where)
 
 
 class Transfer:

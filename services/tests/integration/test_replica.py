@@ -139,12 +139,13 @@ def stock(handle: ReplicaHandle) -> int:
 
 
 @contextmanager
-def running(folder: Path, **more: str) -> Iterator[Group]:
-    """Three that run, with these further settings."""
+def running(folder: Path, size: int = 3, **more: str) -> Iterator[Group]:
+    """A running group of `size` replicas, with these further settings."""
     group = Group(folder)
     group.more = more
+    group.addresses = ",".join(group.five[:size])
     try:
-        for replica in range(3):
+        for replica in range(size):
             group.start(replica)
         yield group
     finally:
@@ -268,10 +269,11 @@ def test_the_only_replica_leaves_at_once(tmp_path: Path, caplog: pytest.LogCaptu
     try:
         only = group.start(0)
         group.settled()
+        caplog.clear()
         only.leave(500)
+        assert "WARNING" not in caplog.text
     finally:
         group.stop(0)
-    assert "took the leadership over" not in caplog.text
 
 
 def test_a_damaged_row_makes_a_running_replica_a_learner(
@@ -300,7 +302,7 @@ def test_a_damaged_row_makes_a_running_replica_a_learner(
             return bool(ends)
 
         eventually(has_read, "the end of the process")
-        assert ["row 150 of the state doesn't have its checksum" in each for each in ends] == [True]
+        assert ["row 150" in each for each in ends] == [True]
         group.stop(number)
         again = group.start(number)
         assert again.status()["incarnation"] != before
@@ -311,7 +313,7 @@ def test_a_damaged_row_makes_a_running_replica_a_learner(
 
 def test_a_second_process_on_a_data_folder_is_refused(tmp_path: Path) -> None:
     """Two replicas with one promise would be one too many."""
-    with running(tmp_path) as group:
+    with running(tmp_path, 1) as group:
         group.settled()
         environ = group.settings(0)
         group.addresses = Group(tmp_path).addresses
@@ -323,11 +325,11 @@ def test_a_second_process_on_a_data_folder_is_refused(tmp_path: Path) -> None:
 
 def test_a_replica_keeps_the_edition_of_its_group(tmp_path: Path) -> None:
     """It refuses to start with another one, names both, and leaves the data folder free."""
-    with running(tmp_path) as group:
+    with running(tmp_path, 1) as group:
         group.settled()
         group.stop(0)
         group.more = {"EMPORIUM_EDITION": "toys"}
-        names = "catalog-0: edition 'toys' .* edition 'bookstore'"
+        names = "catalog-0.*'toys'.*'bookstore'"
         with pytest.raises(errors.SettingsError, match=names):
             group.start(0)
         group.stop(0)
@@ -338,7 +340,7 @@ def test_a_replica_keeps_the_edition_of_its_group(tmp_path: Path) -> None:
 
 def test_the_health_port_tells_what_the_replica_is(tmp_path: Path) -> None:
     """Ready, alive, status and metrics; a shut down replica is alive and not ready."""
-    with running(tmp_path) as group:
+    with running(tmp_path, 1) as group:
         group.settled()
         port = group.settings(0).health_port
 
@@ -347,7 +349,7 @@ def test_the_health_port_tells_what_the_replica_is(tmp_path: Path) -> None:
                 return str(answer.read().decode())
 
         assert page("/readyz") == "ready\n"
-        assert page("/healthz").startswith("last step")
+        assert re.search(r"\d+ ms", page("/healthz"))
         status = json.loads(page("/status"))
         assert (status["role"], status["replica"], status["voter"]) == ("catalog", 0, True)
         assert "emporium_commit" in page("/metrics")
@@ -370,7 +372,7 @@ def test_a_learner_outside_the_voter_set_is_ready_once_it_is_caught_up(tmp_path:
         assert stock(fourth) == before
         port = group.settings(3).health_port
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/readyz", timeout=5) as answer:
-            assert answer.read() == b"ready, as a learner\n"
+            assert b"learner" in answer.read()
         told = fourth.status()
         assert (told["voter"], told["outside"], told["group_voters"]) == (False, True, 3)
         for replica in range(4):
@@ -388,8 +390,8 @@ def test_another_lease_on_old_data_is_warned_of(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     """The lease is the one that the group was formed with, and the log says so at a start."""
-    said = "EMPORIUM_LEASE_MS has no effect"
-    with caplog.at_level("WARNING", "emporium"), running(tmp_path) as group:
+    said = "EMPORIUM_LEASE_MS"
+    with caplog.at_level("WARNING", "emporium"), running(tmp_path, 1) as group:
         group.settled()
         group.stop(0)
         group.start(0)

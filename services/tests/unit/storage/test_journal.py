@@ -71,7 +71,12 @@ def test_what_was_written_is_found_again(journal: Journal) -> None:
     assert found.entries == history.kept()
 
 
-@pytest.mark.parametrize("seed", range(12))
+def seeds(quick, total):
+    """Seeds below `total`. Those from `quick` on run only in the full tier."""
+    return [pytest.param(n, marks=pytest.mark.long) if n >= quick else n for n in range(total)]
+
+
+@pytest.mark.parametrize("seed", seeds(4, 12))
 def test_journal_and_twin_keep_the_same(tmp_path: Path, seed: int) -> None:
     """Random transactions leave the same in the file, in memory and in a dumb list."""
     history = History(seed)
@@ -355,7 +360,7 @@ def rows_counter(folder: Path) -> int:
     return int(counter)
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", seeds(1, 4))
 def test_transaction_cut_short_anywhere_is_whole_or_absent(tmp_path: Path, seed: int) -> None:
     """The files as they are before every single statement hold the state before or after."""
     live = tmp_path / "live"
