@@ -4,6 +4,7 @@ the faults between replicas, and the graceful shutdown."""
 from __future__ import annotations
 
 import json
+import re
 import shutil
 import threading
 import urllib.request

@@ -250,6 +250,7 @@ def test_silent_connections_keep_no_probe_out(
     monkeypatch.setattr(
         server, "_permits", ConnectionPermits(descriptors.shares().health, 600_000.0)
     )
+    server.socket.listen(128)  # an overflowing backlog would delay connect() by a second
     with contextlib.ExitStack() as stack:
         for _ in range(100):
             connection = socket.create_connection(("127.0.0.1", server.port), 10)

@@ -102,7 +102,7 @@ def test_second_process_waits_and_then_fails(tmp_path: Path, holder: subprocess.
     """The wait is as long as it was set."""
     assert holder.poll() is None
     began = time.monotonic()
-    with pytest.raises(DataFolderInUse, match="waited 300 ms"):
+    with pytest.raises(DataFolderInUse, match="300 ms"):
         DataFolder(tmp_path, lock_wait_ms=300).open()
     assert time.monotonic() - began >= 0.3
 

@@ -283,13 +283,14 @@ def zero(start: int, length: int) -> Callable[[bytes], bytes]:
 
 
 @pytest.mark.parametrize("name", [JOURNAL, WAL])
+@pytest.mark.parametrize("samples", [30, pytest.param(120, marks=pytest.mark.long)])
 def test_flipped_byte_is_never_a_silent_loss(
-    tmp_path: Path, crashed: tuple[Path, Durable], name: str
+    tmp_path: Path, crashed: tuple[Path, Durable], name: str, samples: int
 ) -> None:
-    """One changed byte, at 150 places of the database or its log."""
+    """One changed byte, in the header and at `samples` other offsets of the database or its log."""
     left, expected = crashed
     size = (left / name).stat().st_size
-    places = [*range(0, 100, 3), *range(100, size, size // 120)]
+    places = [*range(0, 100, 3), *range(100, size, size // samples)]
     edits = [flip(place, 1 << place % 8) for place in places]
     outcomes = damage(tmp_path, left, expected, name, edits)
     assert AMNESIAC in outcomes
