@@ -89,7 +89,8 @@ const REJECTIONS = { 404: "not-found", 409: "out-of-stock", 422: "conflict" };
 export function rejectsKey({ problem }, key, item) {
   if (!problem?.definite || problem.type !== PROBLEM + REJECTIONS[problem.status]) return false;
   if (problem.request_id !== undefined) return problem.request_id === key;
-  // Older frontends and restocks name no key. An unknown path is also `not-found`.
+  // Only frontends of earlier releases omit the key, so these are their fixed texts. They respond
+  // during a rolling upgrade. An unknown path is also `not-found`.
   if (problem.status === 404) return problem.detail === `there is no item ${item}`;
   return (/^item (\S+): /.exec(problem.detail)?.[1] ?? item) === item;
 }

@@ -1,13 +1,13 @@
 // The audit: for each item, first stock + restocked − bought + sold back = stock; and the replicas' digests.
 
 import { having } from "./api.js";
-import { clockTime, count, itemRows, make, set, write } from "./dom.js";
+import { clockTime, count, itemRows, make, report, set } from "./dom.js";
 import { model } from "./model.js";
 import { operate } from "./operator.js";
 import { addView } from "./panel.js";
 
 const AUDIT_MS = 30000;
-const COLUMNS = ["Item", "First", "Added", "Bought", "Sold", "Stock", "Right"];
+const COLUMNS = ["Item", "Initial", "Added", "Bought", "Sold", "Stock", "Valid"];
 
 function rowsOf({ item, first, restocked, bought, sold, stock, good }) {
   const cells = [first, restocked, bought, sold, stock].map((number) => make("td", {}, count(number)));
@@ -15,20 +15,20 @@ function rowsOf({ item, first, restocked, bought, sold, stock, good }) {
   return itemRows(item, (id) => [make("th", { scope: "row" }, id), ...cells]);
 }
 
-/** What the digests of a group's replicas say. `equal` is null for one that was compared with none. */
+/** A group's result as [state, text]. `equal` is null for a replica that was not compared. */
 function comparison(role, own) {
   const equal = own.filter((each) => each.equal);
-  if (own.length === 1) return `One ${role} replica: there is nothing to compare`;
-  if (own.some((each) => each.equal === false)) return `✕ The ${role} replicas differ`;
-  if (!equal.length) return `The ${role} replicas weren't compared`;
-  if (equal.length === own.length) return `✓ The ${role} replicas are equal`;
-  return `${equal.length} of ${own.length} ${role} replicas are equal`;
+  if (own.length === 1) return ["single", `Only one ${role} replica; nothing to compare`];
+  if (own.some((each) => each.equal === false)) return ["diverged", `✕ The ${role} replicas have diverged`];
+  if (!equal.length) return ["unknown", `The ${role} replicas could not be compared`];
+  if (equal.length === own.length) return ["equal", `✓ All ${role} replicas match`];
+  return ["partial", `${equal.length} of ${own.length} ${role} replicas match`];
 }
 
 function digestLine({ role, id, index, digest, equal }) {
-  if (digest === null) return make("li", {}, `${role}-${id} gave no answer`);
-  const alone = equal === null ? ", compared with none" : "";
-  const text = `${role}-${id} at entry ${count(index)}${alone} `;
+  if (digest === null) return make("li", { "data-state": "silent" }, `${role}-${id} did not respond`);
+  const alone = equal === null ? " (not compared)" : "";
+  const text = `${role}-${id} at index ${count(index)}${alone} `;
   return make("li", {}, text, make("code", {}, digest.slice(0, 12)));
 }
 
@@ -36,27 +36,27 @@ function digests(replicas) {
   const roles = [...new Set(replicas.map(({ role }) => role))];
   return roles.map((role) => {
     const own = replicas.filter((each) => each.role === role);
-    const text = comparison(role, own);
-    const head = make("h3", { class: text.startsWith("✕") ? "bad" : "" }, text);
+    const [state, text] = comparison(role, own);
+    const head = make("h3", { class: state === "diverged" ? "bad" : "", "data-state": state }, text);
     return make("div", {}, head, make("ul", {}, ...own.map(digestLine)));
   });
 }
 
 const VERDICTS = {
-  true: ["good", "✓ Everything adds up"],
-  false: ["bad", "✕ It doesn't add up"],
-  null: ["", "Nothing contradicts, but not everything could be compared"],
+  true: ["good", "✓ Audit passed"],
+  false: ["bad", "✕ Audit failed"],
+  null: ["inconclusive", "Audit incomplete; no inconsistency found"],
 };
 
 export function startAudit() {
-  const verdict = make("p", { class: "verdict", role: "status" }, "Not verified yet");
+  const verdict = make("p", { class: "verdict", role: "status" }, "No audit has run yet");
   const rows = make("tbody");
   const copies = make("div", { class: "digests" });
   let busy = false;
   const verify = async () => {
     if (busy) return;
     busy = true;
-    write(verdict, "Reading every order and every replica …");
+    report(verdict, "running", "Auditing all orders and replicas…");
     set(verdict, "class", "verdict");
     rows.replaceChildren(); // if this one fails, the last one's would look like its result
     copies.replaceChildren();
@@ -66,16 +66,16 @@ export function startAudit() {
       rows.replaceChildren(...audit.items.flatMap(rowsOf));
       copies.replaceChildren(...digests(audit.replicas));
       const [kind, text] = VERDICTS[audit.good];
-      write(verdict, `${text}, at ${clockTime(Date.now(), true)}`);
+      report(verdict, kind, `${text} at ${clockTime(Date.now(), true)}`);
       set(verdict, "class", `verdict ${kind}`);
     } catch (error) {
       const cause = error.problem?.status >= 500 ? error.problem.detail : error.message;
-      write(verdict, `Can't verify now: ${cause}`);
+      report(verdict, "error", `Could not run the audit: ${cause}`);
     }
     busy = false;
   };
-  const button = make("button", { type: "button", click: verify }, "Verify now");
-  const text = "First stock + added − bought + sold back must be the stock, at every replica.";
+  const button = make("button", { type: "button", click: verify }, "Run audit");
+  const text = "On every replica, stock must equal initial + added − bought + sold back.";
   const heads = COLUMNS.map((name) => make("th", { scope: "col" }, name));
   const table = make("table", {}, make("thead", {}, make("tr", {}, ...heads)), rows);
   const head = make("div", { class: "fields" }, verdict, button);

@@ -27,14 +27,14 @@ export const isHere = (process) => process.healthy && !faultOf(process, "paused"
 
 /** What a process does: a word, and the kind of its drawing. */
 function stateOf(process) {
-  if (faultOf(process, "dead")) return ["dead", "dead"];
+  if (faultOf(process, "dead")) return ["down", "dead"];
   if (faultOf(process, "paused")) return ["paused", "paused"];
-  if (process.healthy === false && faultOf(process, "cut")) return ["cut off", "learner"];
-  if (process.healthy === false) return ["silent", "dead"];
+  if (process.healthy === false && faultOf(process, "cut")) return ["isolated", "learner"];
+  if (process.healthy === false) return ["offline", "dead"];
   if (process.self) return ["you are here", "here"];
   if (!isReplica(process) || process.epoch === undefined) return ["", "plain"];
-  if (process.transferring) return ["hands over", "leader"];
-  if (process.shutting_down) return ["shuts down", "learner"];
+  if (process.transferring) return ["handoff", "leader"];
+  if (process.shutting_down) return ["stopping", "learner"];
   if (process.leading) return [leaderWord(process.role), "leader"];
   if (!process.voter) return ["learner", "learner"];
   if (!process.caught_up) return ["catching up", "learner"];
@@ -58,19 +58,19 @@ const isOthers = ({ kind, from }) =>
 function troubleOf(process) {
   const own = (process.faults || []).filter((fault) => !isOthers(fault));
   const cuts = own.filter(({ kind }) => kind === "cut");
-  if (cuts.length > 1) return `cut from ${cuts.length}`;
-  if (cuts.length) return `cut from ${cuts[0].from || "all"}`;
+  if (cuts.length > 1) return `no link to ${cuts.length} peers`;
+  if (cuts.length) return `no link to ${cuts[0].from || "any peer"}`;
   const delay = own.find(({ kind }) => kind === "delay");
   if (!delay) return "";
-  return delay.from ? `${delay.ms} ms to ${delay.from}` : `${delay.ms} ms late`;
+  return delay.from ? `${delay.ms} ms to ${delay.from}` : `${delay.ms} ms delay`;
 }
 
 /** What stands under the name where there is nothing wrong. */
 function factOf(process) {
   if (process.role === "frontend") return plural(process.viewers ?? 0, "viewer");
-  if (process.role === "cache") return "item copies";
+  if (process.role === "cache") return "cached items";
   if (process.role === "client") return process.text;
-  return process.commit_index === undefined ? "" : `entry ${count(process.commit_index)}`;
+  return process.commit_index === undefined ? "" : `index ${count(process.commit_index)}`;
 }
 
 export function makeBox(name) {
@@ -178,6 +178,6 @@ export function showBox(box, process, place, scale) {
   if (process.role === "client") return;
   const epoch = process.epoch ? `, epoch ${process.epoch}` : "";
   const lag = process.lag ? `, ${plural(process.lag, "entry", "entries")} behind` : "";
-  const label = `${nameOf(process)}: ${word || "works"}${epoch}${lag}${trouble && `, ${trouble}`}`;
+  const label = `${nameOf(process)}: ${word || "running"}${epoch}${lag}${trouble && `, ${trouble}`}`;
   set(box.root, "aria-label", label);
 }

@@ -2,7 +2,7 @@
 
 import { having } from "./api.js";
 import { confirmOrders } from "./confirm.js";
-import { announce, byId, choices, count, make, set, write } from "./dom.js";
+import { announce, byId, choices, count, make, report, set, write } from "./dom.js";
 import { leaderWord, model, nameOf, on } from "./model.js";
 import { asOperator, operate } from "./operator.js";
 
@@ -10,7 +10,7 @@ const DELAYS = [50, 200, 1000];
 const LOADS = [0, 4, 16];
 const DONE = {
   kill: "killed", start: "started", pause: "paused", resume: "resumed",
-  cut: "cut off", heal: "healed", delay: "delayed", lead: "leads",
+  cut: "partitioned", heal: "healed", delay: "delayed", lead: "promoted",
 };
 
 let chosen = null; // {name, node} of the box whose panel is open
@@ -65,16 +65,16 @@ function actions(replica) {
     const others = model.cluster.replicas.filter(
       ({ role, id }) => role === replica.role && id !== replica.id,
     );
-    const from = make("select", { "aria-label": "Cut from", class: "quiet" });
-    from.append(make("option", { value: "" }, "everybody"));
+    const from = make("select", { name: "cut", "aria-label": "Isolate from", class: "quiet" });
+    from.append(make("option", { value: "" }, "all peers"));
     from.append(...others.map((each) => make("option", { value: nameOf(each) }, nameOf(each))));
-    const late = make("select", { "aria-label": "Delay", class: "quiet" });
+    const late = make("select", { name: "delay", "aria-label": "Network delay", class: "quiet" });
     late.append(...DELAYS.map((ms) => make("option", { value: ms }, `${ms} ms`)));
-    const cut = button("cut", "Cut from", () => (from.value ? { from: from.value } : {}));
+    const cut = button("cut", "Isolate from", () => (from.value ? { from: from.value } : {}));
     const delay = button("delay", "Delay by", () => ({ ms: Number(late.value) }));
-    rows.push([cut, cut && from], [delay, delay && late], [button("heal", "Heal cuts and delays")]);
+    rows.push([cut, cut && from], [delay, delay && late], [button("heal", "Clear network faults")]);
     if (allowed.length && !replica.leading) {
-      rows.push([make("button", lead, `Make it the ${leaderWord(replica.role)}`)]);
+      rows.push([make("button", lead, `Promote to ${leaderWord(replica.role)}`)]);
     }
   }
   return rows.filter((row) => row.some(Boolean)).map((row) => {
@@ -92,10 +92,10 @@ function command(replica) {
   const copy = async () => {
     try {
       await navigator.clipboard.writeText(line); // only with HTTPS or on this machine
-      write(parts.said, "Copied.");
+      report(parts.said, "copied", "Copied.");
     } catch (error) {
       getSelection().selectAllChildren(code);
-      write(parts.said, "Press Ctrl+C to copy the marked line.");
+      report(parts.said, "selected", "Press Ctrl+C to copy the selected command.");
     }
   };
   const button = make("button", { type: "button", class: "quiet", click: copy }, "Copy");
@@ -107,7 +107,7 @@ function facts(replica) {
   const rows = [
     ["Address", address],
     ["Epoch", epoch],
-    ["Committed", commit === undefined ? null : `entry ${count(commit)}`],
+    ["Commit index", commit === undefined ? null : count(commit)],
     ["Heartbeat", typeof heartbeat === "number" ? `${Math.round(heartbeat)} ms ago` : null],
   ].filter(([, value]) => value !== null && value !== undefined);
   return rows.flatMap(([name, value]) => [make("dt", {}, name), make("dd", {}, String(value))]);
@@ -138,7 +138,7 @@ function open({ name, node }) {
   parts.said = make("p", { class: "said", role: "status" });
   parts.facts = make("dl", {}, ...facts(replica));
   const buttons = actions(replica);
-  const none = make("p", { class: "soft" }, "This store's processes can't be broken from here.");
+  const none = make("p", { class: "soft" }, "Fault injection is not available for this process.");
   const shut = make("button", { type: "button", class: "quiet shut", click: () => close() }, "Close");
   const title = make("h3", { id: "break-title" }, name);
   const lines = command(replica);
@@ -160,10 +160,10 @@ function startLoad() {
   const said = make("p", { class: "said", role: "status" });
   const choose = async (clients) => {
     const starts = clients > 0 && !model.cluster?.load?.clients;
-    if (starts && !(await confirmOrders(`Start ${clients} customers?`))) return;
+    if (starts && !(await confirmOrders(`Start ${clients} simulated customers?`))) return;
     await asOperator(box, said, async () => {
       await operate("v1/cluster/load", having("clients"), { method: "POST", body: { clients } });
-      announce(`${clients} customers`);
+      announce(`${clients} simulated customers`);
     });
   };
   const press = choices(box.querySelector(".choices"), LOADS.map((each) => [each, each]), choose);
@@ -178,7 +178,7 @@ export function startBreaking() {
   byId("stage").append(panel);
   on("choose", open);
   on("cluster", ({ controls }) => {
-    write(byId("hint"), controls ? "Choose a process to break it" : "Choose a process");
+    write(byId("hint"), controls ? "Select a process to inject a fault" : "Select a process for details");
     const replica = chosen && find(chosen.name);
     if (replica) parts.facts.replaceChildren(...facts(replica));
   });

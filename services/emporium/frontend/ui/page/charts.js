@@ -65,7 +65,7 @@ function chart(picture, lines) {
 function caption(picture, title, figures) {
   const keys = figures.map(([name, text]) => make("span", { class: `key ${name}` }, text));
   picture.parentElement.querySelector("figcaption").replaceChildren(make("b", {}, title), ...keys);
-  const label = `${title}, the last 60 seconds; now ${figures.map(([, text]) => text).join(", ")}`;
+  const label = `${title} in the last 60 seconds; currently ${figures.map(([, text]) => text).join(", ")}`;
   set(picture, "aria-label", label);
 }
 
@@ -74,12 +74,12 @@ export function showCharts() {
   const ms = (value) => (value === null || value === undefined ? "–" : duration(value));
   const sales = byId("chart-sales");
   const latency = byId("chart-latency");
-  const figures = [["purchases", `${second?.purchases ?? 0}`]];
-  if (second?.refused) figures.push(["refused", `${second.refused} refused`]);
-  caption(sales, "Purchases a second", figures);
+  const figures = [["purchases", `${second?.purchases ?? 0} purchases/s`]];
+  if (second?.refused) figures.push(["refused", `${second.refused} rejected`]);
+  caption(sales, "Throughput", figures);
   caption(latency, "Latency", [
-    ["p50", `half in ${ms(second?.p50_ms)}`],
-    ["p99", `99 % in ${ms(second?.p99_ms)}`],
+    ["p50", `p50 ${ms(second?.p50_ms)}`],
+    ["p99", `p99 ${ms(second?.p99_ms)}`],
   ]);
   chart(sales, [{ name: "purchases", of: (each) => each.purchases, filled: true }]);
   chart(latency, [

@@ -29,6 +29,12 @@ export function write(node, text) {
   if (node.textContent !== wanted) node.textContent = wanted;
 }
 
+/** Sets a status message, and its meaning as `data-state`, which does not depend on the wording. */
+export function report(node, state, text) {
+  set(node, "data-state", state);
+  write(node, text);
+}
+
 /** Gives `parent` these children. Those that stay aren't moved, or they would lose the focus. */
 export function arrange(parent, nodes) {
   const wanted = new Set(nodes);
@@ -55,6 +61,7 @@ export function choices(parent, options, choose) {
   for (const [value, text] of options) {
     const click = () => choose(value);
     const button = make("button", { type: "button", "aria-pressed": "false", click }, text);
+    set(button, "value", value);
     buttons.set(value, button);
     parent.append(button);
   }

@@ -74,7 +74,7 @@ function tiersOf(cluster) {
   const frontends = (cluster.frontends || []).map((each) => ({ ...each, role: "frontend" }));
   const clients = cluster.load?.clients || 0;
   const customer = { role: "client", id: -1, healthy: true, title: clients ? `You + ${clients}` : "You" };
-  customer.text = clients ? "buy, read" : "by hand";
+  customer.text = clients ? "simulated" : "browser";
   const groups = [of("order"), of("catalog")].filter((group) => group.length);
   return { customer, frontends, groups, caches: of("cache") };
 }
@@ -108,7 +108,7 @@ function showMap() {
     });
   });
   const { step } = scaleOf(parts.groups[0] || [], rate);
-  write(byId("scale"), step > 1 ? `${count(step)} log entries a cell` : "newest log entries");
+  write(byId("scale"), step > 1 ? `${count(step)} entries per cell` : "latest entries");
   const heads = places.tiers.flatMap((tier, number) => showTitle(tier, tiers[number].members));
   for (const name of boxes.keys()) if (!places.boxes.has(name)) boxes.delete(name);
   arrange(over, heads);

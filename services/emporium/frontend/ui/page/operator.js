@@ -2,7 +2,7 @@
 // stays in this tab, or without one under `--faults`.
 
 import { call, storageName } from "./api.js";
-import { make, write } from "./dom.js";
+import { make, report } from "./dom.js";
 import { emit, model } from "./model.js";
 
 const NAME = storageName("token");
@@ -32,7 +32,8 @@ export async function operate(path, expected, options = {}) {
     return await call(path, expected, { ...options, token: sent });
   } catch (error) {
     if (error.problem?.status === 401) {
-      error.message = sent ? "This isn't the operator's token." : "Only the operator can do that.";
+      error.message = sent ? "The operator token is not valid." : "This requires the operator token.";
+      error.state = sent ? "token-invalid" : "token-required";
       if (sent && sent === token) setToken(""); // not one that was given meanwhile
     }
     throw error;
@@ -41,13 +42,14 @@ export async function operate(path, expected, options = {}) {
 
 /** Does what an operator may do. Without the token it is asked for in `place`, and done then. */
 export async function asOperator(place, said, act) {
-  write(said, "…");
+  report(said, "pending", "…");
   try {
     await act();
-    write(said, "");
+    report(said, null, "");
   } catch (error) {
     const { status, detail } = error.problem || {};
-    write(said, status === 401 ? error.message : detail || `Not confirmed: ${error.message}.`);
+    const text = status === 401 ? error.message : detail || `Not confirmed: ${error.message}.`;
+    report(said, error.state || "error", text);
     if (status !== 401 || place.querySelector("form.token")) return;
     const form = tokenForm(() => {
       form.remove();
@@ -67,7 +69,7 @@ export function tokenForm(done) {
     setToken(field.value);
     done();
   };
-  const where = "Operator's token (emporium up prints its file)";
-  const button = make("button", { type: "submit" }, "Use it");
+  const where = "Operator token (“emporium up” prints the path of the token file)";
+  const button = make("button", { type: "submit" }, "Submit");
   return make("form", { class: "token", submit }, make("label", { for: id }, where), field, button);
 }

@@ -10,13 +10,13 @@ export const titleOf = ({ title, quantity }) => (quantity > 1 ? `${quantity} × 
 
 export function outcomeOf(purchase) {
   const { state, number, reason, side, tries, why, blocked, ms } = purchase;
-  if (state === "order") return `Order ${number}${ms > 0 ? `, after ${duration(ms)}` : ""}`;
+  if (state === "order") return `Order ${number} placed${ms > 0 ? ` in ${duration(ms)}` : ""}`;
   if (state === "refused") return `Not ${PAST[side]}: ${reason}`;
   if (!repeats(purchase)) {
-    return `Not confirmed: ${blocked || why || "checking"}. Retry or forget it under Mine.`;
+    return `Not confirmed: ${blocked || why || "checking"}. You can retry it under “My orders”.`;
   }
-  if (!tries) return side === "sell" ? "Selling …" : "Buying …";
-  return `Still open after ${plural(tries, "try", "tries")}: ${why}. Retrying …`;
+  if (!tries) return side === "sell" ? "Selling…" : "Buying…";
+  return `Still pending after ${plural(tries, "attempt")}: ${why}. Retrying…`;
 }
 
 /** Shows an outcome in `node`. The start time tells a resumed purchase from a new one. */
@@ -24,6 +24,8 @@ export function showOutcome(node, purchase) {
   const started = purchase.resumed ? ` (started at ${clockTime(purchase.at)})` : "";
   write(node, outcomeOf(purchase) + started);
   set(node, "class", `outcome ${purchase.state}`);
+  set(node, "data-order", purchase.number);
+  set(node, "data-attempts", purchase.tries);
   return node;
 }
 

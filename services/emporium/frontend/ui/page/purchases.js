@@ -91,8 +91,14 @@ function timingsOf(answer) {
   return Object.fromEntries(pairs.map(([tier, ms]) => [tier, Number(ms)]));
 }
 
-/** "item 3: out of stock" and "out_of_stock" as people read them. */
-const plain = (reason) => (reason || "").replace(/^item \S+: /, "").replaceAll("_", " ");
+/** A reason code such as "out_of_stock" as text. */
+const plain = (reason) => (reason || "").replaceAll("_", " ");
+
+/** The reason for a final rejection. The problem's detail would repeat the item. */
+function reasonOf({ problem, message }, side) {
+  const stock = side === "sell" ? "stock limit reached" : "out of stock";
+  return { 404: "unknown item", 409: stock }[problem.status] ?? message;
+}
 
 /** Sends one attempt and returns the outcome. Throws RequestError if the outcome is unknown. */
 async function send({ key, item, quantity, side, at }) {
@@ -105,7 +111,7 @@ async function send({ key, item, quantity, side, at }) {
     if (response.status === 201) emit("path", { timings: timingsOf(response) });
     return { state: "order", number: data.number, price: data.price, ms: Date.now() - at };
   } catch (error) {
-    if (rejectsKey(error, key, item)) return { state: "refused", reason: plain(error.message) };
+    if (rejectsKey(error, key, item)) return { state: "refused", reason: reasonOf(error, side) };
     // The key stays open, because an earlier attempt may have bought.
     if (PERMANENT.includes(error.problem?.status)) return { blocked: error.message };
     throw error;
@@ -118,7 +124,7 @@ async function lookUp({ key }) {
   const { number } = found;
   if (found.state === "recorded" && Number.isInteger(number)) return { state: "order", number };
   if (found.state === "refused") return { state: "refused", reason: plain(found.reason) };
-  return { why: "the store doesn't know it" };
+  return { why: "the store has no record of this purchase" };
 }
 
 /** Asks until the outcome is known. */

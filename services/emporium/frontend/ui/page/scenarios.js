@@ -17,9 +17,10 @@ function showStep(step, names) {
   const name = make("b", {}, `${names.get(step.scenario) || "Scenario"} · ${place}`);
   const found = step.verdict || step.detail;
   const detail = found ? ` ${found}` : "";
-  const seed = step.verdict ? `; seed ${step.seed}.` : "";
+  const seed = step.verdict ? ` (seed ${step.seed})` : "";
   caption.replaceChildren(name, make("span", {}, `${step.caption}${detail}${seed}`));
   set(caption, "class", step.state);
+  set(caption, "data-seed", step.verdict ? step.seed : null);
   caption.hidden = false;
   announce(`${step.caption}${detail}`);
   clearTimeout(clearing);
@@ -33,15 +34,15 @@ export function startScenarios() {
   const said = make("p", { class: "said", role: "status" });
   const place = make("div", {}, said); // the token's form comes here, too
   const play = async (number) => {
-    if (!(await confirmOrders(`Play scenario ${number}?`))) return;
+    if (!(await confirmOrders(`Run scenario ${number}?`))) return;
     const start = () => operate(`v1/scenarios/${number}`, having("number"), { method: "POST" });
     await asOperator(place, said, start);
   };
   const row = ({ number, name: id, teaches, playable }) => {
     const name = id[0].toUpperCase() + id.slice(1).replaceAll("-", " ");
     names.set(number, name);
-    const button = make("button", { type: "button", class: "quiet", click: () => play(number) }, "Play");
-    set(button, "aria-label", `Play ${number}: ${name}`);
+    const button = make("button", { type: "button", class: "quiet", click: () => play(number) }, "Run");
+    set(button, "aria-label", `Run scenario ${number}: ${name}`);
     const title = make("h3", {}, `${number}. ${name}`);
     return make("li", {}, title, make("p", { class: "soft" }, teaches), ...(playable ? [button] : []));
   };
@@ -52,7 +53,7 @@ export function startScenarios() {
       list.replaceChildren(...found.map(row));
       write(said, "");
     } catch (error) {
-      write(said, `The scenarios can't be read now: ${error.message}.`);
+      write(said, `Could not load the scenarios: ${error.message}.`);
     }
   };
   addView("scenarios", "Scenarios", make("div", {}, place, list), load);

@@ -1,7 +1,7 @@
 // The shop: items that change in place, and a purchase whose answer is beside its button.
 
 import { call, having, rejectsKey } from "./api.js";
-import { arrange, byId, count, make, money, pause, plural, set, write } from "./dom.js";
+import { arrange, byId, count, make, money, pause, plural, report, set, write } from "./dom.js";
 import { model, on } from "./model.js";
 import { isOperator, operate, tokenForm } from "./operator.js";
 import { resumedNotices, showOutcome } from "./outcomes.js";
@@ -20,11 +20,11 @@ let pages = 1; // so many are shown
 let reading = false;
 let outdated = false; // something changed during the current read
 
-const find = make("input", { type: "search", id: "find", placeholder: "Title, topic, number" });
+const find = make("input", { type: "search", id: "find", placeholder: "Title, topic or ID" });
 const pieces = make("input", { type: "number", id: "pieces", min: 1, max: 1000, value: 1 });
 const list = make("ul", { class: "items" });
-const more = make("button", { type: "button", class: "quiet", hidden: "" }, "More items");
-const trouble = make("p", { class: "said", role: "status" }, "Loading items …");
+const more = make("button", { type: "button", id: "more", class: "quiet", hidden: "" }, "Load more");
+const trouble = make("p", { class: "said", role: "status" }, "Loading items…");
 const nothing = make("p", { class: "said", id: "nothing", role: "status" });
 const operator = make("div", { class: "operator" });
 
@@ -49,9 +49,9 @@ function takeOnce(buttons) {
 }
 
 /** Replaces the finished purchases at a card with a note, which may be empty. */
-function showNote(card, text) {
+function showNote(card, text, state = null) {
   for (const each of purchasesOf(card)) if (!needsAttention(each)) lines.delete(each.key);
-  write(card.note, text);
+  report(card.note, state, text);
   showOutcomes(card);
 }
 
@@ -73,15 +73,15 @@ function ask(card, side) {
     if (another) place(card, side);
     else acknowledge(earlier.key);
   };
-  const decline = open ? "Wait for it" : "No, thanks";
+  const decline = open ? "Keep waiting" : "Cancel";
   const wait = make("button", { type: "button", click: () => done(false) }, decline);
   const another = make(
     "button",
-    { type: "button", class: "quiet", click: () => done(true) },
+    { type: "button", name: "another", class: "quiet", click: () => done(true) },
     side === "sell" ? "Sell another" : "Buy another",
   );
   const text = open
-    ? `Wait for this one, or ${side} another?`
+    ? `Your previous order for this item is still pending. Do you want to ${side} another?`
     : `You already have order ${earlier.number} for this item. Do you want to ${side} another?`;
   card.askedAbout = earlier;
   card.question.replaceChildren(make("p", { role: "alert" }, text), wait, another);
@@ -91,29 +91,29 @@ function ask(card, side) {
 
 /** Until the outcome is known a further click repeats the same change. */
 async function restock(card) {
-  showNote(card, "Restocking …");
+  showNote(card, "Restocking…", "pending");
   card.key ||= newKey();
   const { key, item: { item } } = card;
   const isOwn = (data, { headers }) => data.item === item && headers.get("Idempotency-Key") === key;
-  const settle = (text) => {
+  const settle = (text, state) => {
     if (card.key === key) card.key = null;
-    showNote(card, text);
+    showNote(card, text, state);
   };
   try {
     const options = { method: "PATCH", body: { restock: RESTOCK }, key };
     showItem(card, await operate(`v1/items/${encodeURIComponent(item)}`, isOwn, options));
-    settle(`${RESTOCK} more`);
+    settle(`Added ${RESTOCK} units`, "restocked");
   } catch (error) {
-    if (rejectsKey(error, key, item)) settle(`Not restocked: ${error.message}`);
-    else if (error.problem?.status === 401) showNote(card, error.message);
-    else showNote(card, `Restock not confirmed: ${error.message}. It is safe to click again.`);
+    if (rejectsKey(error, key, item)) settle(`Restock rejected: ${error.message}`, "rejected");
+    else if (error.problem?.status === 401) showNote(card, error.message, error.state);
+    else showNote(card, `Restock not confirmed: ${error.message}. It is safe to retry.`, "unconfirmed");
   }
 }
 
 function makeCard(item) {
   const card = { item, root: make("li", { "data-item": item.item }) };
   const button = (name, click, kind) => {
-    const attributes = { type: "button", class: kind, click: () => click(card) };
+    const attributes = { type: "button", name, class: kind, click: () => click(card) };
     card[name] = make("button", attributes);
   };
   button("buy", () => card.soldOut || ask(card, "buy"));
@@ -152,6 +152,7 @@ function showItem(card, item = card.item) {
   const id = item.title !== item.item && `#${item.item}`;
   write(card.about, [topic, id].filter(Boolean).join(" · "));
   write(card.stock, left);
+  set(card.root, "data-stock", item.stock);
   write(card.price, money(item.price, model.cluster?.currency));
   write(card.buy, `Buy${many}`);
   write(card.sell, `Sell${many}`);
@@ -179,7 +180,7 @@ function showItems() {
 
 function nothingFound() {
   if (!items.length) return "This store has no items.";
-  const text = `Nothing found for “${find.value.trim()}”`;
+  const text = `No results for “${find.value.trim()}”`;
   if (more.hidden) return `${text}.`;
   return `${text} in the first ${plural(items.length, "item")}. Load more items to search further.`;
 }
@@ -200,7 +201,7 @@ async function readItems() {
     showItems();
     write(trouble, "");
   } catch (error) {
-    write(trouble, `The items can't be read now: ${error.message}.`);
+    write(trouble, `Could not load the items: ${error.message}.`);
   }
 }
 
@@ -248,7 +249,7 @@ function showOperator() {
   const open = isOperator();
   if (operator.dataset.open === String(open)) return;
   operator.dataset.open = String(open);
-  const text = "Restock, as the shop's operator";
+  const text = "Sign in as operator to restock";
   const form = make("details", {}, make("summary", {}, text), tokenForm(() => {}));
   operator.replaceChildren(...(open ? [] : [form]));
   showItems();
@@ -258,7 +259,7 @@ export async function startShop() {
   const fields = make(
     "div",
     { class: "fields" },
-    ...[make("label", { for: "find" }, "Find"), find, make("label", { for: "pieces" }, "Pieces"), pieces],
+    ...[make("label", { for: "find" }, "Search"), find, make("label", { for: "pieces" }, "Qty"), pieces],
   );
   const notices = resumedNotices(() => view.focus());
   const view = make("div", { class: "shop" }, notices, fields, trouble, nothing, list, more, operator);

@@ -21,7 +21,7 @@ function showLeader(role) {
   const figure = byId(`leader-${role}`);
   const leader = model.cluster.leaders?.[role];
   const value = figure.querySelector("dd");
-  const text = leader ? `${role}-${leader.id}` : "nobody leads";
+  const text = leader ? `${role}-${leader.id}` : "none";
   if (value.dataset.shown === `${text} ${leader?.epoch}`) return;
   value.dataset.shown = `${text} ${leader?.epoch}`;
   value.textContent = "";
@@ -39,10 +39,10 @@ function showPromises({ checks }) {
   if (!checks) return;
   const { lost, double, oversold, replicas_equal: equal, at } = checks;
   const late = at && storeNow() - at > UNCHECKED_MS;
-  const checked = late ? `Not checked since ${clockTime(at)}` : "Checked all the time";
-  const title = at ? checked : "Promises";
-  const counts = `lost ${lost} · double ${double} · oversold ${oversold}`;
-  show("promises", at ? counts : "not checked yet", equal === false ? "Replicas differ" : title);
+  const checked = late ? `Last checked at ${clockTime(at)}` : "Live consistency checks";
+  const title = at ? checked : "Consistency checks";
+  const counts = `${lost} lost · ${double} duplicate · ${oversold} oversold`;
+  show("promises", at ? counts : "not checked yet", equal === false ? "Replicas have diverged" : title);
   figure.classList.toggle("bad", lost > 0 || double > 0 || oversold > 0 || equal === false);
   figure.classList.toggle("unsure", !at || late);
 }
@@ -55,13 +55,13 @@ function showSales() {
   byId("sales").classList.toggle("stopped", stopped);
   if (stopped) {
     const ms = Math.max(0, storeNow() - sales.stopped_since);
-    show("sales", `${(ms / 1000).toFixed(1)} s`, "Nobody can buy");
+    show("sales", `${(ms / 1000).toFixed(1)} s`, "Write downtime");
   } else {
     const rate = sales.purchases_per_second;
     const text = rate > 0 && rate < 10 ? rate.toFixed(1).replace(".0", "") : count(Math.round(rate));
     const gap = model.gaps.at(-1);
     const fresh = gap && storeNow() - gap.to < FRESH_MS;
-    show("sales", text, fresh ? `Back after ${duration(gap.to - gap.from)}` : "Purchases a second");
+    show("sales", text, fresh ? `Last outage ${duration(gap.to - gap.from)}` : "Purchases/s");
     byId("sales").classList.toggle("back", Boolean(fresh));
   }
 }
@@ -86,15 +86,15 @@ export function showLink() {
   const { state, news, next } = model.link;
   const lost = state === "lost";
   const seconds = ((performance.now() - news) / 1000).toFixed(1);
-  const texts = { connecting: "Connecting", live: `Live from ${frontend()}`, lost: "No answer" };
-  write(byId("link"), texts[state] || `Asking ${frontend()}`);
+  const texts = { connecting: "Connecting", live: `Live from ${frontend()}`, lost: "Disconnected" };
+  write(byId("link"), texts[state] || `Polling ${frontend()}`);
   set(byId("link"), "data-state", state);
   document.body.classList.toggle("old", lost);
   byId("old").hidden = !lost;
   if (!lost) return;
-  const then = next === null ? "The page goes on asking." : `Trying frontend-${next} …`;
-  const age = model.cluster ? " All that you see is that old." : "";
-  write(byId("old"), `${frontend()} hasn't answered for ${seconds} s.${age} ${then}`);
+  const then = next === null ? "Reconnecting…" : `Trying frontend-${next}…`;
+  const age = model.cluster ? " The data shown is stale." : "";
+  write(byId("old"), `${frontend()} has not responded for ${seconds} s.${age} ${then}`);
 }
 
 const THEMES = ["auto", "light", "dark"];
@@ -127,10 +127,10 @@ export function startStrip() {
   startTheme();
   on("cluster", showStrip);
   on("link", ({ state }) => {
-    if (state === "lost") announce(`${frontend()} doesn't answer.`);
+    if (state === "lost") announce(`${frontend()} is not responding.`);
     showLink();
   });
-  on("gap", ({ from, to }) => announce(`Purchases work again, after ${duration(to - from)}.`));
+  on("gap", ({ from, to }) => announce(`Purchases resumed after ${duration(to - from)} of downtime.`));
   setInterval(() => {
     showLink();
     if (model.link.state !== "lost") showSales();

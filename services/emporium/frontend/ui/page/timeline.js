@@ -12,13 +12,13 @@ const LABEL = 74;
 const TOP = 18;
 const MARKS = {
   kill: ["✕", "killed"], start: ["▸", "started"], pause: ["‖", "paused"], resume: ["▸", "resumed"],
-  cut: ["/", "cut off"], heal: ["○", "healed"], delay: ["~", "delayed"], upgrade: ["↑", "upgraded"],
-  chosen: ["⇄", "was chosen to lead"],
+  cut: ["/", "partitioned"], heal: ["○", "healed"], delay: ["~", "delayed"], upgrade: ["↑", "upgraded"],
+  chosen: ["⇄", "was selected for switchover"],
 };
 const WORDS = {
-  silent: "is silent", healthy: "answers", voter: "votes", learner: "is a learner",
-  caught_up: "has caught up", behind: "is behind", transferring: "hands over",
-  shutting_down: "shuts down", nominated: "is nominated",
+  silent: "is not responding", healthy: "is healthy", voter: "is a voter", learner: "is a learner",
+  caught_up: "has caught up", behind: "is lagging", transferring: "is transferring leadership",
+  shutting_down: "is shutting down", nominated: "was nominated",
 };
 let chosenSpan = null;
 
@@ -152,7 +152,7 @@ function showList() {
   const shown = model.changes.filter(({ number, at }) => number > 0 && at >= model.from);
   const rows = shown.slice(-200).reverse().map((change) => {
     const time = make("time", {}, clockTime(change.at, true));
-    return make("li", {}, time, ` ${textOf(change)}`);
+    return make("li", { "data-event": change.what, "data-epoch": change.epoch }, time, ` ${textOf(change)}`);
   });
   arrange(byId("events").querySelector("ol"), rows);
 }
@@ -182,11 +182,12 @@ export function showTimeline() {
   picture.replaceChildren(...drawAxis(view, TOP + body), ...nodes, ...stops, ...marks);
   const longest = Math.max(0, ...gaps.map(({ from, to }) => to - from));
   const stopped = gaps.length
-    ? `${plural(gaps.length, "stop")} of sales, the longest ${duration(longest)}`
-    : "sales never stopped";
+    ? `${plural(gaps.length, "write outage")}, longest ${duration(longest)}`
+    : "No write downtime";
   const text = model.whole ? stopped : "";
   write(byId("longest"), text);
-  const label = `Lanes of ${lanes.length} processes over ${duration(span)}${text && `: ${text}`}.`;
+  set(byId("longest"), "data-outages", model.whole ? gaps.length : null);
+  const label = `Timeline of ${lanes.length} processes over ${duration(span)}${text && `: ${text}`}.`;
   set(picture, "aria-label", label);
   press(chosenSpan);
   showList();
@@ -233,7 +234,7 @@ export function startTimeline() {
     chosenSpan = minutes;
     showTimeline();
   });
-  const save = [["picture", "Save picture"], ["JSON", "JSON"]];
+  const save = [["picture", "Save SVG"], ["JSON", "Save JSON"]];
   choices(byId("save"), save, (kind) => (kind === "JSON" ? saveHistory() : savePicture()));
   for (const button of byId("save").children) button.removeAttribute("aria-pressed");
   byId("events").addEventListener("toggle", showTimeline);
