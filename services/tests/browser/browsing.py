@@ -4,6 +4,7 @@ installed, so its objects are `Any` here."""
 from __future__ import annotations
 
 import contextlib
+import re
 import shutil
 from collections.abc import Iterator
 from importlib import resources
@@ -16,8 +17,27 @@ PATIENCE_MS = 20_000
 SCREEN = {"width": 1280, "height": 800}
 PHONE = {"width": 390, "height": 844}
 PROJECTOR = {"width": 1920, "height": 1080}
-BUY = '.items button[aria-label^="Buy"]'
+BUY = '.items button[name="buy"]'
+SAID = ".items .said"
+LIVE = '#link[data-state="live"]'
+RETRYING = '.outcome.open:not([data-attempts="0"])'
 CONFIRM = "dialog button:not(.quiet)"
+DISABLED_FEATURES = (
+    # Each context would start a renderer for its invisible address bar.
+    "WebUIOmniboxPopup",
+    "WebUIOmniboxAimPopup",
+    # The flag replaces Playwright's own list. These entries of it matter here.
+    "AimEnabled",
+    "AvoidCorsURLLoaderRestartOnRedirect",
+    "AvoidUnnecessaryBeforeUnloadCheckSync",
+    "DestroyProfileOnBrowserClose",
+    "HttpsFirstBalancedModeAutoEnable",
+    "HttpsUpgrades",
+    "NetworkTimeServiceQuerying",
+    "OptimizationHints",
+    "PaintHolding",
+    "PreconnectToSearch",
+)
 
 
 class Browser:
@@ -27,6 +47,7 @@ class Browser:
         """Start it; `driver` is Playwright."""
         arguments = ["--no-sandbox", "--disable-background-networking", "--no-proxy-server"]
         arguments.append("--host-resolver-rules=MAP *.example 127.0.0.1")
+        arguments += ["--disable-gpu", f"--disable-features={','.join(DISABLED_FEATURES)}"]
         self.chromium = driver.chromium.launch(executable_path=CHROMIUM, args=arguments)
 
     @contextlib.contextmanager
@@ -61,12 +82,35 @@ def says(page: Any, selector: str, words: str, timeout_ms: int | None = None) ->
         "([selector, words]) => [...document.querySelectorAll(selector)]"
         ".some(node => !node.closest('[hidden]') && node.textContent.includes(words))"
     )
-    page.wait_for_function(script, arg=[selector, words], timeout=timeout_ms)
+    page.wait_for_function(script, arg=[selector, words], timeout=timeout_ms, polling=25)
+
+
+def reaches(page: Any, selector: str, state: str) -> None:
+    """Wait until a visible status message has this `data-state`."""
+    page.wait_for_selector(f'{selector}[data-state="{state}"]')
+
+
+def ordered(page: Any, number: int | None = None, within: str = SAID) -> None:
+    """Wait until the UI confirms the order with this number, or any order."""
+    wanted = f'[data-order="{number}"]' if number else ""
+    says(page, f"{within} .outcome.order{wanted}", str(number or ""))
+
+
+def checks_pass(page: Any) -> None:
+    """Wait until a recent check shows no lost, duplicate or oversold order."""
+    zeros = re.compile(r"^\D*(0\D*){3}$")
+    page.locator("#promises:not(.unsure, .bad) dd", has_text=zeros).wait_for()
+
+
+def disconnected_for(page: Any, seconds: float) -> None:
+    """Wait until the UI reports that its frontend has not responded for this long."""
+    shown = r"s => document.querySelector('#old').textContent.match(/\d+\.\d/)?.[0] >= s"
+    page.wait_for_function(shown, arg=seconds, polling=100)
 
 
 def start_customers(page: Any) -> None:
     """Start four simulated customers."""
-    page.locator("#load").get_by_text("4", exact=True).click()
+    page.locator('#load [value="4"]').click()
     page.locator(CONFIRM).click()
 
 

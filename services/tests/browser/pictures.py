@@ -12,7 +12,12 @@ from typing import Any
 
 from PIL import Image
 
-from tests.browser.browsing import BUY, Browser, says, start_customers
+from tests.browser.browsing import (
+    BUY,
+    Browser,
+    ordered,
+    start_customers,
+)
 from tests.browser.running_store import RunningStore, running_store
 from tests.support.waiting import eventually
 
@@ -117,13 +122,13 @@ def main() -> None:
         with browser.visit(store.address, device_scale_factor=SCALE) as page:
             start_customers(page)
             page.locator(BUY).first.click()
-            says(page, ".items .said", "Order")
+            ordered(page)
             seconds = "document.querySelector('#lanes .on') ? performance.now() / 1000 : 0"
             eventually(lambda: page.evaluate(seconds) > WARM_UP_S, "history", WARM_UP_S * 3)
             film_a_kill(page, store)
         with browser.visit(store.address) as page:
             page.locator(BUY).nth(1).click()
-            says(page, ".items .said", "Order")
+            ordered(page)
             show_views(page)
 
 

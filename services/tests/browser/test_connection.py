@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
-import re
 from typing import Any
 
-from tests.browser.browsing import BUY, Browser, says
+from tests.browser.browsing import (
+    BUY,
+    LIVE,
+    RETRYING,
+    SAID,
+    Browser,
+    disconnected_for,
+    reaches,
+    says,
+)
 from tests.support.fake_ui import FakeFrontend, serve
 from tests.support.waiting import eventually, never
-
-SAID = ".items .said"
 
 
 def test_the_page_moves_to_another_frontend_with_its_open_purchase(
@@ -24,13 +30,13 @@ def test_the_page_moves_to_another_frontend_with_its_open_purchase(
         with browser.visit(first) as page:
             fake.unknown = 10_000
             page.locator(BUY).first.click()
-            says(page, SAID, "Still open after")
+            page.wait_for_selector(f"{SAID} {RETRYING}")
             fake.dead = True
             page.wait_for_url(second)
-            says(page, "#link", "Live from frontend-1")
-            eventually(lambda: len(other.orders) == 1, "the order")
+            says(page, LIVE, "frontend-1")
+            eventually(lambda: len(other.store.sales) == 1, "the order")
     key = next(key for _, path, key in fake.requests if path == "/v1/orders")
-    assert other.orders[0]["request_id"] == key
+    assert other.store.sales[0].request_id == key
 
 
 def test_the_page_stays_at_a_forwarded_port(browser: Browser, fake: FakeFrontend) -> None:
@@ -41,7 +47,7 @@ def test_the_page_stays_at_a_forwarded_port(browser: Browser, fake: FakeFrontend
         fake.frontends.append(FakeFrontend.frontend(1, f"10.0.0.8:{port}"))
         with browser.visit(first) as page:
             fake.dead = True
-            says(page, "#old", "hasn't answered for 4.")  # it moves after 3.5 s
+            disconnected_for(page, 4)  # it moves after 3.5 s
             never(lambda: page.evaluate("location.href") != first, "another store", for_s=1.0)
 
 
@@ -59,9 +65,9 @@ def test_a_frontend_that_comes_back_while_the_page_moves_may_die_again(
             fake.dead = True
             eventually(lambda: page.evaluate("1") and held, "a question to the other one")
             fake.dead = False
-            says(page, "#link", "Live")
+            page.wait_for_selector(LIVE)
             held[0].continue_()
-            says(page, "#link", "Live")
+            page.wait_for_selector(LIVE)
             assert page.url == first
             fake.dead = True
             page.wait_for_url(second)
@@ -82,7 +88,7 @@ def test_a_refused_history_is_asked_for_again(browser: Browser, address: str) ->
         page.wait_for_selector("#lanes .alive", state="attached")
         assert page.locator("#longest").text_content() == ""
         says(page, "#lanes .stop", "472 ms")
-        says(page, "#longest", "1 stop of sales")
+        page.wait_for_selector('#longest[data-outages="1"]')
 
 
 def test_what_comes_while_the_history_is_on_its_way_is_kept(
@@ -109,13 +115,13 @@ def test_a_viewer_that_comes_back_is_told_what_it_missed(
     with browser.visit(address) as page:
         page.locator("#events summary").click()
         fake.lead("catalog", 0)
-        says(page, "#events li", "catalog-0 is the primary, epoch 5")
+        says(page, '#events [data-event="leader"][data-epoch="5"]', "catalog-0")
         fake.dead = True
-        says(page, "#link", "No answer")
+        reaches(page, "#link", "lost")
         fake.lead("catalog", 2)
         fake.dead = False
-        says(page, "#events li", "catalog-2 is the primary, epoch 6")
-        says(page, "#link", "Live")
+        says(page, '#events [data-event="leader"][data-epoch="6"]', "catalog-2")
+        page.wait_for_selector(LIVE)
 
 
 def test_the_page_reconnects_over_a_slow_link(
@@ -128,9 +134,9 @@ def test_the_page_reconnects_over_a_slow_link(
         session.send("Network.enable")
         session.send("Network.emulateNetworkConditions", link)
         fake.dead = True
-        page.locator("#old", has_text=re.compile(r"for ([5-9]|\d\d)\.")).wait_for()
+        disconnected_for(page, 5)
         fake.dead = False
-        says(page, "#link", "Live")
+        page.wait_for_selector(LIVE)
 
 
 def test_the_page_stays_at_a_live_frontend_whose_stream_stalls(

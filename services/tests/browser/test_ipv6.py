@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.browser.browsing import BUY, Browser, says
+from tests.browser.browsing import BUY, Browser, ordered
 from tests.browser.running_store import SMALL, RunningStore
 
 
@@ -21,10 +21,10 @@ def test_the_ui_buys_and_changes_frontend_over_ipv6(browser: Browser, tmp_path: 
     store = RunningStore(tmp_path, counts=SMALL, host="[::1]")
     with contextlib.closing(store), browser.visit(store.address) as page:
         page.locator(BUY).first.click()
-        says(page, ".items .said", "Order 1")
+        ordered(page, 1)
         page.wait_for_selector('.box:not(.dead)[data-name="frontend-1"]')
         store.run("kill", "frontend-0")
         page.wait_for_url(store.addresses[1])
         page.locator(BUY).last.click()
-        says(page, ".items .said", "Order 2")
+        ordered(page, 2)
         assert page.locator("#view-mine li").count() == store.orders() == 2

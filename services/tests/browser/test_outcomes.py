@@ -7,7 +7,7 @@ import re
 from typing import Any
 
 from tests.browser import browsing
-from tests.browser.browsing import BUY, Browser, says
+from tests.browser.browsing import BUY, RETRYING, Browser, ordered, reaches, says
 from tests.support.fake_ui import FakeFrontend, problem, serve
 from tests.support.scripted_cluster import now_ms
 from tests.support.waiting import eventually
@@ -23,8 +23,8 @@ FOREIGN: list[dict[str, Any]] = [
     {"status": 201, "json": {"number": 77, **OTHER_KEY}},
     {"status": 302, "headers": {"Location": "/v1/cluster"}},
     {"status": 422, "json": {"type": "about:blank", "status": 422}},
-    {"status": 404, "json": problem("not-found", "no such path") | {"status": 404}},
-    {"status": 409, "json": problem("out-of-stock", "out of stock") | {"status": 409} | OTHER_KEY},
+    {"status": 404, "json": problem(404, "not-found", "no such path")},
+    {"status": 409, "json": problem(409, "out-of-stock", "out of stock") | OTHER_KEY},
 ]
 
 
@@ -46,8 +46,8 @@ def test_no_foreign_response_settles_a_purchase(
         for number, response in enumerate(FOREIGN, 1):
             replace_responses(page, "orders", response, 1)
             page.locator(BUY).first.press("Enter")
-            says(page, CARD, f"Order {number}")
-    assert len(fake.orders) == len(FOREIGN)
+            ordered(page, number, CARD)
+    assert len(fake.store.sales) == len(FOREIGN)
 
 
 def test_no_foreign_response_settles_a_restock(
@@ -55,30 +55,30 @@ def test_no_foreign_response_settles_a_restock(
 ) -> None:
     """Every further click retries the same key."""
     with browser.visit(address) as page:
-        button = page.locator('[aria-label^="Restock"]').first
+        button = page.locator('[name="restock"]').first
         for response in FOREIGN:
             replace_responses(page, "items/1", response, 1)
             button.click()
-            says(page, CARD, "not confirmed")
+            reaches(page, f"{CARD} p", "unconfirmed")
         button.click()
-        says(page, CARD, "10 more")
-    assert fake.stock["1"] == 998 + 10
+        reaches(page, f"{CARD} p", "restocked")
+    assert fake.store.stock["1"] == 998 + 10
 
 
 def test_a_request_that_the_store_forbids_is_retried_only_by_hand(
     browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """The card keeps showing the cause, and the retry uses the same key."""
-    forbidden = problem("forbidden", "this Host is not allowed") | {"status": 403}
+    forbidden = problem(403, "forbidden", "this Host is not allowed")
     with browser.visit(address) as page:
         page.route("**/v1/orders", lambda route: route.fulfill(status=403, json=forbidden), times=1)
         page.locator(BUY).first.click()
         eventually(lambda: page.evaluate("1") and len(fake.requests) > 1, "two lookups")
         says(page, CARD, forbidden["detail"])
-        assert fake.orders == []
+        assert fake.store.sales == []
         page.locator("#tab-mine").click()
-        page.get_by_role("button", name="Buy it now").click()
-        says(page, "#view-mine", "Order 1")
+        page.locator('[name="retry"]').click()
+        page.wait_for_selector("#view-mine .state.order")
     assert len({key for *_, key in fake.requests}) == 1
 
 
@@ -102,19 +102,19 @@ def test_a_resumed_purchase_is_shown_until_it_is_acknowledged(
     with browser.visit(address) as page:
         page.locator(BUY).first.click()
         page.reload()
-        says(page, CARD, "Still open")
+        page.wait_for_selector(f"{CARD} {RETRYING}")
         fake.unknown = 0
-        says(page, CARD, "Order 1")
+        ordered(page, 1, CARD)
         page.reload()
-        says(page, CARD, "Order 1")
+        ordered(page, 1, CARD)
         page.locator(BUY).first.click()
-        says(page, ".question", "order 1")
+        says(page, ".question", "1")
         browsing.picture(page, "resumed")
         assert browsing.violations(page, "#panel") == []
         page.keyboard.press("Escape")
-        assert (len(fake.orders), page.locator(".resumed li").count()) == (1, 0)
+        assert (len(fake.store.sales), page.locator(".resumed li").count()) == (1, 0)
         page.keyboard.press("Enter")
-        says(page, CARD, "Order 2")
+        ordered(page, 2, CARD)
 
 
 def test_a_resumed_purchase_is_shown_without_its_card(
@@ -124,10 +124,10 @@ def test_a_resumed_purchase_is_shown_without_its_card(
     fake.unknown = 10_000
     with browser.visit(address) as page:
         page.locator(BUY).last.click()
-        fake.longest_page = 2
+        fake.store.longest_page = 2
         page.reload()
         fake.unknown = 0
-        says(page, ".resumed", "Order 1")
+        ordered(page, 1, ".resumed")
         page.locator(".resumed button").click()
         assert page.locator("#tab-mine .badge").is_hidden()
 
@@ -140,29 +140,29 @@ def test_all_purchases_move_to_another_frontend(browser: Browser, fake: FakeFron
         fake.frontends.append(FakeFrontend.frontend(1, other.frontends[0]["address"]))
         with browser.visit(f"{first}#moved={json.dumps({'open': [linked]})}") as page:
             page.locator(BUY).nth(1).click()
-            says(page, ".items .said", "Order 1")
+            ordered(page, 1)
             fake.dead = True
             page.locator(BUY).first.click()
             page.wait_for_url(second)
-            says(page, CARD, "Order 1")
+            ordered(page, 1, CARD)
             page.locator(BUY).first.click()
-            says(page, ".question", "order 1")
+            says(page, ".question", "1")
             assert page.locator("#view-mine .state.order").count() == 2
-    assert [order["item"] for order in other.orders] == ["1"]
+    assert [order.item for order in other.store.sales] == ["1"]
 
 
 def test_a_new_purchase_replaces_an_old_rejection(
     browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Before its first response arrives."""
-    fake.stock["1"] = 1
+    fake.store.set_item("1", stock=1)
     with browser.visit(address) as page:
         page.locator("#pieces").fill("2")
         page.locator(BUY).first.press("Enter")
-        says(page, CARD, "Not bought")
+        page.wait_for_selector(f"{CARD} .refused")
         page.route("**/v1/orders", lambda _: None)
         page.locator(BUY).first.press("Enter")
-        assert page.locator(CARD).text_content() == "Buying …"
+        assert page.locator(f"{CARD} > *").get_attribute("class") == "outcome open"
 
 
 def test_the_elapsed_time_covers_all_attempts(
@@ -172,10 +172,10 @@ def test_the_elapsed_time_covers_all_attempts(
     fake.unknown = 10_000
     with browser.visit(address) as page:
         page.locator(BUY).first.click()
-        says(page, CARD, "Still open")
+        page.wait_for_selector(f"{CARD} {RETRYING}")
         page.evaluate("() => { const now = Date.now; Date.now = () => now() + 180000; }")
         fake.unknown = 0
-        says(page, CARD, "after 3 min")
+        says(page, CARD, "3 min")
 
 
 def test_requests_wait_as_long_as_the_store_may_take(
@@ -190,8 +190,8 @@ def test_requests_wait_as_long_as_the_store_may_take(
         page.locator(BUY).first.click()
         eventually(lambda: page.evaluate("1") and len(held) == 2, "a purchase and a read")
         page.clock.fast_forward(60_000)
-        fake.stock["2"] = 12
+        fake.store.set_item("2", stock=12)
         for route in held[:2]:
             route.continue_()
-        says(page, CARD, "Order 1")
-        says(page, ".items", "12 left")
+        ordered(page, 1, CARD)
+        says(page, '[data-item="2"] .stock', "12")

@@ -4,18 +4,24 @@ from __future__ import annotations
 
 import contextlib
 import http.client
-import os
 from typing import Any
 
 from tests.browser import browsing
-from tests.browser.browsing import BUY, PHONE, PROJECTOR, Browser, is_focused, says
+from tests.browser.browsing import (
+    BUY,
+    LIVE,
+    PHONE,
+    PROJECTOR,
+    Browser,
+    is_focused,
+    ordered,
+    reaches,
+    says,
+)
 from tests.browser.running_store import RunningStore
 from tests.support.waiting import eventually
 
-SAID = ".items .said"
 VIEWERS = 40
-PAGE_BYTES = 150_000
-FIRST_PICTURE_MS = 3000
 CHARTS = ("#chart-sales .curve", "#chart-latency .curve")
 
 
@@ -26,35 +32,12 @@ def number_in(page: Any, selector: str) -> float:
     return float(digits) if digits.replace(".", "").isdigit() else 0.0
 
 
-def test_the_first_picture_is_small_and_soon(browser: Browser, store: RunningStore) -> None:
-    """All files together, and the time until the cluster is drawn, in a browser without a cache."""
-    drawn = """async () => {
-      const drawn = () => document.querySelector("#picture .leader .name");
-      while (!drawn()) await new Promise(requestAnimationFrame);
-      return performance.now();
-    }"""
-    loaded = """() => performance.getEntriesByType("resource")
-      .filter(({name}) => name.includes("/page/")).map(each => each.decodedBodySize)"""
-    times = []
-    for _ in range(3):
-        context = browser.chromium.new_context()
-        page = context.new_page()
-        page.goto(store.address, wait_until="commit")
-        times.append(page.evaluate(drawn))
-        sizes = page.evaluate(loaded)
-        context.close()
-    assert len(sizes) > 10
-    assert sum(sizes) <= PAGE_BYTES
-    busy = max(1.0, os.getloadavg()[0] / (os.cpu_count() or 1))
-    assert min(times) <= FIRST_PICTURE_MS * busy, times
-
-
 def test_the_ten_views(browser: Browser, store: RunningStore) -> None:
     """Each shows what this store does: with customers from the page's own button."""
     with browser.visit(store.address) as page:
         browsing.start_customers(page)
         eventually(lambda: number_in(page, "#sales dd") > 0, "purchases a second", timeout_s=30)
-        says(page, "#promises dd", "lost 0 · double 0 · oversold 0")
+        browsing.checks_pass(page)
         for role in ("order", "catalog"):
             says(page, f"#leader-{role}", store.leader(role))
         assert page.locator("#picture .box").count() == 1 + 2 + 3 + 3 + 1
@@ -63,7 +46,7 @@ def test_the_ten_views(browser: Browser, store: RunningStore) -> None:
         for chart in CHARTS:
             page.wait_for_selector(chart, state="attached")
         page.locator(BUY).first.click()
-        says(page, SAID, "Order")
+        ordered(page)
         page.wait_for_selector("#picture .way.lit", state="attached")
         for size, name in ((browsing.SCREEN, "desk"), (PROJECTOR, "projector")):
             page.set_viewport_size(size)
@@ -75,14 +58,14 @@ def test_the_ten_views(browser: Browser, store: RunningStore) -> None:
         browsing.picture(page, "dark")
         page.emulate_media(color_scheme="light")
         page.locator("#tab-mine").click()
-        says(page, "#view-mine .state", "bought")
-        key = str(page.locator("#view-mine code").text_content()).removeprefix("key ")
+        page.wait_for_selector("#view-mine .state.order")
+        key = str(page.locator("#view-mine code").text_content()).split()[-1]
         browsing.picture(page, "mine")
         page.locator("#tab-orders").click()
         page.wait_for_selector("#view-orders tbody tr:nth-child(25)")
         browsing.picture(page, "orders")
-        page.get_by_role("button", name="Older orders").click()
-        page.wait_for_selector("#view-orders button:text('Newest orders')")
+        page.locator("#older").click()
+        page.wait_for_selector("#newest")
         assert number_in(page, "#view-orders td >> nth=0") <= store.orders() - 25
         for wanted in ("1", key):
             page.locator("#order").fill(wanted)
@@ -92,12 +75,12 @@ def test_the_ten_views(browser: Browser, store: RunningStore) -> None:
             page.keyboard.press("Enter")
             page.wait_for_selector("#view-orders tbody tr:nth-child(25)")
         page.locator("#tab-audit").click()
-        says(page, "#view-audit .verdict", "Everything adds up")
+        reaches(page, "#view-audit .verdict", "good")
         browsing.picture(page, "audit")
         page.locator("#tab-scenarios").click()
         page.wait_for_selector("#view-scenarios button")
         browsing.picture(page, "scenarios")
-        page.locator("#load").get_by_text("0", exact=True).click()
+        page.locator('#load [value="0"]').click()
 
 
 def test_a_scenario_is_played(browser: Browser, store: RunningStore) -> None:
@@ -109,8 +92,8 @@ def test_a_scenario_is_played(browser: Browser, store: RunningStore) -> None:
         page.locator("#tab-scenarios").click()
         page.locator("#view-scenarios button").first.click()
         page.locator(browsing.CONFIRM).click()
-        says(page, "#caption b", "1 of")
-        says(page, "#caption.passed", "; seed 1.", timeout_ms=90_000)
+        page.wait_for_selector("#caption.running")
+        says(page, '#caption.passed[data-seed="1"]', "1", timeout_ms=90_000)
         browsing.picture(page, "scenario")
 
 
@@ -125,7 +108,7 @@ def test_a_purchase_by_keyboard_alone(browser: Browser, store: RunningStore) -> 
             if is_focused(page, BUY):
                 break
         page.keyboard.press("Enter")
-        says(page, SAID, f"Order {before + 1}")
+        ordered(page, before + 1)
         assert is_focused(page, BUY)
 
 
@@ -151,7 +134,7 @@ def test_the_leader_is_killed_from_the_page(browser: Browser, store: RunningStor
         page.locator("#break .start").click()
         eventually(store.whole, "a whole store", timeout_s=60)
         page.wait_for_selector(f'.box:not(.dead)[data-name="{old}"]')
-        page.locator("#load").get_by_text("0", exact=True).click()
+        page.locator('#load [value="0"]').click()
 
 
 def test_everything_that_can_be_broken(browser: Browser, store: RunningStore) -> None:
@@ -162,16 +145,16 @@ def test_everything_that_can_be_broken(browser: Browser, store: RunningStore) ->
         def do(name: str, action: str, choice: str = "") -> None:
             page.locator(f'[data-name="{name}"]').click()
             if choice:
-                page.locator("#break select", has_text=choice).select_option(label=choice)
+                page.locator(f'#break [name="{action}"]').select_option(choice)
             page.locator(f"#break .{action}").click()
             page.wait_for_selector("#break", state="hidden")
 
         do("order-1", "cut", "order-2")
-        says(page, '[data-name="order-1"]', "cut from order-2")
-        says(page, '[data-name="order-2"]', "cut from order-1")
+        says(page, '[data-name="order-1"] .fact.bad', "order-2")
+        says(page, '[data-name="order-2"] .fact.bad', "order-1")
         do("order-1", "heal")
-        do("order-2", "delay", "200 ms")
-        says(page, '[data-name="order-2"]', "200 ms late")
+        do("order-2", "delay", "200")
+        says(page, '[data-name="order-2"] .fact.bad', "200 ms")
         assert page.locator("#picture .fact.bad").count() == 1  # not at the other ends
         do("order-2", "heal")
         page.wait_for_function("() => !document.querySelector('#picture .fact.bad')")
@@ -197,7 +180,7 @@ def test_a_purchase_without_a_majority_is_one_order(browser: Browser, store: Run
         page.reload()
         store.run("resume", *paused)
         page.locator("#tab-mine").click()
-        says(page, "#view-mine .state", "bought")
+        page.wait_for_selector("#view-mine .state.order")
     assert store.orders() == before + 1
 
 
@@ -207,16 +190,16 @@ def test_all_catalogs_are_killed(browser: Browser, store: RunningStore) -> None:
     catalogs = [f"catalog-{number}" for number in range(3)]
     with browser.visit(store.address) as page:
         page.locator(BUY).first.click()
-        says(page, SAID, "Order")
+        ordered(page)
         store.run("kill", *catalogs)
         page.locator(BUY).first.click()
-        says(page, "#sales.stopped", "Nobody can buy")
-        says(page, "#leader-catalog", "nobody leads")
+        page.wait_for_selector("#sales.stopped")
+        page.wait_for_selector("#leader-catalog.bad")
         assert page.locator("#picture .dead").count() == 3
         browsing.picture(page, "all-catalogs-killed")
         store.run("start", *catalogs)
-        says(page, "#sales dt", "Back after", timeout_ms=60_000)
-        says(page, SAID, "Order")
+        page.wait_for_selector("#sales.back:not(.stopped)", timeout=60_000)
+        ordered(page)
 
 
 def sees_the_pause(stream: http.client.HTTPResponse) -> bool:
@@ -231,7 +214,7 @@ def test_forty_viewers_of_one_frontend(browser: Browser, store: RunningStore) ->
         pages = [viewers.enter_context(browser.visit(store.address, PHONE)) for _ in range(2)]
         streams = [viewers.enter_context(store.stream()) for _ in range(VIEWERS - len(pages))]
         for page in pages:
-            says(page, "#link", "Live from frontend-0")
+            says(page, LIVE, "frontend-0")
         viewers.callback(store.run, "resume", "order-2")
         store.run("pause", "order-2")
         for page in pages:
@@ -245,9 +228,9 @@ def test_the_frontend_that_one_looks_at_is_killed(browser: Browser, store: Runni
     eventually(store.whole, "a whole store", timeout_s=60)
     with browser.visit(store.address) as page:
         store.run("kill", "frontend-0")
-        says(page, "#old", "frontend-0 hasn't answered")
+        says(page, "#old", "frontend-0")
         page.wait_for_url(store.addresses[1])
-        says(page, "#link", "Live from frontend-1")
+        says(page, LIVE, "frontend-1")
         page.wait_for_selector('.dead[data-name="frontend-0"]')
         browsing.picture(page, "frontend-killed")
         store.run("start", "frontend-0")

@@ -3,9 +3,17 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
 from tests.browser import browsing
-from tests.browser.browsing import BUY, PHONE, SCREEN, Browser, says
+from tests.browser.browsing import (
+    BUY,
+    PHONE,
+    SCREEN,
+    Browser,
+    ordered,
+    says,
+)
 from tests.support.fake_ui import FakeFrontend
 from tests.support.scripted_cluster import now_ms
 from tests.support.waiting import eventually
@@ -22,19 +30,18 @@ def test_long_titles_and_ids_fit_in_every_view(
     browser: Browser, fake: FakeFrontend, address: str, size: dict[str, int]
 ) -> None:
     """Beside the widest buttons, too."""
-    fake.sides, fake.stock[LONG_ID] = ["buy", "sell"], 5
-    fake.purchase("customer-00000001", {"item": "1", "quantity": 1, "side": "buy"})
-    fake.orders[0] |= {"item": LONG_ID, "price": 129_950}
-    common = {"topic": "Apparel & Accessories > Clothing > Shirts", "stock": 100_000}
-    items = [
-        {"item": "1", "title": LONG_ID, "price": 9_900, **common},
-        {"item": LONG_ID, "title": LONG_TITLE, "price": 129_950, **common},
-    ]
-    catalog = {"items": items, "next": None, "commit_index": 1}
+    fake.sides = ["buy", "sell"]
+    shirt = replace(
+        fake.store.items["1"], topic="Apparel & Accessories > Clothing > Shirts", stock=100_000
+    )
+    fake.store.items = {
+        "1": replace(shirt, title=LONG_ID, price=9_900),
+        LONG_ID: replace(shirt, item=LONG_ID, title=LONG_TITLE, price=129_950),
+    }
+    fake.store.buy(LONG_ID, 1, "buy", "customer-00000001")
     with browser.visit(address, size) as page:
-        page.route("**/v1/items", lambda route: route.fulfill(json=catalog))
         page.locator(BUY).first.click()
-        says(page, ".items", LONG_TITLE)
+        ordered(page, 2)
         page.locator("#pieces").fill("1000")
         assert page.locator(".price").all_text_contents() == ["$99.00", "$1,299.50"]
         for view in ("orders", "audit", "shop"):
@@ -48,11 +55,11 @@ def test_a_search_without_a_match_says_how_far_it_looked(
     browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """The item is on the next page."""
-    fake.longest_page = 4
+    fake.store.longest_page = 4
     with browser.visit(address) as page:
         page.locator("#find").fill("Pioneer")
-        says(page, "#nothing", "4 items")
-        page.get_by_role("button", name="More items").click()
+        says(page, "#nothing", "4")
+        page.locator("#more").click()
         says(page, ".items", "Pioneer")
         assert page.locator("#nothing").is_hidden()
         page.locator("#find").fill("zebra")
@@ -99,3 +106,13 @@ def test_simulated_customers_need_a_confirmation(
         browsing.start_customers(page)
         eventually(lambda: fake.clients == 4, "the load")
     assert fake.requests == [("POST", "/v1/cluster/load", "")]
+
+
+def test_the_first_load_is_small(browser: Browser, address: str) -> None:
+    """The files that a browser without a cache needs to draw the cluster stay within a budget."""
+    loaded = """() => performance.getEntriesByType("resource")
+      .filter(({name}) => name.includes("/page/")).map(each => each.decodedBodySize)"""
+    with browser.visit(address) as page:
+        sizes = page.evaluate(loaded)
+    assert len(sizes) > 10
+    assert sum(sizes) <= 150_000

@@ -15,13 +15,12 @@ import pytest
 
 from emporium.local import ports
 from tests.browser import browsing
-from tests.browser.browsing import BUY, Browser, says
+from tests.browser.browsing import BUY, LIVE, SAID, Browser, ordered, reaches, says
 from tests.browser.running_store import SMALL, RunningStore
 from tests.support.repository import ROOT
 from tests.support.waiting import eventually
 
 NGINX = shutil.which("nginx") or shutil.which("/usr/sbin/nginx")
-SAID = ".items .said"
 PLAIN = """server {
     listen 80;
     location /a/ { proxy_pass http://127.0.0.1:8000/; }
@@ -73,10 +72,10 @@ def test_plain_proxies_work(browser: Browser, store: RunningStore, tmp_path: Pat
     with nginx(PLAIN, store, tmp_path) as port:
         for address in (f"http://shop.example:{port}/a/", f"http://allowed.example:{port}/"):
             with browser.visit(address) as page:
-                says(page, "#link", "Live")
+                page.wait_for_selector(LIVE)
                 number = store.orders() + 1
                 page.locator(BUY).first.click()
-                says(page, SAID, f"Order {number}")
+                ordered(page, number)
                 assert page.goto(f"http://other.example:{port}/").status == 403
 
 
@@ -122,19 +121,19 @@ def test_the_documented_configuration(
         public = f"http://shop.example:{stack.enter_context(nginx(servers, store, tmp_path))}/shop/"
         page = stack.enter_context(browser.visit(public.rstrip("/")))
         page.on("request", lambda request: requested.append(request.url))
-        says(page, "#link", "Live")
+        page.wait_for_selector(LIVE)
         serving = int(page.locator("#link").text_content()[-1])
         number = store.orders() + 1
         store.run("kill", f"frontend-{serving}")
         stack.callback(store.run, "start", f"frontend-{serving}")
-        says(page, "#link", f"Live from frontend-{1 - serving}")
+        says(page, LIVE, f"frontend-{1 - serving}")
         with page.expect_response(lambda each: each.ok and each.url.endswith("/orders")) as bought:
             page.locator(BUY).first.click()
-        says(page, SAID, f"Order {number}")
+        ordered(page, number)
         assert bought.value.headers["location"] == f"/shop/v1/orders/{number}"
         assert page.evaluate(link).startswith("</shop/v1/items?after=1")
-        page.locator('[aria-label^="Restock"]').first.click()
-        says(page, SAID, "10 more")
+        page.locator('[name="restock"]').first.click()
+        reaches(page, f"{SAID} p", "restocked")
         for view in ("orders", "audit", "scenarios"):
             page.locator(f"#tab-{view}").click()
             page.wait_for_selector(f"#view-{view} :is(li, tbody tr)")

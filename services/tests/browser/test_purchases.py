@@ -2,15 +2,22 @@
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 from tests.browser import browsing
-from tests.browser.browsing import BUY, Browser, is_focused, says
+from tests.browser.browsing import (
+    BUY,
+    RETRYING,
+    SAID,
+    Browser,
+    is_focused,
+    ordered,
+    says,
+)
 from tests.support.fake_ui import FakeFrontend
 from tests.support.scripted_cluster import now_ms
 from tests.support.waiting import eventually
-
-SAID = ".items .said"
 
 
 def test_a_lost_answer_is_asked_again_under_the_same_key(
@@ -20,11 +27,11 @@ def test_a_lost_answer_is_asked_again_under_the_same_key(
     fake.lost_answers = 2
     with browser.visit(address) as page:
         page.locator(BUY).first.click()
-        says(page, SAID, "Order 1")
+        ordered(page, 1)
     posted = [key for method, path, key in fake.requests if path == "/v1/orders"]
     assert len(posted) == 3
     assert len(set(posted)) == 1
-    assert len(fake.orders) == 1
+    assert len(fake.store.sales) == 1
 
 
 def test_only_an_answer_about_its_key_closes_an_open_purchase(
@@ -34,7 +41,7 @@ def test_only_an_answer_about_its_key_closes_an_open_purchase(
     fake.lost_answers = fake.forbidden = 1
     with browser.visit(address) as page:
         page.locator(BUY).first.click()
-        says(page, SAID, "Order 1")
+        ordered(page, 1)
 
 
 def test_an_open_purchase_outlives_a_reload(
@@ -44,15 +51,15 @@ def test_an_open_purchase_outlives_a_reload(
     fake.unknown = 10_000
     with browser.visit(address) as page:
         page.locator(BUY).first.click()
-        says(page, SAID, "Still open after")
+        page.wait_for_selector(f"{SAID} {RETRYING}")
         page.reload()
         says(page, "#tab-mine .badge", "1")
         fake.unknown = 0
         page.locator("#tab-mine").click()
-        says(page, "#view-mine .state", "bought")
-        says(page, "#view-mine .soft", "price $10")
+        page.wait_for_selector("#view-mine .state.order")
+        says(page, "#view-mine .soft", "$10")
     assert len({key for _, path, key in fake.requests if path == "/v1/orders"}) == 1
-    assert len(fake.orders) == 1
+    assert len(fake.store.sales) == 1
 
 
 def test_a_second_purchase_needs_the_visitors_word(
@@ -62,18 +69,18 @@ def test_a_second_purchase_needs_the_visitors_word(
     fake.unknown = 10_000
     with browser.visit(address) as page:
         page.locator(BUY).first.click()
-        says(page, SAID, "Still open after")
+        page.wait_for_selector(f"{SAID} {RETRYING}")
         page.locator(BUY).first.click()
-        says(page, ".question", "Wait for this one, or buy another?")
+        page.locator(".question").get_by_role("alert").wait_for()
         browsing.picture(page, "open-purchase")
         assert is_focused(page, ".question button")
         page.keyboard.press("Enter")
         assert is_focused(page, BUY)
         page.keyboard.press("Enter")
-        page.get_by_role("button", name="Buy another").click()
+        page.locator('[name="another"]').click()
         fake.unknown = 0
-        eventually(lambda: len(fake.orders) == 2, "two orders")
-        says(page, SAID, "Order")
+        eventually(lambda: len(fake.store.sales) == 2, "two orders")
+        ordered(page)
     assert len({key for _, path, key in fake.requests if path == "/v1/orders"}) == 2
 
 
@@ -89,18 +96,18 @@ def test_a_double_click_or_a_held_key_buys_once(
         for count in (1, 2):
             page.mouse.down(click_count=count)
             page.mouse.up(click_count=count)
-            says(page, SAID, "Order 1")
+            ordered(page, 1)
         held.focus()
         for _ in range(2):
             page.keyboard.down("Enter")
-            says(page, SAID, "Order 2")
+            ordered(page, 2)
         page.keyboard.up("Enter")
         taps = f"button => {{ button.dispatchEvent({tap}); button.dispatchEvent({tap}); }}"
         page.locator(BUY).nth(2).evaluate(taps)
-        says(page, SAID, "Order 3")
+        ordered(page, 3)
         page.locator(BUY).nth(3).click()
-        says(page, SAID, "Order 4")
-    assert [order["item"] for order in fake.orders] == ["1", "2", "3", "4"]
+        ordered(page, 4)
+    assert [order.item for order in fake.store.sales] == ["1", "2", "3", "4"]
 
 
 def test_the_focus_goes_to_the_answer_that_ends_a_question(
@@ -110,11 +117,11 @@ def test_the_focus_goes_to_the_answer_that_ends_a_question(
     fake.unknown = 10_000
     with browser.visit(address) as page:
         page.locator(BUY).first.press("Enter")
-        says(page, SAID, "Still open after")
+        page.wait_for_selector(f"{SAID} {RETRYING}")
         page.locator(BUY).first.press("Enter")
         assert is_focused(page, ".question button")
         fake.unknown = 0
-        says(page, SAID, "Order 1")
+        ordered(page, 1)
         assert is_focused(page, SAID)
 
 
@@ -136,12 +143,12 @@ def test_another_tab_goes_on_with_the_purchase_of_a_closed_one(
         other.locator(BUY).first.click()
         says(page, "#tab-mine .badge", "1")
         page.clock.install()
-        says(other, SAID, "Still open after 3 tries")
+        other.wait_for_selector(f'{SAID} {RETRYING}:not([data-attempts="1"], [data-attempts="2"])')
         other.close()
         fake.unknown = 0
-        assert fake.orders == []
+        assert fake.store.sales == []
         page.clock.fast_forward(20_000)
-        eventually(lambda: len(fake.orders) == 1, "the order")
+        eventually(lambda: len(fake.store.sales) == 1, "the order")
 
 
 def test_two_tabs_keep_each_others_purchases(
@@ -157,7 +164,7 @@ def test_two_tabs_keep_each_others_purchases(
         says(other, "#tab-mine .badge", "2")
         fake.unknown = 0
         page.reload()
-        eventually(lambda: len(fake.orders) == 2, "both orders")
+        eventually(lambda: len(fake.store.sales) == 2, "both orders")
 
 
 def test_a_browser_that_stores_nothing_buys_once(
@@ -169,18 +176,20 @@ def test_a_browser_that_stores_nothing_buys_once(
     with browser.visit(address) as page:
         page.evaluate(refuses)
         page.locator(BUY).first.click()
-        says(page, SAID, "Order 1")
-    assert len(fake.orders) == 1
+        ordered(page, 1)
+    assert len(fake.store.sales) == 1
 
 
 def test_a_foreign_link_buys_nothing(browser: Browser, fake: FakeFrontend, address: str) -> None:
     """Purchases in the fragment of a link that this page didn't write are only looked up."""
     key = "0123456789abcdef" * 2
-    wanted = f'{{"key":"{key}","item":"1","title":"x","quantity":9,"side":"buy","at":{now_ms()}}}'
+    wanted = json.dumps(
+        {"key": key, "item": "1", "title": "forged", "quantity": 9, "side": "buy", "at": now_ms()}
+    )
     with browser.visit(f'{address}#moved={{"proof":"x","open":[{wanted}]}}') as page:
         eventually(lambda: ("GET", f"/v1/purchases/{key}", key) in fake.requests, "a look")
         page.locator("#tab-mine").click()
-        says(page, "#view-mine", "the store doesn't know it")
-        says(page, "#view-mine h3", " item 1")  # whatever the link calls it
-        says(page, "#view-mine button", "Buy it now")
-    assert fake.orders == []
+        page.wait_for_selector("#view-mine .state.open")
+        assert "forged" not in page.locator("#view-mine h3").text_content()
+        page.wait_for_selector('#view-mine [name="retry"]')
+    assert fake.store.sales == []

@@ -2,15 +2,26 @@
 
 from __future__ import annotations
 
+import time
 from typing import Any
 
 from tests.browser import browsing
-from tests.browser.browsing import BUY, PHONE, Browser, is_focused, says
+from tests.browser.browsing import (
+    BUY,
+    LIVE,
+    PHONE,
+    SAID,
+    Browser,
+    is_focused,
+    ordered,
+    reaches,
+    says,
+)
 from tests.support.fake_ui import FakeFrontend, serve
+from tests.support.frontend import TOKEN
 from tests.support.scripted_cluster import now_ms
 from tests.support.waiting import eventually, never
 
-SAID = ".items .said"
 TABS = ("shop", "mine", "orders", "audit", "scenarios")
 
 
@@ -20,8 +31,8 @@ def test_frontends_are_on_the_map_and_in_the_timeline(
     """The one that one looks at, and the others, dead or alive."""
     fake.frontends.append(FakeFrontend.frontend(1, "127.0.0.1:8010"))
     with browser.visit(address) as page:
-        says(page, '[data-name="frontend-0"]', "you are here")
-        says(page, '[data-name="frontend-1"]', "3 viewers")
+        page.wait_for_selector('.here[data-name="frontend-0"]')
+        says(page, '[data-name="frontend-1"] .fact', "3")
         says(page, "#lanes .lane", "frontend-1")
         fake.frontends[1]["healthy"] = False
         page.wait_for_selector('.dead[data-name="frontend-1"]')
@@ -31,12 +42,12 @@ def test_a_dead_frontend_is_reported(browser: Browser, fake: FakeFrontend) -> No
     """Everything on the map is shown as old; it recovers by itself."""
     with serve(fake) as address, browser.visit(address) as page:
         fake.dead = True
-        says(page, "#old", "frontend-0 hasn't answered for")
+        says(page, "#old", "frontend-0")
         assert page.locator("body.old #picture").count() == 1
         browsing.picture(page, "dead-frontend")
         fake.dead = False
         page.wait_for_selector("body:not(.old)")
-        says(page, "#link", "Live")
+        page.wait_for_selector(LIVE)
 
 
 def test_viewers_without_a_stream_see_the_cluster(
@@ -45,12 +56,12 @@ def test_viewers_without_a_stream_see_the_cluster(
     """The page polls, and shows no fault."""
     fake.refuses_streams = True
     with browser.visit(address) as page:
-        says(page, "#link", "Asking frontend-0")
+        reaches(page, "#link", "polling")
         fake.lead("catalog", 2)
         says(page, "#leader-catalog", "catalog-2")
         assert page.locator("body.old").count() == 0
         fake.refuses_streams = False  # it is tried again by itself
-        says(page, "#link", "Live from frontend-0")
+        says(page, LIVE, "frontend-0")
 
 
 def test_the_planned_end_of_a_stream_is_no_fault(
@@ -59,9 +70,9 @@ def test_the_planned_end_of_a_stream_is_no_fault(
     """Streams that end every 300 ms leave the page live."""
     fake.stream_lasts_s = 0.3
     with browser.visit(address) as page:
-        says(page, "#link", "Live")
+        page.wait_for_selector(LIVE)
         link = page.locator("#link")
-        never(lambda: "Live" not in link.text_content(), "a fault", for_s=2.0)
+        never(lambda: link.get_attribute("data-state") != "live", "a fault", for_s=2.0)
 
 
 def test_focus_stays_while_everything_changes(
@@ -72,8 +83,8 @@ def test_focus_stays_while_everything_changes(
         for selector in ('[data-name="catalog-1"]', BUY):
             page.locator(selector).first.focus()
             fake.fault("kill" if selector == BUY else "pause", "order-2")
-            fake.stock["1"] -= 1
-            says(page, ".items", f"{fake.stock['1']} left")
+            fake.store.set_item("1", stock=fake.store.stock["1"] - 1)
+            says(page, ".items .stock", str(fake.store.stock["1"]))
             assert is_focused(page, selector)
 
 
@@ -82,14 +93,14 @@ def test_a_late_visitor_sees_the_failover(browser: Browser, address: str) -> Non
     buy."""
     with browser.visit(address) as page:
         says(page, "#lanes .stop", "472 ms")
-        says(page, "#lanes .on", "epoch 3")
+        says(page, "#lanes .on", "3")
         assert page.locator("#lanes .mark.kill").count() == 1
         assert page.locator("#lanes .mark.upgrade").count() == 1
         page.locator("#events summary").click()
-        says(page, "#events li", "catalog-1 is the primary, epoch 4")
-        for button, ending in (("Save picture", ".svg"), ("JSON", ".json")):
+        says(page, '#events [data-event="leader"][data-epoch="4"]', "catalog-1")
+        for button, ending in (("picture", ".svg"), ("JSON", ".json")):
             with page.expect_download() as saved:
-                page.get_by_text(button, exact=True).click()
+                page.locator(f'#save [value="{button}"]').click()
             assert saved.value.suggested_filename == f"emporium-timeline{ending}"
 
 
@@ -113,7 +124,7 @@ def test_what_a_stream_repeats_is_no_news(
             fake.tell("gap", gap)
             fake.lead("catalog", leader)
             says(page, "#leader-catalog", f"catalog-{leader}")
-        says(page, "#caption", "The books are checked.")
+        says(page, "#caption", step["caption"])
         assert page.evaluate("heard") == ["step", "gap"]
 
 
@@ -121,18 +132,18 @@ def test_a_stop_of_sales_runs_in_red(browser: Browser, fake: FakeFrontend, addre
     """The stop-watch counts from when the last purchase succeeded."""
     with browser.visit(address) as page:
         fake.stopped_since = now_ms() - 1500
-        says(page, "#sales.stopped", "Nobody can buy")
+        page.wait_for_selector("#sales.stopped")
         says(page, "#sales.stopped dd", "2.")
-        says(page, "#longest", "2 stops of sales")  # with the one before
+        page.wait_for_selector('#longest[data-outages="2"]')  # with the one before
         browsing.picture(page, "nobody-can-buy")
-        gap = {"from": fake.stopped_since, "to": now_ms()}
+        gap = {"from": fake.stopped_since, "to": fake.stopped_since + 1750}
         fake.stopped_since = None
         fake.gaps.append(gap)
         fake.tell("gap", gap)
-        says(page, "#sales dt", "Back after")
-        says(page, "#announcer", "Purchases work again")
+        page.wait_for_selector("#sales.back:not(.stopped)")
+        says(page, "#announcer", "1.75 s")
         fake.stopped_since = now_ms()
-        says(page, "#sales.stopped.back", "Nobody can buy")
+        page.wait_for_selector("#sales.stopped.back")
         colours = "dl => [...dl.children].map(node => getComputedStyle(node).color)"
         words, figure = page.locator("#sales").evaluate(colours)
         assert words == figure  # not red on red
@@ -145,12 +156,15 @@ def test_promises_are_as_old_as_their_check(
     looked."""
     fake.unchecked_since = 0
     with browser.visit(address) as page:
-        says(page, "#promises dd", "not checked yet")
+        assert "0" not in page.locator("#promises.unsure dd").text_content()
         fake.unchecked_since = None
-        says(page, "#promises dd", "lost 0 · double 0 · oversold 0")
-        says(page, "#promises dt", "Checked all the time")
+        browsing.checks_pass(page)
         fake.unchecked_since = now_ms() - 60_000
-        says(page, "#promises.unsure dt", "Not checked since")
+        says(
+            page,
+            "#promises.unsure dt",
+            time.strftime(":%S", time.gmtime(fake.unchecked_since // 1000)),
+        )
 
 
 def test_an_audit_says_what_it_couldnt_compare(
@@ -160,13 +174,13 @@ def test_an_audit_says_what_it_couldnt_compare(
     fake.silent |= {"order-1", "order-2", "catalog-2"}
     with browser.visit(address) as page:
         page.locator("#tab-audit").click()
-        says(page, "#view-audit .verdict", "not everything could be compared")
-        says(page, "#view-audit h3", "The order replicas weren't compared")
-        says(page, "#view-audit h3", "2 of 3 catalog replicas are equal")
-        says(page, "#view-audit li", "catalog-2 gave no answer")
+        reaches(page, "#view-audit .verdict", "inconclusive")
+        says(page, '#view-audit h3[data-state="unknown"]', "order")
+        says(page, '#view-audit h3[data-state="partial"]', "catalog")
+        says(page, '#view-audit li[data-state="silent"]', "catalog-2")
         fake.silent.clear()
-        page.get_by_role("button", name="Verify now").click()
-        says(page, "#view-audit .verdict", "Everything adds up")
+        page.locator("#view-audit button").click()
+        reaches(page, "#view-audit .verdict", "good")
 
 
 def test_an_audit_that_fails_leaves_nothing_green(browser: Browser, address: str) -> None:
@@ -176,22 +190,20 @@ def test_an_audit_that_fails_leaves_nothing_green(browser: Browser, address: str
         page.locator("#tab-audit").click()
         says(page, "#view-audit", "✓")
         page.route("**/v1/audit", lambda route: route.fulfill(status=503, json=problem))
-        page.get_by_role("button", name="Verify now").click()
-        says(page, "#view-audit .verdict", "Can't verify now")
+        page.locator("#view-audit button").click()
+        reaches(page, "#view-audit .verdict", "error")
         assert "✓" not in page.locator("#view-audit").inner_text()
 
 
-def test_one_replica_is_equal_to_nothing(
-    browser: Browser, fake: FakeFrontend, address: str
-) -> None:
+def test_one_replica_is_equal_to_nothing(browser: Browser, address: str) -> None:
     """A store of `--replicas 1` has nothing to compare."""
-    audit = fake.audit()
-    audit["replicas"] = [each for each in audit["replicas"] if each["id"] == 0]
     with browser.visit(address) as page:
+        audit = page.evaluate("async () => (await fetch('v1/audit')).json()")
+        audit["replicas"] = [each for each in audit["replicas"] if each["id"] == 0]
         page.route("**/v1/audit", lambda route: route.fulfill(json=audit))
         page.locator("#tab-audit").click()
-        says(page, "#view-audit h3", "One order replica: there is nothing to compare")
-        assert "equal" not in page.locator("#view-audit .digests").inner_text()
+        reaches(page, "#view-audit h3", "single")
+        assert page.locator('#view-audit [data-state="equal"]').count() == 0
 
 
 def test_copied_is_said_of_what_was_copied(
@@ -205,26 +217,26 @@ def test_copied_is_said_of_what_was_copied(
             value = f"{{value: {clipboard}, configurable: true}}"
             page.evaluate(f"Object.defineProperty(navigator, 'clipboard', {value})")
             page.locator("#break .command button").click()
-            says(page, "#break .said", "Press Ctrl+C to copy")
+            reaches(page, "#break .said", "selected")
             assert page.evaluate("getSelection().toString()") == "kubectl delete pod order-1"
         value = "{value: {writeText: async (text) => { window.copied = text }}}"
         page.evaluate(f"Object.defineProperty(navigator, 'clipboard', {value})")
         page.locator("#break .command button").click()
-        says(page, "#break .said", "Copied.")
+        reaches(page, "#break .said", "copied")
         assert page.evaluate("window.copied") == "kubectl delete pod order-1"
 
 
 def test_items_of_further_pages_change_in_place(
     browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
-    """Those that came with "More items" are sold by others, too."""
-    fake.longest_page = 3
+    """Those that came with "Load more" are sold by others, too."""
+    fake.store.longest_page = 3
     with browser.visit(address) as page:
         for _ in range(2):
-            page.get_by_role("button", name="More items").click()
-        says(page, '.items [data-item="7"]', "998 left")
-        fake.stock["7"] = 12
-        says(page, '.items [data-item="7"]', "12 left")
+            page.locator("#more").click()
+        says(page, '.items [data-item="7"][data-stock="998"] .stock', "998")
+        fake.store.set_item("7", stock=12)
+        says(page, '.items [data-item="7"][data-stock="12"] .stock', "12")
         assert page.locator(".items li").count() == 7
 
 
@@ -233,7 +245,7 @@ def test_news_dont_replace_a_found_order(
 ) -> None:
     """The list of the newest orders was on its way when the visitor asked for one."""
     for number in range(3):
-        fake.purchase(f"customer-{number:08}", {"item": "1", "quantity": 1, "side": "buy"})
+        fake.store.buy("1", 1, "buy", f"customer-{number:08}")
     held: list[Any] = []
     with browser.visit(address) as page:
         page.route("**/v1/ledger*", lambda route: held.append(route))  # noqa: PLW0108
@@ -279,24 +291,24 @@ def test_the_map_tells_the_states_apart(browser: Browser, fake: FakeFrontend, ad
 
 def test_a_shop_whose_customers_sell(browser: Browser, fake: FakeFrontend, address: str) -> None:
     """Sold out, restocked by the operator, and sold back: each said beside its button."""
-    fake.sides, fake.token = ["buy", "sell"], "secret"
+    fake.sides, fake.needs_token = ["buy", "sell"], True
     with browser.visit(address) as page:
         item = page.locator('.items [data-item="6"]')
-        says(page, '.items [data-item="6"]', "sold out")
+        assert item.locator('[name="buy"]').is_disabled()
         says(page, '.items [data-item="6"] .price', "$15")
-        item.locator('[aria-label^="Buy"]').click(force=True)
-        assert fake.orders == []
+        item.locator('[name="buy"]').click(force=True)
+        assert fake.store.sales == []
         page.locator(".operator summary").click()
-        page.locator(".operator input").fill("secret")
+        page.locator(".operator input").fill(TOKEN)
         page.keyboard.press("Enter")
-        item.locator('[aria-label^="Restock"]').click()
-        says(page, '.items [data-item="6"]', "10 left")
-        item.locator('[aria-label^="Buy"]').click()
-        says(page, '.items [data-item="6"] .said', "Order 1")
-        item.locator('[aria-label^="Sell"]').click()
-        says(page, '.items [data-item="6"] .said', "Order 2")
-        says(page, '.items [data-item="6"]', "10 left")
-    assert [order["side"] for order in fake.orders] == ["buy", "sell"]
+        item.locator('[name="restock"]').click()
+        says(page, '.items [data-item="6"][data-stock="10"] .stock', "10")
+        item.locator('[name="buy"]').click()
+        ordered(page, 1, '.items [data-item="6"] .said')
+        item.locator('[name="sell"]').click()
+        ordered(page, 2, '.items [data-item="6"] .said')
+        says(page, '.items [data-item="6"][data-stock="10"] .stock', "10")
+    assert [order.side for order in fake.store.sales] == ["buy", "sell"]
 
 
 def test_a_restock_without_an_answer_is_repeated_as_the_same(
@@ -304,48 +316,48 @@ def test_a_restock_without_an_answer_is_repeated_as_the_same(
 ) -> None:
     """The operator clicks again, and ten pieces have come."""
     fake.lost_answers = 2
-    answered = "node => !['', 'Restocking …'].includes(node.textContent) && node.textContent"
     with browser.visit(address) as page:
         item = page.locator('.items [data-item="6"]')
 
         def restock() -> bool:
-            item.locator('[aria-label^="Restock"]').click()
-            said = eventually(lambda: item.locator(".said").evaluate(answered), "an answer")
-            return bool(said == "10 more")
+            item.locator('[name="restock"]').click()
+            note = item.locator('.said [data-state]:not([data-state="pending"])')
+            return note.get_attribute("data-state") == "restocked"
 
         eventually(restock, "ten more")
-        assert fake.stock["6"] == 10
+        assert fake.store.stock["6"] == 10
 
 
 def test_private_orders_are_shown_to_the_operator(
     browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """Whose token the page has."""
-    fake.token, fake.private = "secret", True
-    fake.purchase("customer-00000001", {"item": "1", "quantity": 1, "side": "buy"})
+    fake.needs_token = fake.private = True
+    fake.store.buy("1", 1, "buy", "customer-00000001")
     with browser.visit(address) as page:
         page.locator("#tab-orders").click()
-        says(page, "#view-orders .said", "Only the operator can do that.")
-        page.evaluate("async () => (await import('/page/operator.js')).setToken('secret')")
+        reaches(page, "#view-orders .said", "token-required")
+        page.evaluate("async token => (await import('/page/operator.js')).setToken(token)", TOKEN)
+        page.locator("#tab-orders").click()
         says(page, "#view-orders tbody td", "$10")
         page.locator("#tab-audit").click()
-        says(page, "#view-audit .verdict", "Everything adds up")
+        reaches(page, "#view-audit .verdict", "good")
 
 
 def test_breaking_needs_the_operators_token(
     browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """It is asked for where it is needed, a wrong one again, and a right one once."""
-    fake.token = "secret"
+    fake.needs_token = True
     with browser.visit(address) as page:
         page.locator('[data-name="catalog-0"]').click()
         page.locator("#break .kill").click()
-        says(page, "#break .said", "Only the operator can do that.")
+        reaches(page, "#break .said", "token-required")
         page.keyboard.type("wrong\n")
-        says(page, "#break .said", "This isn't the operator's token.")
-        page.keyboard.type("secret\n")
+        reaches(page, "#break .said", "token-invalid")
+        page.keyboard.type(f"{TOKEN}\n")
         page.wait_for_selector('.dead[data-name="catalog-0"]')
-        page.locator("#load").get_by_text("16", exact=True).click()
+        page.locator('#load [value="16"]').click()
         eventually(lambda: fake.clients == 16, "the load")
 
 
@@ -353,7 +365,7 @@ def test_texts_of_the_shop_are_no_markup(
     browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
     """A title with a tag is shown as it is."""
-    fake.titles["1"] = "<img src=x onerror=alert(1)> & more"
+    fake.store.set_item("1", title="<img src=x onerror=alert(1)> & more")
     with browser.visit(address) as page:
         says(page, ".items h3", "<img src=x onerror=alert(1)> & more")
 
@@ -362,7 +374,7 @@ def test_the_answer_to_a_purchase_is_in_view_on_a_phone(browser: Browser, addres
     """It is shown beside its button, and nothing is wider than the screen."""
     with browser.visit(address, PHONE, has_touch=True) as page:
         page.locator(BUY).nth(4).tap()
-        says(page, SAID, "Order 1")
+        ordered(page, 1)
         box = page.locator(SAID).nth(4).bounding_box()
         assert 0 <= box["y"] <= PHONE["height"] - box["height"]
         assert page.evaluate("document.documentElement.scrollWidth") <= PHONE["width"]
@@ -429,6 +441,6 @@ def test_a_groups_mode_stands_beside_its_voters(
     """Primary-backup needs no word: its leader is called the primary."""
     fake.modes = {"order": "leader", "catalog": "raft"}
     with browser.visit(address) as page:
-        says(page, "#picture", "leader · 3 of 3 voters")
-        says(page, "#picture", "raft · 3 of 3 voters")
+        says(page, "#picture .note", "leader")
+        says(page, "#picture .note", "raft")
         browsing.picture(page, "modes")

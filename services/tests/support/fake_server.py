@@ -21,6 +21,7 @@ def forward(frontend: Frontend, request: Request) -> Response:
 
 
 def json_response(document: object, status: int = 200) -> Response:
+    """A scripted response."""
     return Response(json.dumps(document), status, content_type="application/json")
 
 

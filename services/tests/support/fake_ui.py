@@ -23,6 +23,7 @@ from tests.support.scripted_cluster import Document, ScriptedCluster
 
 
 def problem(status: int, slug: str, detail: str = "injected") -> Document:
+    """A problem document in the store's format."""
     return problem_document(status, slug, "", detail, definite=status < 500)
 
 
