@@ -8,6 +8,7 @@ READY := $(VENV)/installed
 # The tests of a file stay on one worker, so that they can share a running store.
 PARALLEL = -n $(WORKERS) --dist loadfile --no-loadscope-reorder
 PYTEST = $(RUN) -m pytest $(PARALLEL)
+PAGE_TESTS ?= not long
 REGULAR := not long and not acceptance
 
 N ?= 50
@@ -182,7 +183,8 @@ mutants: $(READY) ## Run mutation tests on a package (ROOM=cache SAMPLE=100, or 
 test-page: $(READY) build/page/installed ## Test the web UI in Chromium; screenshots go to output/page/
 	@command -v chromium >/dev/null || command -v chromium-browser >/dev/null || { \
 	  echo "make test-page: needs chromium (Debian: apt-get install chromium)" >&2; exit 1; }
-	@PYTHONPATH=build/page $(RUN) -m pytest -q --timeout 120 services/tests/browser $(ARGS)
+	@PYTHONPATH=build/page $(RUN) -m pytest -q --timeout 120 -m "$(PAGE_TESTS)" \
+	  services/tests/browser $(ARGS)
 
 .PHONY: page-pictures
 page-pictures: $(READY) build/page/installed ## Regenerate the screenshots in the README and docs

@@ -39,7 +39,7 @@ def _no_settings_from_outside(monkeypatch: pytest.MonkeyPatch) -> None:
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Mark by directory. Integration tests go first, because they take longest."""
     for item in items:
-        folder = item.path.relative_to(TESTS).parts[0]
-        if folder in MARK_OF_FOLDER:
-            item.add_marker(MARK_OF_FOLDER[folder])
+        for folder, mark in MARK_OF_FOLDER.items():
+            if item.path.parent == TESTS / folder:
+                item.add_marker(mark)
     items.sort(key=lambda item: not item.get_closest_marker("local"))

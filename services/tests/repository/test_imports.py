@@ -11,6 +11,7 @@ from tests.support.repository import modules, package_modules, refuse, shown
 ROLES = ("catalog", "order", "cache", "frontend")
 ENTRY_POINTS = re.compile(
     r"(.*\.)?(__init__|__main__|conftest|wsgi)|.*\.test_[a-z0-9_]+"
+    r"|emporium\.cli\.\w+"  # loaded by name from the command table
     rf"|emporium\.editions\.[a-z0-9_]+\.routes_({'|'.join(ROLES)})"
 )
 
@@ -43,6 +44,7 @@ def test_no_file_is_dead() -> None:
         if name.startswith("compat.")
     }
     places = [text for path, text in repository.texts() if starts_programs(path.name, path.suffix)]
+    imported |= {name for text in places for name in re.findall(r"emporium(?:\.\w+)+", text)}
     refuse(
         (
             shown(module.path)
@@ -50,7 +52,6 @@ def test_no_file_is_dead() -> None:
             if module.name not in imported
             and module.file != "__init__.py"
             and not ENTRY_POINTS.fullmatch(module.name)
-            and not any(re.search(rf"\b{re.escape(module.name)}\b", text) for text in places)
         ),
         "Nobody imports or starts these files; use or remove them:",
     )

@@ -10,7 +10,9 @@ from tests.simulation.plants_by_mode import PLANTS_BY_MODE
 
 
 @pytest.mark.parametrize(
-    "plant", [*PLANTS, *PLANTS_BY_MODE], ids=lambda plant: f"{plant.name} {plant.mode}".rstrip()
+    "plant",
+    [*PLANTS, *(pytest.param(each, marks=pytest.mark.long) for each in PLANTS_BY_MODE)],
+    ids=lambda plant: f"{plant.name} {plant.mode}".rstrip(),
 )
 def test_planted_bug_is_caught(plant: Plant) -> None:
     """With the bug a seed fails, the named one or one soon after it. Without it the same seed keeps
