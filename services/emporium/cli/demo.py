@@ -3,24 +3,26 @@
 Everything really happens: eight processes and a cache on free ports, real clients, a real kill, and
 a verdict that is computed from what the clients saw and from the state of every replica. Without
 the evidence (a new process, newer epochs, enough purchases) the verdict isn't good. Every wait has
-a deadline; together they stay below three minutes.
+a deadline.
 """
 
 from __future__ import annotations
 
 import time
+from functools import partial
 from pathlib import Path
 
 from emporium.cli import status
 from emporium.cli.console import Console
-from emporium.client.http_client import StoreError
 from emporium.contracts.roles import GROUPS
 from emporium.lab.cluster.local import LocalCluster
-from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError, MemberStatus
+from emporium.lab.cluster.port import MemberStatus
+from emporium.lab.faults import kinds
 from emporium.lab.report.results import PASSED, Report, ScenarioResult
-from emporium.lab.scenarios.context import NotPossibleError, Options, ScenarioContext
+from emporium.lab.scenarios import runner
+from emporium.lab.scenarios.context import Options, ScenarioContext
 from emporium.lab.scenarios.items import scenario_items
-from emporium.lab.scenarios.post_run_checks import StoreAudit, check_store, stock_before
+from emporium.lab.scenarios.post_run_checks import StoreAudit
 from emporium.local.errors import LocalError
 from emporium.local.layout import DEFAULT_COUNTS
 
@@ -48,15 +50,7 @@ def run(console: Console, output: Path) -> int:
     began = time.monotonic()
     try:
         _play(console, output, result)
-    except (
-        DeadlinePassedError,
-        FaultInjectionError,
-        NotPossibleError,
-        StoreError,
-        LocalError,
-        OSError,
-        KeyError,
-    ) as error:
+    except (LocalError, OSError) as error:
         result.error = f"{type(error).__name__}: {error}"
     result.seconds = time.monotonic() - began
     report = Report("Emporium demo", [result])
@@ -73,25 +67,21 @@ def _play(console: Console, output: Path, result: ScenarioResult) -> None:
         context = ScenarioContext(
             cluster, OPTIONS, result, output, lambda line: console.line(f"   {line}")
         )
-        audit = StoreAudit()
-        context.wait_healthy()
-        for role in GROUPS:  # another replica may have started first
-            context.settled_primary(role)
-        console.line()
-        status.show_short(console, status.read_reports(cluster.launcher))
-        initial, ordered = stock_before(context, audit)
-        try:
-            _buy_a_book(console, context)
-            _kill_primary(console, context)
-        finally:
-            if context.load is not None:
-                context.load.stop()
-            result.timeline = context.timeline.to_plain(context.recorder.operations())
-        _report_load(context)
-        console.line(
-            "   The load has stopped. Reading every order and every replica's state …", "dim"
-        )
-        check_store(context, audit, initial, ordered)
+        scenario = runner.Scenario(result.number, result.name, partial(_steps, console, cluster))
+        runner.play(context, scenario, StoreAudit())
+    if context.load is not None:
+        counts = context.load.counts()
+        result.figures |= {"purchases": counts.acknowledged, "cached reads": counts.cached_reads}
+
+
+def _steps(console: Console, cluster: LocalCluster, context: ScenarioContext) -> None:
+    for role in GROUPS:  # another replica may have started first
+        context.settled_primary(role)
+    console.line()
+    status.show_short(console, status.read_reports(cluster.launcher))
+    _buy_a_book(console, context)
+    _kill_primary(console, context)
+    console.line("   Stopping the load and checking every order and replica …", "dim")
 
 
 def _buy_a_book(console: Console, context: ScenarioContext) -> None:
@@ -113,75 +103,49 @@ def _buy_a_book(console: Console, context: ScenarioContext) -> None:
 def _kill_primary(console: Console, context: ScenarioContext) -> None:
     """Kill the primary under load, wait for its successor, then restart it."""
     settings = context.options.load
-    console.title(f"3  Kill the primary: {settings.buyers} clients buy and {settings.readers} read")
+    console.title(
+        f"3  Kill the primary under load ({settings.buyers} buyers, {settings.readers} readers)"
+    )
     load = context.start_load()
-    console.line(f"   {load.counts().acknowledged} purchases so far, without a fault.")
-    gap_before = load.counts().longest_gap_s
+    before = load.counts()
+    console.line(f"   {before.acknowledged} purchases before the fault.")
     victim = context.settled_primary("catalog")
-    began = time.monotonic()
-    context.cluster.kill(victim.name)
-    console.line(
-        f"   kill -9 {victim.name}, pid {victim.pid}: the primary of epoch {victim.epoch}."
-    )
-    killed = context.replica(victim.name)
-    context.evidence(f"{victim.name} is killed", not killed.answers, f"pid {victim.pid} has ended")
-    successor = context.wait_leader("catalog", victim.epoch)
-    took = time.monotonic() - began
-    context.new_epoch("catalog", victim, successor)
-    console.line(
-        f"   {successor.name} is the primary now (epoch {successor.epoch}),"
-        f" {took * 1000:.0f} ms after the kill."
-    )
+    with context.outage(kinds.kill(context.cluster), victim) as outage:
+        console.line(
+            f"   kill -9 {victim.name} (pid {victim.pid}, primary in epoch {victim.epoch})"
+        )
+        context.all_gone([victim])
+        (successor,) = context.expect_failover(outage)
+        console.line(
+            f"   {successor.name} became the primary in epoch {successor.epoch}"
+            f" after {(time.monotonic() - outage.began_s) * 1000:.0f} ms."
+        )
+        context.wait_for_purchases()
+        gap_ms = context.result.figures["gap_ms"] = round(load.counts().longest_gap_s * 1000)
+        console.line(
+            f"   Write downtime: {gap_ms} ms (longest interval between purchases before the kill:"
+            f" {before.longest_gap_s * 1000:.0f} ms)."
+        )
+        console.title(f"4  Restart {victim.name}")
+        restarted_s = time.monotonic()
+    context.all_restarted(outage)
+    _show_failback(console, context, outage.recovered[0], restarted_s)
     context.wait_for_purchases()
-    gap = load.counts().longest_gap_s
-    context.result.figures["gap_ms"] = round(gap * 1000)
-    console.line(
-        f"   The longest time without a successful buy was {gap * 1000:.0f} ms"
-        f" ({gap_before * 1000:.0f} ms before the kill);"
-        f" {load.counts().acknowledged} purchases so far."
-    )
-    _restart(console, context, victim)
+    load.wait_acknowledged(context.options.purchases, context.options.load_s, since=0)
 
 
-def _restart(console: Console, context: ScenarioContext, victim: MemberStatus) -> None:
-    console.title(f"4  Start {victim.name} again")
-    began = time.monotonic()
-    (after,) = context.start_again(victim.name)
-    context.new_process(victim, after)
+def _show_failback(
+    console: Console, context: ScenarioContext, replica: MemberStatus, restarted_s: float
+) -> None:
     console.line(
-        f"   {after.name} runs again (pid {after.pid}), is a voter and caught up"
-        f" {time.monotonic() - began:.1f} s later, with {after.last_index} entries."
+        f"   {replica.name} (pid {replica.pid}) caught up to log index {replica.last_index}"
+        f" after {time.monotonic() - restarted_s:.1f} s."
     )
     name = context.wait_for_failback("catalog", FAILBACK_S)
     console.line(
-        f"   {name} is the primary again (epoch {context.primary('catalog').epoch}),"
-        f" {time.monotonic() - began:.1f} s after its start: the smallest id is preferred."
+        f"   Failback: {name} has the lowest ID and became the primary in epoch"
+        f" {context.primary('catalog').epoch} after {time.monotonic() - restarted_s:.1f} s."
     )
-    context.wait_for_purchases()
-    if context.load is not None:
-        context.load.wait_acknowledged(context.options.purchases, context.options.load_s, since=0)
-
-
-def _report_load(context: ScenarioContext) -> None:
-    """Add the figures of the load, and the evidence that there was enough of it."""
-    if context.load is None:
-        return
-    counts = context.load.counts()
-    context.check(
-        "the load ran to its end", not context.load.errors, "; ".join(context.load.errors[:3])
-    )
-    context.result.figures |= {
-        "purchases": counts.acknowledged,
-        "reads": counts.reads,
-        "cached reads": counts.cached_reads,
-        "longest_gap_s": counts.longest_gap_s,
-    }
-    needed = context.options.purchases
-    detail = (
-        f"{counts.acknowledged}, and {counts.reads} reads, {counts.cached_reads} of them cached"
-    )
-    context.evidence(f"at least {needed} purchases", counts.acknowledged >= needed, detail)
-    context.evidence("a read from the cache", counts.cached_reads, f"{counts.cached_reads} of them")
 
 
 def _verdict(console: Console, result: ScenarioResult, path: Path) -> int:
@@ -193,7 +157,7 @@ def _verdict(console: Console, result: ScenarioResult, path: Path) -> int:
         lines = found.detail.splitlines() or [""]
         console.line(f"   {mark}  {found.name:<{width}}  {lines[0]}".rstrip())
     if result.error:
-        console.line(f"   {console.paint('WRONG', 'red')}  {result.error}")
+        console.line(f"   {console.paint('WRONG', 'red')}  {result.error.splitlines()[0]}")
     good = result.verdict == PASSED
     console.line()
     if good:

@@ -13,18 +13,21 @@ import signal
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from emporium.contracts.roles import GROUPS
 from emporium.lab.bench import systems_under_test
-from emporium.lab.bench.measuring import Aim, Spread, longest_gap, spread
+from emporium.lab.bench.measuring import Aim, Spread, spread
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus, wait_until
+from emporium.lab.downtime import longest_gap
+from emporium.lab.faults import kinds
+from emporium.lab.faults.runner import Deadlines, FaultRunner
 from emporium.lab.workload.generator import GOOD, LoadConnection, buy
 from emporium.local.errors import LocalError
 from emporium.local.modes import settings_of
 from emporium.ops.config.settings import MODES
-from emporium.ops.telemetry.scrape import read_status
 
 Progress = Callable[[str], None]
 
@@ -35,8 +38,7 @@ AFTER_S = 0.4  # and after the store sells again
 TAKEOVER_S = 30.0
 HEALTHY_S = 60.0
 CALM_S = 0.5  # of a healthy store, before the next fault
-CHECK_S = 0.02
-STATUS_S = 0.3
+DEADLINES = Deadlines(TAKEOVER_S, HEALTHY_S)
 BUY_S = 2.0
 TIMES, QUICK_TIMES = 20, 3
 DEFAULT_HEARTBEAT_MS = 250
@@ -177,59 +179,43 @@ def _repeat(
 
 
 def _inject(cluster: LocalCluster, fault: Fault, role: str) -> Injection:
+    runner = FaultRunner(cluster, DEADLINES)
     buyers = systems_under_test.BackgroundBuyers(
         systems_under_test.frontends_of(cluster), CLIENTS, PAUSE_S
     )
     try:
         time.sleep(BEFORE_S)
-        victim = primary(cluster, role)
-        injected = time.monotonic()
-        _send_signal(cluster, victim, fault.number)
-        with contextlib.suppress(DeadlinePassedError):  # then the gap is that long
-            wait_until(lambda: _leads_elsewhere(cluster, role, victim), TAKEOVER_S, "a leader")
-            wait_until(lambda: _sells(cluster), TAKEOVER_S, "a buy")
-        time.sleep(AFTER_S)
-        ended = time.monotonic()
-        calls = buyers.end()
+        leader = _leader(cluster, role)
+        with runner.outage(_kind(cluster, fault.number), leader, wait=False) as outage:
+            with contextlib.suppress(DeadlinePassedError):  # then the gap is that long
+                runner.wait_failover(outage)
+                wait_until(lambda: _sells(cluster), TAKEOVER_S, "a purchase succeeds")
+            time.sleep(AFTER_S)
+            ended = time.monotonic()
+            calls = buyers.end()
     finally:
         buyers.kill()
-    bring_back(cluster, victim)
-    failures = sum(when >= injected for when, _ in calls["failures"])
-    return Injection(victim, longest_gap(calls["successes"], injected, ended), failures)
+    failures = sum(when >= outage.began_s for when, _ in calls["failures"])
+    return Injection(leader.name, longest_gap(calls["successes"], outage.began_s, ended), failures)
 
 
-def _send_signal(cluster: LocalCluster, victim: str, number: signal.Signals) -> None:
+def _kind(cluster: LocalCluster, number: signal.Signals) -> kinds.FaultKind:
     if number == signal.SIGSTOP:
-        cluster.pause(victim)  # the master and its worker
-    else:
-        cluster.kill(victim, number)
+        return kinds.pause(cluster)  # the master and its worker
+    # After SIGTERM, the restart has to wait until the process has exited.
+    return kinds.per_process(partial(cluster.kill, signal=number), partial(bring_back, cluster))
 
 
 def primary(cluster: LocalCluster, role: str) -> str:
-    """The leader with the newest epoch; waits for one between two leaderships. Raises
-    LocalError."""
-    found: list[MemberStatus] = []
+    """The name of the leader; waits during an election. Raises LocalError."""
+    return _leader(cluster, role).name
 
-    def has_leader() -> bool:
-        found[:] = [replica for replica in cluster.replicas(role) if replica.leading]
-        return bool(found)
 
+def _leader(cluster: LocalCluster, role: str) -> MemberStatus:
     try:
-        wait_until(has_leader, TAKEOVER_S, f"{role} has a primary")
+        return FaultRunner(cluster, DEADLINES).primary(role)
     except DeadlinePassedError as error:
         raise LocalError(str(error)) from error
-    return max(found, key=lambda replica: replica.epoch).name
-
-
-def _leads_elsewhere(cluster: LocalCluster, role: str, victim: str) -> bool:
-    """Whether another replica than the victim leads and serves. The victim may be paused, so it
-    isn't asked."""
-    for member in cluster.members():
-        if member.role == role and member.name != victim:
-            status = read_status(member.health, STATUS_S)
-            if status and status.get("leading") and status.get("serving"):
-                return True
-    return False
 
 
 def _sells(cluster: LocalCluster) -> bool:
@@ -255,19 +241,4 @@ def bring_back(cluster: LocalCluster, victim: str) -> None:
 
 def wait_healthy(cluster: LocalCluster) -> None:
     """Wait until every replica is a voter that serves, for `CALM_S`. Raises DeadlinePassedError."""
-
-    def healthy() -> bool:
-        replicas = cluster.replicas()
-        leaders = sum(replica.leading for replica in replicas)
-        return leaders == len(GROUPS) and all(replica.healthy for replica in replicas)
-
-    since = 0.0
-    end = time.monotonic() + HEALTHY_S
-    while True:
-        now = time.monotonic()
-        since = (since or now) if healthy() else 0.0
-        if since and now - since >= CALM_S:
-            return
-        if now > end:
-            raise DeadlinePassedError(f"not within {HEALTHY_S:g} s: the store is healthy again")
-        time.sleep(CHECK_S)
+    FaultRunner(cluster, DEADLINES).wait_stable(CALM_S)

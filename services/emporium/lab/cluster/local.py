@@ -13,6 +13,7 @@ import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import Any
 
 from emporium.contracts.roles import GROUPS
 from emporium.lab.cluster.port import (
@@ -58,6 +59,7 @@ class LocalCluster(HttpCluster):
         """Wrap a store that has been started."""
         self.launcher = launcher
         self.folder = launcher.folder
+        self._paused: set[str] = set()
 
     @classmethod
     def running(cls, folder: StoreFolder) -> LocalCluster:
@@ -134,6 +136,12 @@ class LocalCluster(HttpCluster):
             )
         return found
 
+    def _status(self, member: Member) -> dict[str, Any] | None:
+        # Querying a paused process would delay every poll for its successor by a timeout.
+        if member.name in self._paused and self.launcher.state(member.name) == "paused":
+            return None
+        return super()._status(member)
+
     def cache_mode(self) -> str:
         """The cache mode that the store was started with."""
         return self.launcher.plan.cache_mode
@@ -157,11 +165,13 @@ class LocalCluster(HttpCluster):
         """Send SIGSTOP."""
         with _as_fault_injection_error():
             self.launcher.pause(name)
+        self._paused.add(name)
 
     def resume(self, name: str) -> None:
         """Send SIGCONT."""
         with _as_fault_injection_error():
             self.launcher.resume(name)
+        self._paused.discard(name)
 
     def lose_disk(self, name: str) -> None:
         """Kill a replica and delete its data folder."""

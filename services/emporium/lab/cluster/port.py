@@ -242,7 +242,7 @@ class HttpCluster:
         if not chosen:
             return []
         with ThreadPoolExecutor(len(chosen)) as pool:  # a paused process delays no other
-            found = pool.map(lambda m: read_status(m.health) if m.running else None, chosen)
+            found = pool.map(self._status, chosen)
             return [with_status(m, status) for m, status in zip(chosen, found, strict=True)]
 
     def pods(self, role: str) -> dict[str, bool]:
@@ -305,6 +305,9 @@ class HttpCluster:
     def wait_until(self, condition: Callable[[], object], deadline_s: float, what: str) -> None:
         """Check a condition until it is true. Raises DeadlinePassedError."""
         wait_until(condition, deadline_s, what)
+
+    def _status(self, member: Member) -> dict[str, Any] | None:
+        return read_status(member.health) if member.running else None
 
     def _headers(self) -> dict[str, str]:
         token = self.operator_token()

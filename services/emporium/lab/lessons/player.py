@@ -10,17 +10,25 @@ import contextlib
 import threading
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from http import HTTPStatus
 from typing import Any, Final
 
+from emporium.contracts.roles import GROUPS
 from emporium.frontend.ui import lessons
 from emporium.frontend.ui.lessons import LED, LESSONS, Lesson, Step
-from emporium.lab.cluster.port import DeadlinePassedError, wait_until
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.cluster.port import (
+    DeadlinePassedError,
+    FaultInjectionError,
+    MemberStatus,
+    wait_until,
+)
+from emporium.lab.faults import kinds
+from emporium.lab.faults.runner import Deadlines, FaultRunner
 from emporium.lab.workload.load_process import LoadProcess
 from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
-from emporium.local.readiness import status_of
 from emporium.ops.config.setting_kinds import Address
 from emporium.ops.errors import NotServing
 from emporium.ops.json_client import ask_json
@@ -50,9 +58,13 @@ class LessonPlayer:
         self._count = 0
         self._thread: threading.Thread | None = None
         self._stopping = threading.Event()
-        self._named: dict[str, str] = {}  # the replica for which `order-leader` stands
-        self._epochs: dict[str, int] = {}
-        self._is_cut = False
+        cluster = LocalCluster(launcher)
+        self._runner = FaultRunner(cluster, Deadlines(DEADLINE_S, DEADLINE_S))
+        self._kinds = {
+            lessons.KILL: kinds.kill(cluster),
+            lessons.PAUSE: kinds.pause(cluster),
+            lessons.CUT: kinds.FaultKind(self._isolate, lambda _: self._fault({"action": "heal"})),
+        }
 
     def play(self, number: int, reading_s: float) -> None:
         """Begin a lesson, whose steps take at least `reading_s` each. Raises LocalError for an
@@ -76,7 +88,6 @@ class LessonPlayer:
     # --- the thread ---
 
     def _play(self, lesson: Lesson) -> None:
-        self._named.clear()
         clients, began_ms = self._load.clients, time.time() * 1000
         try:
             for place, step in enumerate(lesson.steps, 1):
@@ -87,10 +98,10 @@ class LessonPlayer:
                 self._tell(lesson, place, PASSED if good else FAILED, detail)
                 if not good or self._stopping.is_set():
                     return
-        except (LocalError, DeadlinePassedError) as error:
+        except (LocalError, DeadlinePassedError, FaultInjectionError) as error:
             self._tell(lesson, place, FAILED, str(error))
         finally:
-            self._mend()
+            self._runner.recover_all()
             self._load.run(clients)
 
     def _tell(self, lesson: Lesson, place: int, state: str, detail: str = "") -> None:
@@ -112,79 +123,32 @@ class LessonPlayer:
 
     def _do(self, step: Step, began_ms: float) -> tuple[str, bool]:
         """Do one step: what was measured, and whether it is good."""
+        runner = self._runner
         match step.verb:
-            case lessons.BUY:
-                return self._sell(), True
-            case lessons.LEADER:
-                return ", ".join(self._new_leader(role) for role in step.targets), True
-            case lessons.HEALTHY:
-                return self._wait_healthy(), True
-            case lessons.HEAL:
-                self._heal()
-                return "", True
             case lessons.VERDICT:
                 return self._verdict(began_ms)
-        names = self._names(step)
-        if step.verb == lessons.CUT:
-            self._is_cut = True
-            for name in names:
-                self._fault({"action": "cut", "target": name})
-        else:
-            action = getattr(self._launcher, step.verb)
-            for name in names:
-                action(name)
-        return ", ".join(names), True
+            case lessons.BUY:
+                detail = self._sell()
+            case lessons.LEADER:
+                successors = runner.wait_failover(runner.active[-1])
+                detail = ", ".join(f"{r.name} is the leader in epoch {r.epoch}" for r in successors)
+            case lessons.HEALTHY:  # the user may have stopped a cache or a frontend
+                runner.wait_healthy(*(r.name for role in GROUPS for r in runner.replicas(role)))
+                detail = "all replicas are healthy"
+            case lessons.START | lessons.RESUME | lessons.HEAL:
+                outage = runner.active[-1]
+                runner.recover(outage)
+                detail = ", ".join(outage.names)
+            case _:
+                targets = [each for target in step.targets for each in self._resolve(target)]
+                detail = ", ".join(runner.inject(self._kinds[step.verb], *targets).names)
+        return detail, True
 
-    def _names(self, step: Step) -> list[str]:
-        """The processes that a step is about. The epochs before it are remembered."""
-        found: list[str] = []
-        for target in step.targets:
-            role = target.removesuffix(LED)
-            if step.verb in (lessons.KILL, lessons.PAUSE, lessons.CUT):
-                name, self._epochs[role] = self._leader(role)
-                self._named.setdefault(target, name)
-            if target.endswith(LED):
-                found.append(self._named[target])
-            else:
-                found += [endpoint.name for endpoint in self._launcher.plan.of(target)]
-        return found
-
-    def _leader(self, role: str) -> tuple[str, int]:
-        """The name and the epoch of a group's leader. Raises LocalError."""
-        found = [
-            (int(status.get("epoch", 0)), endpoint.name)
-            for endpoint in self._launcher.plan.of(role)
-            if self._launcher.state(endpoint.name) == "up"
-            and (status := status_of(endpoint))
-            and status.get("leading")
-        ]
-        if not found:
-            raise LocalError(f"{role} has no leader")
-        epoch, name = max(found)
-        return name, epoch
-
-    def _new_leader(self, role: str) -> str:
-        began, found = time.monotonic(), list[str]()
-
-        def led() -> bool:
-            try:
-                name, epoch = self._leader(role)
-            except LocalError:
-                return False
-            found[:] = [name]
-            return epoch > self._epochs[role]
-
-        wait_until(led, DEADLINE_S, f"{role} has a new leader")
-        return f"{found[0]} leads after {(time.monotonic() - began) * 1000:.0f} ms"
-
-    def _wait_healthy(self) -> str:
-        def healthy() -> bool:
-            rows = self._cluster()["replicas"]
-            groups = [row for row in rows if row["role"] != "cache"]
-            return bool(groups) and all(row.get("serving") and row.get("voter") for row in groups)
-
-        wait_until(healthy, DEADLINE_S, "all replicas vote and serve")
-        return "all replicas vote and serve"
+    def _resolve(self, target: str) -> list[MemberStatus]:
+        """The replicas that `order` or `order-leader` stands for. Raises DeadlinePassedError."""
+        if target.endswith(LED):
+            return [self._runner.primary(target.removesuffix(LED))]
+        return self._runner.replicas(target)
 
     def _sell(self) -> str:
         before = self._orders()
@@ -200,8 +164,9 @@ class LessonPlayer:
         audit: dict[str, Any] = {}
 
         def conclusive() -> bool:
-            audit.update(self._get("/v1/audit"))
-            return audit["good"] is not None  # None while a replica restarts or hands over
+            with contextlib.suppress(LocalError):  # the frontends may still be reconnecting
+                audit.update(self._get("/v1/audit"))
+            return audit.get("good") is not None  # None while a replica restarts or hands over
 
         wait_until(conclusive, DEADLINE_S, "an audit of all replicas")
         stopped_ms = time.time() * 1000
@@ -217,27 +182,8 @@ class LessonPlayer:
         faults = {name: checks[name] for name in ("lost", "double", "oversold")}
         good = not any(faults.values()) and audit["good"]
         counts = ", ".join(f"{count} {name}" for name, count in faults.items())
-        longest = f"nobody could buy for {max(gaps)} ms" if gaps else "somebody could always buy"
-        return f"{counts}; at the longest {longest}" if gaps else f"{counts}; {longest}", good
-
-    def _mend(self) -> None:
-        """Leave nothing broken behind, whatever happened."""
-        if self._is_cut:
-            with contextlib.suppress(LocalError):
-                self._heal()
-        for name in self._named.values():
-            state = self._launcher.state(name)
-            try:
-                if state == "paused":
-                    self._launcher.resume(name)
-                elif state == "dead":
-                    self._launcher.start(name)
-            except LocalError:
-                continue
-
-    def _heal(self) -> None:
-        self._fault({"action": "heal"})
-        self._is_cut = False
+        downtime = f"longest write downtime {max(gaps)} ms" if gaps else "no write downtime"
+        return f"{counts}; {downtime}", good
 
     # --- the frontends ---
 
@@ -251,8 +197,16 @@ class LessonPlayer:
     def _get(self, path: str) -> dict[str, Any]:
         return self._ask("GET", path)
 
+    def _isolate(self, names: Sequence[str]) -> None:
+        """Partition replicas through a frontend, which cuts both ends of every link."""
+        for name in names:
+            self._fault({"action": "cut", "target": name})
+
     def _fault(self, wanted: dict[str, object]) -> None:
-        self._ask("POST", "/v1/cluster/faults", wanted)
+        try:
+            self._ask("POST", "/v1/cluster/faults", wanted)
+        except LocalError as error:
+            raise FaultInjectionError(str(error)) from error
 
     def _ask(
         self, method: str, path: str, wanted: dict[str, object] | None = None

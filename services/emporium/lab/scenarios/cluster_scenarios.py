@@ -18,6 +18,7 @@ from emporium.lab.cluster.port import (
     FaultInjectionError,
     MemberStatus,
 )
+from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import NotPossibleError, ScenarioContext
 from emporium.lab.scenarios.timed_faults import Compare, Threshold, repeat
 from emporium.lab.workload.store import Store
@@ -98,18 +99,16 @@ def node_drained(context: ScenarioContext) -> None:
         fault_injection.DRAIN_NODE, fault_injection.UNCORDON_NODE, fault_injection.EVICT_POD
     )
     before = context.settled_primary("catalog")
-    with _RunningCounts(context.cluster) as counts:
-        node = _begin(
-            context, fault_injection.DRAIN_NODE, fault_injection.UNCORDON_NODE, before.name
-        )
-        try:
-            after = context.wait_leader("catalog", before.epoch)
-            context.new_epoch("catalog", before, after)
-            context.wait_for_purchases()
-            _check_disruption_budget(context, before)
-        finally:
-            context.cluster.inject(fault_injection.UNCORDON_NODE, node=node)
-        context.wait_healthy()
+    begin, end = fault_injection.DRAIN_NODE, fault_injection.UNCORDON_NODE
+    nodes: list[str] = []
+    drain = kinds.per_process(
+        lambda pod: nodes.append(_begin(context, begin, end, pod)),
+        lambda _pod: context.cluster.inject(end, node=nodes[-1]),
+    )
+    with _RunningCounts(context.cluster) as counts, context.outage(drain, before) as outage:
+        context.expect_failover(outage)
+        context.wait_for_purchases()
+        _check_disruption_budget(context, before)
     lowest = counts.lowest
     detail = ", ".join(f"{role} {low} of {counts.all[role]}" for role, low in lowest.items())
     majority = all(2 * low > counts.all[role] for role, low in lowest.items())

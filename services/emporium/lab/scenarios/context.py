@@ -7,28 +7,23 @@ actions.
 
 from __future__ import annotations
 
-import contextlib
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from emporium.admin.findings import Finding
 from emporium.client.shops import shop_of
-from emporium.contracts.roles import GROUPS
 from emporium.lab.checkers.history import Recorder
 from emporium.lab.cluster.port import (
     Cluster,
-    DeadlinePassedError,
-    FaultInjectionError,
     MemberStatus,
 )
+from emporium.lab.faults.runner import Deadlines, FaultRunner, Outage
 from emporium.lab.report.results import ScenarioResult
 from emporium.lab.scenarios.run_timeline import RunTimeline
 from emporium.lab.workload.customers import edition_of
 from emporium.lab.workload.recording import Load, LoadSettings
 from emporium.lab.workload.store import ClientLog, Store
-
-LEADER, RAFT = "leader", "raft"  # modes that differ from primary-backup in who is preferred
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,8 +49,8 @@ class NotPossibleError(Exception):
     "not shown", with this reason."""
 
 
-class ScenarioContext:
-    """One scenario's access to the store."""
+class ScenarioContext(FaultRunner):
+    """A fault runner with the clients and findings of one scenario."""
 
     def __init__(
         self,
@@ -68,7 +63,8 @@ class ScenarioContext:
     ) -> None:
         """`progress` takes one line of progress; `memory` is shared by the scenarios of a run."""
         self.timeline = RunTimeline(cluster)
-        self.cluster = self.timeline.cluster
+        deadlines = Deadlines(options.takeover_s, options.healthy_s, options.settle_s)
+        super().__init__(self.timeline.cluster, deadlines)
         self.options = options
         self.result = result
         self.output = output
@@ -125,113 +121,19 @@ class ScenarioContext:
         if self.load is not None:
             self.load.wait_acknowledged(more or self.options.during, self.options.load_s)
 
-    # --- replicas ---
+    # --- evidence of faults ---
 
-    def replicas(self, role: str) -> list[MemberStatus]:
-        """All replicas of a role."""
-        return self.cluster.replicas(role)
+    def expect_failover(self, outage: Outage) -> list[MemberStatus]:
+        """Wait for the successors of the affected leaders, and add their epochs as evidence."""
+        successors = self.wait_failover(outage)
+        for before, after in zip(outage.leaders, successors, strict=True):
+            self.new_epoch(before.role, before, after)
+        return successors
 
-    def replica(self, name: str) -> MemberStatus:
-        """One process. Raises FaultInjectionError for an unknown name."""
-        for replica in self.cluster.replicas(name.rsplit("-", 1)[0]):
-            if replica.name == name:
-                return replica
-        raise FaultInjectionError(f"there is no {name} in this store")
-
-    def leader(self, role: str) -> MemberStatus | None:
-        """The leader of a group, by the newest epoch; None between two leaderships."""
-        leading = [replica for replica in self.replicas(role) if replica.leading]
-        return max(leading, key=lambda replica: replica.epoch, default=None)
-
-    def primary(self, role: str) -> MemberStatus:
-        """The leader of a group; waits for one. Raises DeadlinePassedError."""
-        return self.wait_leader(role, 0)
-
-    def settled_primary(self, role: str) -> MemberStatus:
-        """The leader after a failback to the preferred replica; the current leader where none comes
-        in time, or the mode has none. Raises DeadlinePassedError without a leader."""
-        if self.fails_back(role):
-            with contextlib.suppress(DeadlinePassedError):
-                self.wait_for_failback(role, self.options.takeover_s)
-        return self.primary(role)
-
-    def fails_back(self, role: str) -> bool:
-        """Whether the group's mode has a preferred replica, which leads again when it returns."""
-        return all(replica.mode != RAFT for replica in self.replicas(role))
-
-    def wait_for_failback(self, role: str, deadline_s: float) -> str:
-        """Wait until the preferred replica leads: the smallest id, or the greatest in mode
-        `leader`. Returns its name. Raises DeadlinePassedError."""
-        replicas = sorted(self.replicas(role), key=lambda replica: replica.replica)
-        greatest = any(replica.mode == LEADER for replica in replicas)
-        preferred = replicas[-1 if greatest else 0].name
-
-        def preferred_leads() -> bool:
-            leader = self.leader(role)
-            return leader is not None and leader.name == preferred
-
-        self.cluster.wait_until(preferred_leads, deadline_s, f"{preferred} leads")
-        return preferred
-
-    def wait_leader(self, role: str, above: int) -> MemberStatus:
-        """Wait for a leader with an epoch above `above`. Raises DeadlinePassedError."""
-        found: list[MemberStatus] = []
-
-        def has_leader() -> bool:
-            leader = self.leader(role)
-            if leader is None or leader.epoch <= above:
-                return False
-            found.append(leader)
-            return True
-
-        what = f"{role} has a leader of an epoch above {above}"
-        self.cluster.wait_until(has_leader, self.options.takeover_s, what)
-        return found[-1]
-
-    def backups(self, role: str) -> list[MemberStatus]:
-        """The healthy replicas of a group without its leader; waits for one. Raises
-        DeadlinePassedError."""
-        found: list[MemberStatus] = []
-
-        def has_backup() -> bool:
-            primary = self.primary(role)
-            found[:] = [r for r in self.replicas(role) if r.healthy and r.name != primary.name]
-            return bool(found)
-
-        self.cluster.wait_until(has_backup, self.options.healthy_s, f"{role} has a healthy backup")
-        return found
-
-    def wait_healthy(self, *names: str) -> list[MemberStatus]:
-        """Wait until these processes (default: all) are healthy. Returns them as they were in that
-        very reading: in another one a busy replica may not answer. Raises DeadlinePassedError."""
-        chosen: list[MemberStatus] = []
-        unhealthy: list[str] = []
-
-        def healthy() -> bool:
-            chosen[:] = [r for r in self.cluster.replicas() if not names or r.name in names]
-            unhealthy[:] = _unhealthy(chosen)
-            return not unhealthy
-
-        try:
-            self.cluster.wait_until(healthy, self.options.healthy_s, "everything is healthy")
-        except AssertionError as error:
-            raise type(error)(f"{error}: {', '.join(unhealthy)} isn't healthy") from error
-        return chosen
-
-    def wait_equal(self, role: str) -> None:
-        """Wait until all running replicas of a group have applied the same entries."""
-        self.cluster.wait_until(
-            lambda: len({r.applied for r in self.replicas(role) if r.answers}) == 1,
-            self.options.settle_s,
-            f"the {role} replicas are equal",
-        )
-
-    def start_again(self, *names: str) -> list[MemberStatus]:
-        """Start processes that don't run. Returns them once they are healthy."""
-        for name in names:
-            self.cluster.start(name)
-        now = {replica.name: replica for replica in self.wait_healthy(*names)}
-        return [now[name] for name in names]
+    def all_restarted(self, outage: Outage) -> None:
+        """Add evidence that every target has recovered as a new process."""
+        for before, after in zip(outage.targets, outage.recovered, strict=True):
+            self.new_process(before, after)
 
     def all_gone(self, victims: Sequence[MemberStatus]) -> None:
         """Add evidence that these processes have ended; their successors may run by now."""
@@ -256,13 +158,3 @@ class ScenarioContext:
             after.epoch > before.epoch,
             f"{before.name} in epoch {before.epoch} → {after.name} in epoch {after.epoch}",
         )
-
-
-def _unhealthy(chosen: Sequence[MemberStatus]) -> list[str]:
-    """The names of processes that aren't healthy, and of groups without a leader."""
-    unhealthy = [replica.name for replica in chosen if not replica.healthy]
-    for role in GROUPS:
-        group = [r for r in chosen if r.role == role]
-        if len(group) > 1 and not any(r.leading for r in group):
-            unhealthy.append(f"{role}'s leader")
-    return unhealthy

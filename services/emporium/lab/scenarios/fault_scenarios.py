@@ -9,6 +9,7 @@ from emporium.client.http_client import PurchaseOutcome, Recorded, Refused
 from emporium.client.orders import BUY
 from emporium.contracts.roles import GROUPS
 from emporium.lab.cluster.port import CUT, LOSE_DISK, PAUSE, DeadlinePassedError, MemberStatus
+from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium.lab.workload.store import Store
@@ -37,14 +38,10 @@ def pause_primary(context: ScenarioContext) -> None:
     context.needs(PAUSE, CUT)
     before = context.settled_primary("catalog")
     others = [r.name for r in context.replicas("catalog") if r.name != before.name]
-    try:
-        for other in others:
-            context.cluster.delay(before.name, other, DELAY_MS)
+    with context.outage(kinds.delay(context.cluster, others, DELAY_MS), before) as outage:
         context.wait_for_purchases(BETWEEN)
         _pause(context, before, others)
-    finally:
-        context.cluster.heal()
-    zombie = next(r for r in context.wait_healthy() if r.name == before.name)
+    (zombie,) = outage.recovered
     context.evidence(
         "the paused process itself came back",
         (zombie.pid, zombie.process) == (before.pid, before.process),
@@ -72,13 +69,9 @@ def _pause(context: ScenarioContext, before: MemberStatus, others: list[str]) ->
 
     with contextlib.suppress(DeadlinePassedError):  # a replica that has no event yet
         context.cluster.wait_until(all_counted, context.options.settle_s, "all others count events")
-    context.cluster.pause(before.name)
-    try:
-        after = context.wait_leader("catalog", before.epoch)
-        context.new_epoch("catalog", before, after)
+    with context.outage(kinds.pause(context.cluster), before, wait=False) as outage:
+        context.expect_failover(outage)
         context.wait_for_purchases()
-    finally:
-        context.cluster.resume(before.name)
     with contextlib.suppress(DeadlinePassedError):  # the evidence will show it
         what = "a message of the zombie is refused"
         context.cluster.wait_until(one_refused, context.options.settle_s, what)
@@ -130,11 +123,9 @@ def lost_disk(context: ScenarioContext) -> None:
     again."""
     context.needs(LOSE_DISK)
     victims = [context.backups(role)[-1] for role in GROUPS]
-    for victim in victims:
-        context.cluster.lose_disk(victim.name)
-    context.wait_for_purchases()
-    after = context.start_again(*[victim.name for victim in victims])
-    for victim, replica in zip(victims, after, strict=True):
+    with context.outage(kinds.lose_disk(context.cluster), *victims) as outage:
+        context.wait_for_purchases()
+    for victim, replica in zip(victims, outage.recovered, strict=True):
         context.evidence(
             f"{victim.name} has a new incarnation",
             replica.incarnation and replica.incarnation != victim.incarnation,
@@ -149,11 +140,10 @@ def one_way_cuts(context: ScenarioContext) -> None:
     context.needs(CUT)
     for outward in (True, False):
         before = context.settled_primary("catalog")
-        others = [r for r in context.replicas("catalog") if r.name != before.name]
-        try:
-            for other in others:
-                _cut(context, before, other, outward=outward)
-            after = context.wait_leader("catalog", before.epoch)
+        others = [r.name for r in context.replicas("catalog") if r.name != before.name]
+        partition = kinds.partition(context.cluster, others, outgoing=outward)
+        with context.outage(partition, before) as outage:
+            (after,) = context.wait_failover(outage)
             direction = "outgoing" if outward else "incoming"
             context.evidence(
                 f"a new epoch while its {direction} messages are lost",
@@ -161,13 +151,3 @@ def one_way_cuts(context: ScenarioContext) -> None:
                 f"{before.name} in epoch {before.epoch} → {after.name} in epoch {after.epoch}",
             )
             context.wait_for_purchases()
-        finally:
-            context.cluster.heal()
-        context.wait_healthy()
-
-
-def _cut(
-    context: ScenarioContext, primary: MemberStatus, other: MemberStatus, *, outward: bool
-) -> None:
-    source, target = (primary, other) if outward else (other, primary)
-    context.cluster.cut(source.name, target.name)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from contextlib import closing
 
 from emporium.lab.cluster.port import CUT, KILL, MemberStatus
+from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import NotPossibleError, ScenarioContext
 from emporium.lab.workload.store import Store
 
@@ -40,15 +41,12 @@ def two_frontends(context: ScenarioContext) -> None:
         picks[:] = _picks(context)
         return len(set(picks)) > 1
 
-    try:
-        context.cluster.cut(before.name, frontends[0].name)
+    with context.outage(kinds.partition(context.cluster, [frontends[0].name]), before):
         what = "the frontends contradict each other"
         context.cluster.wait_until(contradict, context.options.takeover_s, what)
         context.evidence(what, shown=True, detail=f"their leaders of {GROUP}: {picks}")
         context.wait_for_purchases()
         after = context.primary(GROUP)
-    finally:
-        context.cluster.heal()
     same = (after.name, after.epoch) == (before.name, before.epoch)
     detail = f"{before.name} in epoch {before.epoch} → {after.name} in epoch {after.epoch}"
     context.check("the leader stays", same, detail)
@@ -60,9 +58,7 @@ def frontends_gone(context: ScenarioContext) -> None:
     context.needs(KILL)
     before = context.settled_primary(GROUP)
     victims: list[MemberStatus] = [*context.replicas("frontend"), before]
-    names = [victim.name for victim in victims]
-    context.cluster.kill_all(names)
-    context.all_gone(victims)
-    context.new_epoch(GROUP, before, context.wait_leader(GROUP, before.epoch))
-    for victim, after in zip(victims, context.start_again(*names), strict=True):
-        context.new_process(victim, after)
+    with context.outage(kinds.kill(context.cluster), *victims) as outage:
+        context.all_gone(victims)
+        context.expect_failover(outage)
+    context.all_restarted(outage)

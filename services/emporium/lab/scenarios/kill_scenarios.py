@@ -2,23 +2,19 @@
 
 from __future__ import annotations
 
+from contextlib import ExitStack
 from signal import SIGKILL
 
 from emporium.contracts.roles import GROUPS
 from emporium.lab.cluster.port import KILL
+from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import NotPossibleError, ScenarioContext
 from emporium.lab.scenarios.timed_faults import restart_together
 
 
 def order_primary(context: ScenarioContext) -> None:
     """Kill -9 of the order primary: a backup takes over, and the killed replica comes back."""
-    context.needs(KILL)
-    before = context.settled_primary("order")
-    context.cluster.kill(before.name)
-    context.new_epoch("order", before, context.wait_leader("order", before.epoch))
-    context.wait_for_purchases()
-    (after,) = context.start_again(before.name)
-    context.new_process(before, after)
+    _kill_leaders(context, "order")
 
 
 def cache_and_frontend(context: ScenarioContext) -> None:
@@ -28,13 +24,15 @@ def cache_and_frontend(context: ScenarioContext) -> None:
     if len(frontends) == 1:
         raise NotPossibleError("a second frontend is needed")
     victims = [*context.replicas("cache"), frontends[-1]]
+    with ExitStack() as stack:
+        for victim in victims:
+            stack.enter_context(context.outage(kinds.kill(context.cluster), victim, wait=False))
+            context.all_gone([victim])
+            context.wait_for_purchases()
+    context.check("purchases continue", passed=True, detail="through the other frontend")
+    healthy = {replica.name: replica for replica in context.wait_healthy()}
     for victim in victims:
-        context.cluster.kill(victim.name)
-        context.all_gone([victim])
-        context.wait_for_purchases()
-    context.check("purchases go on meanwhile", passed=True, detail="through the other frontend")
-    for before, after in zip(victims, context.start_again(*[v.name for v in victims]), strict=True):
-        context.new_process(before, after)
+        context.new_process(victim, healthy[victim.name])
 
 
 def everything_at_once(context: ScenarioContext) -> None:
@@ -49,13 +47,14 @@ def everything_at_once(context: ScenarioContext) -> None:
 
 def both_primaries(context: ScenarioContext) -> None:
     """Kill -9 of the catalog's and the order's primary at once."""
+    _kill_leaders(context, *GROUPS)
+
+
+def _kill_leaders(context: ScenarioContext, *roles: str) -> None:
     context.needs(KILL)
-    before = {role: context.settled_primary(role) for role in GROUPS}
-    context.cluster.kill_all([victim.name for victim in before.values()])
-    context.all_gone(list(before.values()))
-    for role, victim in before.items():
-        context.new_epoch(role, victim, context.wait_leader(role, victim.epoch))
-    context.wait_for_purchases()
-    names = [victim.name for victim in before.values()]
-    for victim, after in zip(before.values(), context.start_again(*names), strict=True):
-        context.new_process(victim, after)
+    leaders = [context.settled_primary(role) for role in roles]
+    with context.outage(kinds.kill(context.cluster), *leaders) as outage:
+        context.all_gone(leaders)
+        context.expect_failover(outage)
+        context.wait_for_purchases()
+    context.all_restarted(outage)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from emporium.lab.cluster import fault_injection
 from emporium.lab.cluster.port import KILL, MemberStatus
+from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.timed_faults import Threshold, latency, repeat, restart_together
 
@@ -72,11 +73,10 @@ def rolling_deletion(context: ScenarioContext) -> None:
     pods = [replica.name for replica in context.cluster.replicas()]
     share = needed // len(pods) + 1
     for number, name in enumerate(pods, 1):
-        before = context.replica(name)
-        context.cluster.kill(name, GRACEFUL)
-        (after,) = context.start_again(name)
-        context.new_process(before, after)
-        context.wait_healthy()
+        outage = context.inject(kinds.kill(context.cluster, GRACEFUL), context.replica(name))
+        context.recover(outage)
+        context.wait_recovered(outage)
+        context.all_restarted(outage)
         context.progress(f"   {number}/{len(pods)} {name}")
         context.load.wait_acknowledged(number * share, ROLLING_LOAD_S, since=start)
     found = latency(context.recorder.operations())

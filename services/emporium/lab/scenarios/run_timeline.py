@@ -4,13 +4,13 @@ the cluster, and the purchases of its clients."""
 from __future__ import annotations
 
 import contextlib
-import itertools
 import time
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, Final
 
 from emporium.client.addresses import direct_request
+from emporium.lab import downtime
 from emporium.lab.checkers.history import Operation
 from emporium.lab.cluster.port import Cluster, FaultInjectionError
 
@@ -107,7 +107,6 @@ class RunTimeline:
         for at, _ in answers:
             bars[min(max(at // bar_ms, 0), len(bars) - 1)] += 1
         bought = [at for at, process in answers if process.startswith(BUYER)]
-        pairs = itertools.pairwise(bought)
         return {
             "began": began,
             "ms": ended - began,
@@ -115,7 +114,7 @@ class RunTimeline:
             "events": [{**event, "at": event["at"] - began} for event in self._shown()],
             "bar_ms": bar_ms,
             "purchases": bars,
-            "gaps": [[since, until] for since, until in pairs if until - since >= GAP_MS],
+            "gaps": [list(gap) for gap in downtime.measure(bought, GAP_MS).intervals],
         }
 
 

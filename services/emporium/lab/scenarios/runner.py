@@ -200,7 +200,7 @@ def run(
         result = ScenarioResult(scenario.number, scenario.name, scenario.summary)
         own = scenario.options(options or Options())
         context = ScenarioContext(cluster, own, result, output_dir, progress, memory)
-        _play(context, scenario, audit)
+        play(context, scenario, audit, f"history-{scenario.number:02}.jsonl")
         report.results.append(result)
         progress(_line(result))
         report.write(output_dir, "scenarios")
@@ -232,26 +232,30 @@ def keep_logs(cluster: Cluster, folder: Path) -> None:
             path.write_text("\n".join(lines) + "\n", encoding="utf-8")
 
 
-def _play(context: ScenarioContext, scenario: Scenario, audit: StoreAudit) -> None:
+def play(
+    context: ScenarioContext, scenario: Scenario, audit: StoreAudit, history_file: str = ""
+) -> None:
     """Run one scenario. After any error the store is checked as far as it can be read."""
     began, result = time.monotonic(), context.result
     before: list[tuple[dict[str, int], int]] = []
     crash = scenario.follows_a_crash
     _attempt(context, lambda: before.append(prepare(context, audit, allow_dead_replica=crash)))
     if before:
-        _attempt(context, lambda: act(context, scenario))
-        _attempt(context, lambda: finish(context))
+        try:
+            _attempt(context, lambda: act(context, scenario))
+        finally:  # an interrupt must stop the load too
+            _attempt(context, lambda: finish(context))
         if result.error:
             _attempt(context, context.wait_healthy)
         _attempt(context, lambda: check_store(context, audit, *before[0]))
     if CHECKED not in result.figures:
         result.figures["store"] = "not checked"
     result.seconds = time.monotonic() - began
-    path = context.output / f"history-{scenario.number:02}.jsonl"
     operations = context.recorder.operations()
     result.timeline = context.timeline.to_plain(operations)
-    history.write(path, operations)
-    result.history = path.name
+    if history_file:
+        history.write(context.output / history_file, operations)
+        result.history = history_file
 
 
 def _attempt(context: ScenarioContext, part: Callable[[], object]) -> None:
@@ -273,8 +277,8 @@ def prepare(
     """Start every dead process. Returns the stock and the number of orders before the scenario."""
     if not allow_dead_replica:
         down = [r.name for r in context.cluster.replicas() if not r.pid and not r.process]
-        for name in down:
-            context.cluster.start(name)
+        if down:
+            context.start_again(*down)
         context.wait_healthy()
     return stock_before(context, audit)
 

@@ -7,7 +7,6 @@ the fault until the store is healthy again, including a failback.
 from __future__ import annotations
 
 import contextlib
-import itertools
 import statistics
 import time
 from collections import Counter
@@ -16,8 +15,10 @@ from dataclasses import dataclass
 
 from emporium.client.orders import BUY
 from emporium.contracts.roles import GROUPS
+from emporium.lab import downtime
 from emporium.lab.checkers.history import UNKNOWN, Operation, now_ns
 from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
+from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import ScenarioContext
 
 FaultAction = Callable[[str], None]
@@ -54,12 +55,9 @@ def restart_together(
     """Kill processes at once and start them again. Adds the check that the store sells soon after a
     majority of each role runs: how long it takes to start processes depends on the machine, and
     isn't the store's. Raises DeadlinePassedError."""
-    names = [victim.name for victim in victims]
-    context.cluster.kill_all(names, signal)
-    context.all_gone(victims)
-    for name in names:
-        context.cluster.start(name)
-    what = f"a majority of {', '.join(names)} runs again"
+    with context.outage(kinds.kill(context.cluster, signal), *victims, wait=False) as outage:
+        context.all_gone(victims)
+    what = f"a majority of {', '.join(outage.names)} is running"
     context.cluster.wait_until(
         lambda: _majorities_run(context, victims), context.options.healthy_s, what
     )
@@ -68,9 +66,8 @@ def restart_together(
     took_s = time.monotonic() - began
     detail = f"{took_s:.2f} s after a majority runs"
     context.check(f"sells again within {SELLS_AGAIN_S:g} s", took_s <= SELLS_AGAIN_S, detail)
-    now = {replica.name: replica for replica in context.wait_healthy(*names)}
-    for victim in victims:
-        context.new_process(victim, now[victim.name])
+    context.wait_recovered(outage)
+    context.all_restarted(outage)
 
 
 def _majorities_run(context: ScenarioContext, victims: Sequence[MemberStatus]) -> bool:
@@ -87,14 +84,14 @@ def _majorities_run(context: ScenarioContext, victims: Sequence[MemberStatus]) -
 
 def longest_gap_s(operations: Sequence[Operation], since: int, until: int | None = None) -> float:
     """The longest time without a successful buy from `since` to the last buy, or to `until`."""
-    moments = sorted(
+    moments = (
         operation.returned
         for operation in operations
         if operation.kind == BUY and operation.acknowledged and operation.returned is not None
     )
     inside = [moment for moment in moments if since < moment < (until or moment + 1)]
     ends = [until] if until else []
-    return max((b - a for a, b in itertools.pairwise([since, *inside, *ends])), default=0) / 1e9
+    return downtime.measure([since, *inside, *ends]).longest() / 1e9
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,17 +128,12 @@ def inject_timed(
     # Other faults hit the current leader: after many faults a failback is delayed (PROTOCOL 2.4).
     before = context.primary(role) if recover is None else context.settled_primary(role)
     injected = now_ns()
-    inject(before.name)
-    try:
-        context.wait_leader(role, before.epoch)
+    with context.outage(kinds.per_process(inject, recover), before) as outage:
+        context.wait_failover(outage)
         context.wait_for_purchases(10)
-    finally:
-        if recover is not None:
-            recover(before.name)
-    after = next(r for r in context.wait_healthy() if r.name == before.name)
     context.wait_for_purchases(1)
     gap = longest_gap_s(context.recorder.operations(), injected, now_ns())
-    return gap, before, after
+    return gap, before, outage.recovered[0]
 
 
 def _proved(

@@ -12,6 +12,7 @@ from unittest.mock import Mock
 import pytest
 
 from emporium.frontend.ui.lessons import CUT, LESSONS
+from emporium.lab.cluster.port import MemberStatus
 from emporium.lab.lessons import player as lesson_player
 from emporium.lab.lessons.player import FAILED, LessonPlayer
 from tests.support.waiting import eventually
@@ -28,12 +29,12 @@ def test_a_lesson_that_fails_leaves_no_cut(monkeypatch: pytest.MonkeyPatch) -> N
         return 200, {"orders": [{"number": next(orders)}]}
 
     monkeypatch.setattr(lesson_player, "ask_json", ask)
-    monkeypatch.setattr(lesson_player, "status_of", lambda _: {"epoch": 1, "leading": True})
+    leader = MemberStatus("catalog-0", "catalog", 0, "", 1, "", answers=True, leading=True, epoch=1)
+    monkeypatch.setattr(lesson_player.LocalCluster, "replicas", lambda *_: [leader])
     monkeypatch.setattr(lesson_player, "DEADLINE_S", 0.2)
     endpoint = SimpleNamespace(name="catalog-0", host="127.0.0.1", port=1)
     launcher: Any = SimpleNamespace(
         plan=SimpleNamespace(of=lambda _: [endpoint]),
-        state=lambda _: "up",
         folder=SimpleNamespace(token=lambda: ""),
     )
     ended = list[int]()

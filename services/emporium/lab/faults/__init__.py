@@ -1,0 +1,1 @@
+"""Fault injection for scenarios, lessons, the demo and benchmarks."""

@@ -1,0 +1,76 @@
+"""Kinds of faults. Each pairs an injection with its recovery."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from emporium.lab.cluster.port import Cluster
+
+Action = Callable[[str], object]
+"""Acts on the named process."""
+
+
+@dataclass(frozen=True, slots=True)
+class FaultKind:
+    """`inject` takes all targets at once. `recover` is called for each target, even if the
+    injection failed, because it may have been applied in part."""
+
+    inject: Callable[[Sequence[str]], object]
+    recover: Action
+
+
+def per_process(inject: Action, recover: Action | None = None) -> FaultKind:
+    """Inject into one target after another, and recover those where that succeeded. Omit `recover`
+    if the platform restarts the process."""
+    affected: set[str] = set()
+
+    def begin(names: Sequence[str]) -> None:
+        for name in names:
+            inject(name)
+            affected.add(name)
+
+    def end(name: str) -> None:
+        if recover is not None and name in affected:
+            recover(name)
+        affected.discard(name)
+
+    return FaultKind(begin, end)
+
+
+def kill(cluster: Cluster, signal: int | None = None) -> FaultKind:
+    """Kill all targets simultaneously, by default with SIGKILL."""
+    if signal is None:
+        return FaultKind(cluster.kill_all, cluster.start)
+    return FaultKind(lambda names: cluster.kill_all(names, signal), cluster.start)
+
+
+def pause(cluster: Cluster) -> FaultKind:
+    """Freeze the targets."""
+    return per_process(cluster.pause, cluster.resume)
+
+
+def lose_disk(cluster: Cluster) -> FaultKind:
+    """Kill the targets and delete their data."""
+    return per_process(cluster.lose_disk, cluster.start)
+
+
+def partition(cluster: Cluster, peers: Sequence[str], *, outgoing: bool = True) -> FaultKind:
+    """Drop messages in one direction between the targets and `peers`."""
+    if outgoing:
+        return _links(cluster, peers, cluster.cut)
+    return _links(cluster, peers, lambda name, peer: cluster.cut(peer, name))
+
+
+def delay(cluster: Cluster, peers: Sequence[str], milliseconds: float) -> FaultKind:
+    """Delay messages from the targets to `peers`."""
+    return _links(cluster, peers, lambda name, peer: cluster.delay(name, peer, milliseconds))
+
+
+def _links(cluster: Cluster, peers: Sequence[str], apply: Callable[[str, str], None]) -> FaultKind:
+    def begin(names: Sequence[str]) -> None:
+        for name in names:
+            for peer in peers:
+                apply(name, peer)
+
+    return FaultKind(begin, lambda _name: cluster.heal())
