@@ -45,8 +45,8 @@ def run(console: Console, output: Path) -> int:
     verdict."""
     output.mkdir(parents=True, exist_ok=True)
     (output / "client_log").unlink(missing_ok=True)
-    result = ScenarioResult(0, "demo", "The primary is killed; the store goes on selling.")
-    console.line("Emporium: a bookstore whose own services are replicated", "bold")
+    result = ScenarioResult(0, "demo", "Kill the catalog primary under load, then restart it.")
+    console.line("Emporium demo: failover in a replicated bookstore", "bold")
     began = time.monotonic()
     try:
         _play(console, output, result)
@@ -59,11 +59,11 @@ def run(console: Console, output: Path) -> int:
 
 
 def _play(console: Console, output: Path, result: ScenarioResult) -> None:
-    console.title("1  Start: 2 frontends, a cache, 3 catalog and 3 order replicas")
+    console.title("1  Start 2 frontends, 1 cache, 3 catalog replicas and 3 order replicas")
     began = time.monotonic()
     items = scenario_items()
     with LocalCluster.fresh(DEFAULT_COUNTS, items=items, keep_logs=output) as cluster:
-        console.line(f"   The store answers after {time.monotonic() - began:.1f} s.")
+        console.line(f"   Ready after {time.monotonic() - began:.1f} s.")
         context = ScenarioContext(
             cluster, OPTIONS, result, output, lambda line: console.line(f"   {line}")
         )
@@ -86,7 +86,7 @@ def _steps(console: Console, cluster: LocalCluster, context: ScenarioContext) ->
 
 def _buy_a_book(console: Console, context: ScenarioContext) -> None:
     """Send a search, a lookup, a buy and another lookup through the bookstore's own routes."""
-    console.title("2  Buy a book; this is the client's activity log")
+    console.title("2  Buy a book (client activity log)")
     store = context.store()
     try:
         store.get_at(f"{context.cluster.frontends()[0]}/search?topic={TOPIC.replace(' ', '%20')}")
@@ -149,15 +149,15 @@ def _show_failback(
 
 
 def _verdict(console: Console, result: ScenarioResult, path: Path) -> int:
-    console.title("5  The verdict, from what the clients saw and the state of every replica")
+    console.title("5  Check the client history against every replica")
     findings = result.evidence + result.checks
     width = max((len(found.name) for found in findings), default=0)
     for found in findings:
-        mark = console.paint("ok   ", "green") if found.passed else console.paint("WRONG", "red")
+        mark = console.paint("ok   ", "green") if found.passed else console.paint("FAIL ", "red")
         lines = found.detail.splitlines() or [""]
         console.line(f"   {mark}  {found.name:<{width}}  {lines[0]}".rstrip())
     if result.error:
-        console.line(f"   {console.paint('WRONG', 'red')}  {result.error.splitlines()[0]}")
+        console.line(f"   {console.paint('FAIL ', 'red')}  {result.error.splitlines()[0]}")
     good = result.verdict == PASSED
     console.line()
     if good:
@@ -168,5 +168,5 @@ def _verdict(console: Console, result: ScenarioResult, path: Path) -> int:
         )
     else:
         console.line(f"NOT GOOD: {result.verdict} ({result.seconds:.0f} s).", "red")
-    console.line(f"Report: {path}; logs beside it")
+    console.line(f"Report: {path} (logs are in the same directory)")
     return 0 if good else 1

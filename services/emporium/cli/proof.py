@@ -36,32 +36,48 @@ Prepare = Callable[[StoreFolder], None]
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    show = commands.add_parser("demo", help="lose the primary, go on selling, prove it")
+    show = commands.add_parser(
+        "demo", help="kill the primary of a temporary store and check the result"
+    )
     _add_output(show)
     show.set_defaults(run=run_demo)
-    play = commands.add_parser("scenarios", help="purchases under faults, each with a verdict")
-    play.add_argument("names", metavar="NAME", nargs="*", help="names, numbers, 9-16; none: all")
-    play.add_argument("--list", action="store_true", help="only list them")
+    play = commands.add_parser("scenarios", help="run fault scenarios against a temporary store")
+    play.add_argument(
+        "names",
+        metavar="NAME",
+        nargs="*",
+        help="scenario names, numbers or ranges such as 9-16 (default: all)",
+    )
+    play.add_argument("--list", action="store_true", help="list the scenarios and exit")
     _add_store(play)
     _add_output(play)
     play.set_defaults(run=run_scenarios)
-    loop = commands.add_parser("kill-loop", help="random kills, pauses and restarts under load")
-    loop.add_argument(
-        "--n", type=whole_number(1, 100_000), default=50, metavar="N", help="faults (50)"
+    loop = commands.add_parser(
+        "kill-loop", help="kill and pause random replicas of a temporary store"
     )
     loop.add_argument(
-        "--seed", type=whole_number(0, LARGEST_SEED), metavar="N", help="repeat the faults of a run"
+        "--n",
+        type=whole_number(1, 100_000),
+        default=50,
+        metavar="N",
+        help="number of faults to inject (default: 50)",
+    )
+    loop.add_argument(
+        "--seed",
+        type=whole_number(0, LARGEST_SEED),
+        metavar="N",
+        help="random seed that determines the sequence of faults (default: random)",
     )
     loop.add_argument(
         "--without-waiting",
         action="store_true",
-        help="faults at random moments, also of majorities: checks safety alone",
+        help="let faults overlap, even on a majority; checks safety but not availability",
     )
     loop.add_argument(
         "--sales",
         type=whole_number(1, 1_000_000_000),
         metavar="N",
-        help="begin with a bookstore that has sold so many pieces (none)",
+        help="number of sales to preload, for the bookstore only (default: none)",
     )
     _add_store(loop)
     _add_output(loop)
@@ -69,14 +85,23 @@ def register(commands: Commands) -> None:
 
 
 def _add_store(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--edition", choices=OURS, default=DEFAULT, help="what is sold (bookstore)")
-    parser.add_argument("--cache", choices=CACHE_MODES, help="(server, or as the edition has it)")
+    parser.add_argument(
+        "--edition", choices=OURS, default=DEFAULT, help="store edition (default: bookstore)"
+    )
+    parser.add_argument(
+        "--cache",
+        choices=CACHE_MODES,
+        help="cache mode (default: the edition's mode, otherwise server)",
+    )
     add_mode(parser, "primary-backup")
 
 
 def _add_output(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
-        "--output", metavar="DIR", default="output", help="for report, histories, logs (output)"
+        "--output",
+        metavar="DIR",
+        default="output",
+        help="directory for reports, histories and logs (default: output)",
     )
 
 
@@ -102,7 +127,7 @@ def _write_sales(arguments: argparse.Namespace, console: Console) -> Prepare:
     if not arguments.sales:
         return lambda _: None
     if arguments.edition != DEFAULT:
-        raise CommandLineError(f"--edition {arguments.edition}: --sales needs the {DEFAULT}")
+        raise CommandLineError(f"--sales requires --edition {DEFAULT}, not {arguments.edition}")
     items = parse_items(scenario_items(items_as_lines(find_edition(DEFAULT).items)))
     return lambda folder: write_sold_store(folder, arguments.sales, console.progress, items)
 
@@ -111,7 +136,7 @@ def run_scenarios(arguments: argparse.Namespace, console: Console) -> int:
     """Run all or the named scenarios on one fresh store."""
     if arguments.list:
         rows = [[str(number), name, summary] for number, name, summary in runner.catalogue()]
-        console.table(("", "name", "what happens"), rows)
+        console.table(("", "name", "description"), rows)
         return 0
     try:
         chosen = runner.choose(arguments.names)
@@ -119,9 +144,11 @@ def run_scenarios(arguments: argparse.Namespace, console: Console) -> int:
         raise CommandLineError(str(error)) from None
     if arguments.edition != DEFAULT and all(scenario.fresh_store for scenario in chosen):
         listed = ", ".join(scenario.name for scenario in chosen)
-        raise CommandLineError(f"--edition {arguments.edition}: {listed} needs the {DEFAULT}")
+        raise CommandLineError(
+            f"running {listed} requires --edition {DEFAULT}, not {arguments.edition}"
+        )
     output = Path(arguments.output) / "scenarios"
-    console.line(f"{plural(len(chosen), 'scenario')} on a fresh store; starting it …")
+    console.line(f"Starting a temporary store for {plural(len(chosen), 'scenario')} …")
     with stop_signals_interrupt(), _fresh(arguments, output) as cluster:
         report = runner.run(cluster, arguments.names, output, progress=console.line)
     return conclude(report, output / "scenarios.html", console)
@@ -134,7 +161,7 @@ def run_kill_loop(arguments: argparse.Namespace, console: Console) -> int:
         seed = random.randrange(LARGEST_SEED)
     output = Path(arguments.output) / "kill-loop"
     prepare = _write_sales(arguments, console)
-    console.line(f"{plural(arguments.n, 'fault')} drawn from seed {seed}; starting a fresh store …")
+    console.line(f"Starting a temporary store for {plural(arguments.n, 'fault')} (seed {seed}) …")
     with stop_signals_interrupt(), _fresh(arguments, output, prepare) as cluster:
         report = kill_loop.run(
             cluster,
@@ -161,9 +188,9 @@ def conclude(report: Report, path: Path, console: Console) -> int:
         gap = result.figures.get("longest_gap_s")
         without = f"{gap:.2f} s" if isinstance(gap, float) else ""
         rows.append([str(result.number), result.name, result.verdict, without])
-    console.table(("", "scenario", "verdict", "without a buy"), rows)
+    console.table(("", "scenario", "verdict", "write downtime"), rows)
     console.line()
     good = sum(result.verdict == PASSED for result in report.results)
     word, style = ("PASSED", "green") if report.passed else ("NOT PASSED", "red")
-    console.line(f"{word}: {good} of {len(report.results)}; the report is {path}", style)
+    console.line(f"{word}: {good} of {len(report.results)} passed. Report: {path}", style)
     return 0 if report.passed else 1

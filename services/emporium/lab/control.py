@@ -30,6 +30,7 @@ from emporium.local.launcher import Launcher
 from emporium.local.layout import HOST
 
 WAIT_S: Final = 10.0
+STOP_POLL_S: Final = 0.05
 MOST_BYTES: Final = 4_096
 REQUEST_TIMEOUT_S: Final = 15.0
 LATER_S: Final = 0.1
@@ -86,7 +87,7 @@ class Control:
             "resume": self._launcher.resume,
         }
         if action not in actions:
-            raise LocalError(f"action is {action!r}; allowed: {', '.join(actions)}")
+            raise LocalError(f"unknown action {action!r}; allowed: {', '.join(actions)}")
         endpoint = self._launcher.plan.endpoint(target)
         if when == "never":
             return
@@ -112,7 +113,7 @@ class _ControlHandler(BaseHTTPRequestHandler):
         if path == "/state" and self._may():
             self._write(HTTPStatus.OK, self.server.control.state(int(query or 0)))
         else:
-            self._write(HTTPStatus.NOT_FOUND, {"reason": "there are /state, /processes, /load"})
+            self._write(HTTPStatus.NOT_FOUND, {"reason": "use GET /state with the operator token"})
 
     def do_POST(self) -> None:
         """`/processes` and `/load`."""
@@ -121,7 +122,7 @@ class _ControlHandler(BaseHTTPRequestHandler):
             length = min(int(self.headers.get("Content-Length", "0")), MOST_BYTES)
             wanted: dict[str, Any] = json.loads(self.rfile.read(length))
             if not self._may():
-                self._write(HTTPStatus.UNAUTHORIZED, {"reason": "this needs the operator's token"})
+                self._write(HTTPStatus.UNAUTHORIZED, {"reason": "the operator token is required"})
                 return
             if self.path == "/processes":
                 control.act(str(wanted["action"]), str(wanted["target"]), wanted.get("when", ""))
@@ -159,7 +160,9 @@ class ControlServer(ThreadingHTTPServer):
         """Listen on a free port of this machine's loopback."""
         super().__init__((HOST, 0), _ControlHandler)
         self.control, self.token = control, token
-        self._thread = threading.Thread(target=self.serve_forever, name="control", daemon=True)
+        self._thread = threading.Thread(
+            target=self.serve_forever, args=(STOP_POLL_S,), name="control", daemon=True
+        )
 
     @property
     def address(self) -> str:

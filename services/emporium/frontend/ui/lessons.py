@@ -36,11 +36,13 @@ class Lesson:
 
 _SELL = Step(
     BUY,
-    "Four clients buy and read all the time. Each purchase has a key, so a retry can't buy twice.",
+    "Four clients buy and read continuously. Each purchase has an idempotency key, so"
+    " retries are safe.",
 )
 _END = Step(
     VERDICT,
-    "The load ends, and the books are checked. Every acknowledged purchase must be an order, once.",
+    "The load stops and the store is audited. Every acknowledged purchase must have "
+    "exactly one order.",
 )
 
 
@@ -48,112 +50,119 @@ def _back(*targets: str) -> tuple[Step, ...]:
     return (
         Step(
             START,
-            "The dead replicas start again. Each reads its journal and fetches what it has missed.",
+            "Each killed replica restarts, reads its journal and fetches the log entries it "
+            "missed.",
             targets,
         ),
-        Step(HEALTHY, "They are caught up and vote again. The store can lose others now.", targets),
+        Step(
+            HEALTHY,
+            "All replicas have caught up and can vote. The store can tolerate another failure.",
+            targets,
+        ),
         _END,
     )
 
 
 LESSONS: Final = (
     Lesson(
-        *(9, "order-primary", "A leader dies; a majority elects another one."),
+        *(9, "order-primary", "A majority replaces a crashed leader."),
         (
             _SELL,
             Step(
                 KILL,
-                "The replica that leads the orders is killed. Its connections break, which proves "
-                "that it is dead.",
+                "The order leader is killed. Its port refuses connections, so the followers "
+                "detect the crash without waiting for a timeout.",
                 ("order-leader",),
             ),
             Step(
                 LEADER,
-                "Another replica gets the votes of a majority. Its epoch is higher, so the old "
-                "leader could commit nothing any more.",
+                "A majority elects a new leader. Its higher epoch prevents the old leader from "
+                "committing entries.",
                 ("order",),
             ),
             *_back("order-leader"),
         ),
     ),
     Lesson(
-        *(11, "all-at-once", "What is on a majority's disks outlives them all."),
+        *(11, "all-at-once", "Committed data survives a crash of all replicas."),
         (
             _SELL,
             Step(
                 KILL,
-                "All replicas are killed at once. Nobody can buy, and clients repeat their "
-                "requests under the same keys.",
+                "All replicas are killed at once. Purchases are unavailable, and clients retry "
+                "with the same idempotency keys.",
                 ("catalog", "order"),
             ),
             *_back("catalog", "order"),
         ),
     ),
     Lesson(
-        *(12, "pause", "A leader that sleeps and wakes up can't do harm."),
+        *(12, "pause", "Epochs fence off a stale leader."),
         (
             _SELL,
             Step(
                 PAUSE,
-                "The leader of the catalog is frozen. It isn't dead: it will go on as if nothing "
-                "had happened.",
+                "The catalog leader is paused. It keeps its state and connections but stops "
+                "sending heartbeats.",
                 ("catalog-leader",),
             ),
             Step(
                 LEADER,
-                "After a second of silence the others elect a new leader. Silence proves nothing, "
-                "so they had to wait.",
+                "The followers cannot tell a paused leader from a slow one. They wait for the "
+                "failure timeout, then elect a new leader.",
                 ("catalog",),
             ),
             Step(
                 RESUME,
-                "The old leader wakes up and still believes that it leads. The others refuse it, "
-                "because they know a higher epoch.",
+                "The old leader resumes, unaware of the election. The other replicas reject its "
+                "messages because its epoch is stale.",
                 ("catalog-leader",),
             ),
-            Step(HEALTHY, "It follows the new leader. Its own view was corrected by one answer."),
+            Step(HEALTHY, "The old leader learns of the higher epoch and becomes a follower."),
             _END,
         ),
     ),
     Lesson(
-        *(15, "one-way-cut", "A minority that is cut off stops by itself."),
+        *(15, "one-way-cut", "A partitioned leader steps down."),
         (
             _SELL,
             Step(
                 CUT,
-                "The leader of the catalog is cut off from everybody. It still runs, and hears no "
-                "majority any more.",
+                "The catalog leader is partitioned from all other processes. It keeps running but"
+                " cannot reach a majority.",
                 ("catalog-leader",),
             ),
             Step(
                 LEADER,
-                "The majority elects a new leader. The old one has stepped down: without a "
-                "majority it may neither sell nor answer reads.",
+                "The majority elects a new leader. The old leader steps down, because writes and "
+                "linearizable reads require a majority.",
                 ("catalog",),
             ),
             Step(
-                HEAL, "The link works again. The replica that was alone fetches what it has missed."
+                HEAL, "The partition heals. The isolated replica fetches the log entries it missed."
             ),
             Step(
                 HEALTHY,
-                "All replicas have the same log again. No entry of the minority has survived.",
+                "All replicas have the same log. Uncommitted entries that only the old leader "
+                "held are discarded.",
             ),
             _END,
         ),
     ),
     Lesson(
-        *(16, "both-primaries", "Two groups recover independently of each other."),
+        *(16, "both-primaries", "The two groups fail over independently."),
         (
             _SELL,
             Step(
                 KILL,
-                "The leaders of both groups are killed at once. A purchase needs both: one decides"
-                " the stock, the other keeps the order.",
+                "Both leaders are killed at once. A purchase needs both groups: the catalog "
+                "deducts stock and the order service records the order.",
                 ("catalog-leader", "order-leader"),
             ),
             Step(
                 LEADER,
-                "Each group elects a new leader. A purchase under way is repeated under its key.",
+                "Each group elects a new leader. In-flight purchases are retried with the same "
+                "idempotency keys.",
                 ("catalog", "order"),
             ),
             *_back("catalog-leader", "order-leader"),

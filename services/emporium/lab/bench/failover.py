@@ -235,7 +235,7 @@ def bring_back(cluster: LocalCluster, victim: str) -> None:
     if state == "paused":
         cluster.resume(victim)
         return
-    wait_until(lambda: cluster.launcher.state(victim) == "dead", HEALTHY_S, f"{victim} has ended")
+    wait_until(lambda: cluster.launcher.state(victim) == "dead", HEALTHY_S, f"{victim} has exited")
     cluster.start(victim)
 
 

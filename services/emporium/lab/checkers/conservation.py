@@ -31,10 +31,10 @@ def numbers_without_gap(orders: Iterable[Order], length: int) -> Finding:
     counts = Counter(order.number for order in orders)
     newest = max(counts, default=0)
     wrong = [f"order {number} is missing" for number in range(1, newest + 1) if not counts[number]]
-    wrong += [f"order {n} is there {count} times" for n, count in counts.items() if count > 1]
+    wrong += [f"order {n} occurs {count} times" for n, count in counts.items() if count > 1]
     wrong += [f"order number {number} is below 1" for number in counts if number < 1]
     if newest != length:
-        wrong.append(f"the newest order is {newest}, the ledger has {length} sales")
+        wrong.append(f"the newest order is {newest}, but the ledger has {length} sales")
     return _finding("order numbers without gap", wrong, f"1 to {newest}")
 
 
@@ -42,7 +42,7 @@ def one_order_per_request(orders: Iterable[Order]) -> Finding:
     """No request id has two orders, so no client paid twice."""
     counts = Counter(order.request_id for order in orders)
     wrong = [f"request {name} has {count} orders" for name, count in counts.items() if count > 1]
-    return _finding("no duplicate order", wrong, f"{len(counts)} request ids")
+    return _finding("no duplicate order", wrong, f"{len(counts)} idempotency keys")
 
 
 def acknowledged_are_there(orders: Iterable[Order], history: Iterable[Operation]) -> Finding:
@@ -55,17 +55,17 @@ def acknowledged_are_there(orders: Iterable[Order], history: Iterable[Operation]
             count += 1
             wrong += _contradictions(operation, order)
         elif operation.kind in (BUY, SELL) and operation.outcome == REFUSED and order is not None:
-            wrong.append(f"refused {operation.request_id} is order {order.number}")
-    return _finding("no acknowledged purchase lost", wrong, f"{count} acknowledged, all there")
+            wrong.append(f"rejected purchase {operation.request_id} became order {order.number}")
+    return _finding("no acknowledged purchase lost", wrong, f"{count} acknowledged, all present")
 
 
 def _contradictions(operation: Operation, order: Order | None) -> list[str]:
-    name = f"{operation.request_id} (order {operation.number or 'unnamed'})"
+    name = f"{operation.request_id} (order {operation.number or 'number unknown'})"
     if order is None:
         return [f"acknowledged {name} is lost"]
     answer = (operation.number or order.number, operation.item, operation.quantity, operation.kind)
     if answer != (order.number, order.item, order.quantity, order.side):
-        return [f"acknowledged {name} is {order}"]
+        return [f"acknowledged {name} differs from the stored {order}"]
     return []
 
 
@@ -84,13 +84,13 @@ def conserved(digests: Iterable[Digest], orders: Iterable[Order]) -> Finding:
         for item, counts in digest.inventory.items():
             wrong += _item_errors(digest.name, item, counts, bought[item], sold[item])
         wrong += [
-            f"{digest.name}: item {item} is ordered and unknown"
+            f"{digest.name}: item {item} has orders but is not in the catalog"
             for item in bought
             if item not in digest.inventory
         ]
     if not count:
         wrong.append("no catalog replica reports its state")
-    return _finding("conservation", wrong, f"holds at {count} replicas and against the orders")
+    return _finding("conservation", wrong, f"stock matches the orders on {count} replicas")
 
 
 def _order_errors(digest: Digest, bought: Counter[str], sold: Counter[str]) -> list[str]:
@@ -100,7 +100,8 @@ def _order_errors(digest: Digest, bought: Counter[str], sold: Counter[str]) -> l
     items = sorted({*digest.inventory, *bought, *sold})
     sums = [digest.inventory.get(item, {}) for item in items]
     return [
-        f"{digest.name}, item {item}: sums {dict(own)}, orders {bought[item]} and {sold[item]}"
+        f"{digest.name}, item {item}: totals are {dict(own)},"
+        f" but the orders add up to {bought[item]} bought and {sold[item]} sold back"
         for item, own in zip(items, sums, strict=True)
         if (own.get("bought", 0), own.get("sold_back", 0)) != (bought[item], sold[item])
     ]
@@ -124,7 +125,7 @@ def _item_errors(
     if counts["bought"] != bought or counts["sold_back"] != sold:
         wrong.append(
             f"{name}, item {item}: bought {counts['bought']} and sold back {counts['sold_back']},"
-            f" and {bought} and {sold} by the orders"
+            f" but the orders add up to {bought} and {sold}"
         )
     return wrong
 
@@ -143,7 +144,9 @@ def nothing_oversold(digests: Iterable[Digest], orders: Iterable[Order]) -> Find
         change = -order.quantity if order.side == BUY else order.quantity
         stock[order.item] = stock.get(order.item, 0) + change
         if stock[order.item] < 0:
-            wrong.append(f"order {order.number} of item {order.item} leaves {stock[order.item]}")
+            wrong.append(
+                f"order {order.number} of item {order.item} leaves a stock of {stock[order.item]}"
+            )
     return _finding("nothing oversold", wrong, f"{len(stock)} items")
 
 

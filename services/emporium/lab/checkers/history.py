@@ -51,9 +51,9 @@ class Operation:
     def __post_init__(self) -> None:
         """Refuse impossible records with ValueError."""
         if self.kind not in KINDS or self.outcome not in OUTCOMES:
-            raise ValueError(f"no such operation: {self.kind} {self.outcome}")
+            raise ValueError(f"invalid operation kind or outcome: {self.kind} {self.outcome}")
         if self.returned is not None and self.returned < self.invoked:
-            raise ValueError("an answer can't come before the call")
+            raise ValueError("an operation cannot return before it is invoked")
 
     @property
     def acknowledged(self) -> bool:

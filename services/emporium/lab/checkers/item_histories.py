@@ -91,9 +91,9 @@ def _contradiction(tries: Sequence[Operation]) -> str:
     numbers = {t.number for t in tries if t.outcome == OK and t.number}
     outcomes = {t.outcome for t in tries}
     if len(numbers) > 1:
-        return f"one request id has several orders: {sorted(numbers)}"
+        return f"one idempotency key has several orders: {sorted(numbers)}"
     if OK in outcomes and REFUSED in outcomes:
-        return "one request id was both sold and refused"
+        return "one idempotency key was both accepted and rejected"
     return ""
 
 
@@ -139,7 +139,7 @@ class HistorySorter:
 
     def _restock(self, operation: Operation) -> None:
         if operation.outcome == UNKNOWN:
-            text = "the outcome of a restock is unknown; repeat it under its request id"
+            text = "the outcome of a restock is unknown; retry it with the same idempotency key"
             self.violations.append(Violation(operation.item, text, (operation,)))
         elif operation.outcome == OK:
             self._item(operation.item).restocks.append(operation)
@@ -151,7 +151,7 @@ class HistorySorter:
         if not text and operation.outcome == OK:
             text = self._difference(operation, order)
         elif not text and operation.outcome == REFUSED and order is not None:
-            text = f"it was refused and yet is order {order.number}"
+            text = f"a rejected purchase became order {order.number}"
         if text:
             self.violations.append(Violation(operation.item, text, tuple(tries)))
         elif order is not None:
@@ -163,15 +163,15 @@ class HistorySorter:
     @staticmethod
     def _difference(operation: Operation, order: Order | None) -> str:
         if order is None:
-            return "it was acknowledged and no order has its request id"
+            return "an acknowledged purchase has no order with its idempotency key"
         if operation.number not in (0, order.number):
-            return f"it was acknowledged as order {operation.number} and is order {order.number}"
+            return f"acknowledged order {operation.number} is stored as order {order.number}"
         if (operation.item, operation.quantity, operation.kind) != (
             order.item,
             order.quantity,
             order.side,
         ):
-            return f"order {order.number} has another item, quantity or side"
+            return f"order {order.number} differs from its request in item, quantity or side"
         return ""
 
     def _order_of_others(self, order: Order) -> None:

@@ -293,13 +293,13 @@ def _shrink(item: ItemHistory, bad: Operation, budget: int) -> ItemHistory:
 
 def _explain(bad: Operation, item: ItemHistory) -> str:
     if bad.kind == READ:
-        why = f"no moment between its call and its answer had a stock of {bad.stock}"
+        why = f"a read returned stock {bad.stock}, which was never current during the request"
         return why + ("" if item.restocks or item.automatic else _age(bad, item))
     if bad.outcome == REFUSED:
-        return "it was refused, and the stock was sufficient all the time"
+        return "a purchase was rejected although stock was sufficient throughout the request"
     if bad.kind == RESTOCK:
-        return "a restock fits nowhere"
-    return f"order {bad.number} fits nowhere: by its number, the stock or the time of its call"
+        return "a restock has no valid linearization point"
+    return f"order {bad.number} cannot be linearized given its number, timing and the stock"
 
 
 def _age(bad: Operation, item: ItemHistory) -> str:
@@ -308,9 +308,7 @@ def _age(bad: Operation, item: ItemHistory) -> str:
     for write in item.writes:
         if stock == bad.stock and write.returned is not None and write.returned < bad.invoked:
             early = (bad.invoked - write.returned) / 1e6
-            age = (
-                f" (order {write.number} ended that stock, answered {early:.3f} ms before the call)"
-            )
+            age = f" (order {write.number} changed it and returned {early:.3f} ms before the read)"
         stock += delta(write)
     return age
 
@@ -340,6 +338,6 @@ def check(
             shown = sorted(part.writes + part.restocks + part.observations, key=lambda o: o.invoked)
             violations.append(Violation(item.item, _explain(bad, item), tuple(shown), part.stock))
         except _BudgetError:
-            text = f"undecided: the budget of {budget} steps is exceeded, which counts as failed"
+            text = f"undecided: exceeded the search budget of {budget} steps (counts as failed)"
             violations.append(Violation(item.item, text))
     return violations

@@ -86,12 +86,12 @@ class CommandQueue:
         )
         answer = self._path("answer", number)
         try:
-            wait_until(answer.exists, deadline_s, f"the fault agent has done {verb}")
+            wait_until(answer.exists, deadline_s, f"the fault agent has completed {verb}")
         except DeadlinePassedError as error:
             raise FaultInjectionError(str(error)) from error
         content: dict[str, Any] = json.loads(answer.read_text("utf-8"))
         if content.get("ok") is not True:
-            reason = content.get("reason", "the fault agent gives no reason")
+            reason = content.get("reason", "the fault agent gave no reason")
             raise FaultInjectionError(f"{verb} {dict(parameters)}: {reason}")
         return content
 
@@ -104,7 +104,7 @@ class CommandQueue:
             return bool(found)
 
         try:
-            wait_until(found_one, wait_s, "a request")
+            wait_until(found_one, wait_s, "a request arrives")
         except DeadlinePassedError:
             return None
         return found[0]
@@ -113,9 +113,9 @@ class CommandQueue:
         """Answer a request; a second answer changes nothing. Raises ValueError for an answer
         without `ok` and for an unknown request."""
         if not (isinstance(content, dict) and content.get("ok") in (True, False)):
-            raise ValueError('an answer is an object with "ok": true or false')
+            raise ValueError('the response must be a JSON object with "ok": true or false')
         if not self._path("request", number).exists():
-            raise ValueError(f"there is no request {number}")
+            raise ValueError(f"unknown request {number}")
         path = self._path("answer", number)
         if not path.exists():
             _write(path, json.dumps(content))
@@ -147,16 +147,22 @@ def pack(report: Path, to: BinaryIO) -> None:
 def main(arguments: Sequence[str]) -> int:
     """Run one command of the fault agent. Exit code 2 for an invalid answer."""
     parser = argparse.ArgumentParser(prog="emporium.lab.cluster.fault_injection")
-    parser.add_argument("--report", type=Path, default=Path(REPORT), help=f"({REPORT})")
-    verbs = parser.add_subparsers(dest="verb", required=True)
-    next_request = verbs.add_parser("next", help="print the oldest request without an answer")
-    next_request.add_argument(
-        "--wait", type=float, default=20.0, metavar="S", help="seconds to wait (20)"
+    parser.add_argument(
+        "--report", type=Path, default=Path(REPORT), help=f"report directory (default: {REPORT})"
     )
-    answer = verbs.add_parser("answer", help="answer a request")
-    answer.add_argument("id", type=int)
-    answer.add_argument("json")
-    verbs.add_parser("pack", help="the report's folder as a tar, on standard output")
+    verbs = parser.add_subparsers(dest="verb", required=True)
+    next_request = verbs.add_parser("next", help="print the oldest pending fault request")
+    next_request.add_argument(
+        "--wait",
+        type=float,
+        default=20.0,
+        metavar="S",
+        help="seconds to wait for a request (default: 20)",
+    )
+    answer = verbs.add_parser("answer", help="record the result of a fault request")
+    answer.add_argument("id", type=int, help="ID of the request")
+    answer.add_argument("json", help='result as a JSON object with a boolean "ok" field')
+    verbs.add_parser("pack", help="write the report directory to stdout as a tar archive")
     chosen = parser.parse_args(arguments)
     queue = CommandQueue(chosen.report)
     if chosen.verb == "pack":

@@ -170,10 +170,12 @@ class KubernetesCluster(HttpCluster):
     def kill(self, name: str, signal: int = 9) -> None:
         """Delete the pod and wait until its process has ended."""
         if signal not in GRACE_S:
-            raise FaultInjectionError(f"a pod's deletion sends signal 15 or 9, never {signal}")
+            raise FaultInjectionError(
+                f"the signal for a pod deletion must be 9 or 15, not {signal}"
+            )
         before = self.member(name)
         if not before.running:
-            raise FaultInjectionError(f"{name} doesn't run")
+            raise FaultInjectionError(f"{name} is not running")
         pod = f"{self._store}-{name}"
         self._delete(pod, self._uids[pod], GRACE_S[signal])
         self._wait_gone(before)
@@ -192,7 +194,7 @@ class KubernetesCluster(HttpCluster):
                 if tries == 1:
                     raise
 
-        self._retry(delete, f"{pod} isn't deleted")
+        self._retry(delete, f"cannot delete {pod}")
 
     def _retry(self, request: Callable[[], T], failure: str) -> T:
         """Send a request to the API server, again while it is silent. Raises FaultInjectionError,
@@ -210,7 +212,7 @@ class KubernetesCluster(HttpCluster):
             return bool(found)
 
         try:
-            wait_until(answered, SILENT_S, "the API server answers", POLL_S)
+            wait_until(answered, SILENT_S, "the API server responds", POLL_S)
         except (RefusedError, DeadlinePassedError) as error:
             reasons = [str(each) for each in (error, *silence)]
             raise FaultInjectionError(f"{failure}: {'; '.join(reasons)}") from error
@@ -228,7 +230,7 @@ class KubernetesCluster(HttpCluster):
             return reused or not _listens(before.health)
 
         try:
-            wait_until(gone, GONE_S, f"{before.name} is gone")
+            wait_until(gone, GONE_S, f"{before.name} has terminated")
         except DeadlinePassedError as error:
             raise FaultInjectionError(str(error)) from error
 
@@ -259,7 +261,7 @@ class KubernetesCluster(HttpCluster):
             return self._ask(verb, **parameters)
         statefulset, replicas = f"{self._store}-{parameters['role']}", int(parameters["replicas"])
         self._retry(
-            lambda: self._api.scale(statefulset, replicas), f"{parameters['role']} isn't scaled"
+            lambda: self._api.scale(statefulset, replicas), f"cannot scale {parameters['role']}"
         )
         return {"ok": True, **parameters}
 
@@ -271,11 +273,11 @@ class KubernetesCluster(HttpCluster):
         return {name: found[name] for name in sorted(found) if pattern.fullmatch(name)}
 
     def _list(self) -> list[dict[str, Any]]:
-        return self._retry(self._api.pods, "the pods can't be listed")
+        return self._retry(self._api.pods, "cannot list pods")
 
     def _ask(self, verb: str, **parameters: str) -> dict[str, Any]:
         if verb not in self._agent_verbs:
-            raise FaultInjectionError(f"this cluster has no fault for: {verb}")
+            raise FaultInjectionError(f"this cluster does not support the fault {verb}")
         return self._queue.ask(verb, parameters)
 
     def logs(self, name: str) -> list[str]:
@@ -288,7 +290,7 @@ class KubernetesCluster(HttpCluster):
             except RefusedError:
                 return ""
 
-        text = self._retry(log, f"the log of {name} can't be read")
+        text = self._retry(log, f"cannot read the log of {name}")
         return [line for line in text.splitlines() if not NOT_ACTIVITY.match(line)]
 
     def wait_until(self, condition: Callable[[], object], deadline_s: float, what: str) -> None:
@@ -346,7 +348,7 @@ class InPodApi:
         try:
             config.load_incluster_config()
         except config.ConfigException as error:
-            raise OSError(f"this is no pod with a ServiceAccount: {error}") from error
+            raise OSError(f"not running in a pod with a ServiceAccount: {error}") from error
         configuration = client.Configuration.get_default_copy()
         configuration.retries = False  # the callers retry, with a deadline
         configuration.proxy = None  # the default comes from the environment
@@ -407,9 +409,9 @@ def _as_os_error() -> Iterator[None]:
     try:
         yield
     except ApiException as error:
-        text = f"the API server answers {error.status} {error.reason}"
+        text = f"the API server returned {error.status} {error.reason}"
         raise (RefusedError if error.status in REFUSALS else OSError)(text) from error
     except HTTPError as error:
-        raise OSError(f"the API server doesn't answer: {error}") from error
+        raise OSError(f"the API server is unreachable: {error}") from error
     except (ValueError, KeyError) as error:
-        raise OSError(f"the API server's answer is cut off: {error!r}") from error
+        raise OSError(f"the API server's response is truncated or invalid: {error!r}") from error

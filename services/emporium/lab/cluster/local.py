@@ -176,7 +176,7 @@ class LocalCluster(HttpCluster):
     def lose_disk(self, name: str) -> None:
         """Kill a replica and delete its data folder."""
         if self.launcher.plan.endpoint(name).role not in GROUPS:
-            raise FaultInjectionError(f"{name} has no data folder")
+            raise FaultInjectionError(f"{name} has no data directory")
         self.kill(name)
         shutil.rmtree(self.folder.replica(name), ignore_errors=True)
 
@@ -203,7 +203,7 @@ def _signal_of(number: int) -> signal.Signals:
     try:
         return signal.Signals(number)
     except ValueError:
-        raise FaultInjectionError(f"there is no signal {number}") from None
+        raise FaultInjectionError(f"invalid signal number {number}") from None
 
 
 def _copy_logs(folder: StoreFolder, target: Path | None) -> None:

@@ -178,7 +178,7 @@ def wait_until(
     end = time.monotonic() + deadline_s
     while not condition():
         if time.monotonic() > end:
-            raise DeadlinePassedError(f"not within {deadline_s:g} s: {what}")
+            raise DeadlinePassedError(f"timed out after {deadline_s:g} s waiting until {what}")
         time.sleep(poll_s)
 
 
@@ -230,7 +230,7 @@ class HttpCluster:
         for member in self.members():
             if member.name == name:
                 return member
-        raise FaultInjectionError(f"there is no {name} in this store")
+        raise FaultInjectionError(f"this store has no process named {name}")
 
     def frontends(self) -> list[str]:
         """Base URLs of all frontends."""
@@ -251,7 +251,7 @@ class HttpCluster:
 
     def secret_generations(self) -> tuple[int, int]:
         """None: raises FaultInjectionError, unless an adapter overrides it."""
-        raise FaultInjectionError("this store's secrets have no generations")
+        raise FaultInjectionError("this store does not support secret rotation")
 
     def reachable(self) -> bool:
         """True, where the processes run without a control server."""
@@ -269,7 +269,7 @@ class HttpCluster:
 
     def inject(self, verb: str, **parameters: str) -> dict[str, Any]:
         """None: raises FaultInjectionError, unless an adapter overrides it."""
-        raise FaultInjectionError(f"this cluster can't {verb} {parameters}")
+        raise FaultInjectionError(f"this cluster does not support the fault {verb} {parameters}")
 
     def cut(self, source: str, target: str) -> None:
         """Make `source` drop its messages to `target`."""
@@ -320,8 +320,8 @@ class HttpCluster:
                 method, url, json=body, headers=self._headers(), timeout=FAULT_TIMEOUT_S
             )
         except requests.RequestException as error:
-            raise FaultInjectionError(f"{name} takes no fault: {error}") from error
+            raise FaultInjectionError(f"the fault request to {name} failed: {error}") from error
         if not answer.ok:
             raise FaultInjectionError(
-                f"{name} takes no fault: {answer.status_code} {answer.text[:200]}"
+                f"{name} rejected the fault request: {answer.status_code} {answer.text[:200]}"
             )

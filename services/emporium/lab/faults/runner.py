@@ -133,7 +133,7 @@ class FaultRunner:
         for replica in self.cluster.replicas(name.rsplit("-", 1)[0]):
             if replica.name == name:
                 return replica
-        raise FaultInjectionError(f"there is no {name} in this store")
+        raise FaultInjectionError(f"this store has no process named {name}")
 
     def leader(self, role: str) -> MemberStatus | None:
         """The leader of a group, by the newest epoch; None between two leaderships."""
@@ -167,7 +167,7 @@ class FaultRunner:
             leader = self.leader(role)
             return leader is not None and leader.name == preferred
 
-        self.cluster.wait_until(preferred_leads, deadline_s, f"{preferred} leads")
+        self.cluster.wait_until(preferred_leads, deadline_s, f"{preferred} is the leader")
         return preferred
 
     def wait_leader(self, role: str, above: int) -> MemberStatus:
@@ -181,7 +181,7 @@ class FaultRunner:
             found.append(leader)
             return True
 
-        what = f"{role} has a leader of an epoch above {above}"
+        what = f"{role} has a leader with an epoch above {above}"
         self.cluster.wait_until(has_leader, self.deadlines.takeover_s, what)
         return found[-1]
 
@@ -196,7 +196,7 @@ class FaultRunner:
             return bool(found)
 
         self.cluster.wait_until(
-            has_backup, self.deadlines.healthy_s, f"{role} has a healthy backup"
+            has_backup, self.deadlines.healthy_s, f"{role} has a healthy follower"
         )
         return found
 
@@ -214,9 +214,9 @@ class FaultRunner:
             return not unhealthy
 
         try:
-            self.cluster.wait_until(healthy, self.deadlines.healthy_s, "everything is healthy")
+            self.cluster.wait_until(healthy, self.deadlines.healthy_s, "all processes are healthy")
         except AssertionError as error:
-            raise type(error)(f"{error}: {', '.join(unhealthy)} isn't healthy") from error
+            raise type(error)(f"{error}; unhealthy: {', '.join(unhealthy)}") from error
         return chosen
 
     def wait_stable(self, seconds: float) -> None:
@@ -238,7 +238,7 @@ class FaultRunner:
         self.cluster.wait_until(
             lambda: len({r.applied for r in self.replicas(role) if r.answers}) == 1,
             self.deadlines.settle_s,
-            f"the {role} replicas are equal",
+            f"the {role} replicas have converged",
         )
 
     def start_again(self, *names: str) -> list[MemberStatus]:
@@ -255,5 +255,5 @@ def _unhealthy(chosen: Sequence[MemberStatus]) -> list[str]:
     for role in GROUPS:
         group = [r for r in chosen if r.role == role]
         if len(group) > 1 and not any(r.leading for r in group):
-            unhealthy.append(f"{role}'s leader")
+            unhealthy.append(f"{role} (no leader)")
     return unhealthy

@@ -72,9 +72,9 @@ class LessonPlayer:
         lesson = next((each for each in LESSONS if each.number == number), None)
         if lesson is None:
             known = ", ".join(str(each.number) for each in LESSONS)
-            raise LocalError(f"there is no scenario {number} to be played; there are: {known}")
+            raise LocalError(f"unknown scenario {number}; available: {known}")
         if self._thread is not None and self._thread.is_alive():
-            raise LocalError("another scenario is being played")
+            raise LocalError("another scenario is already running")
         self._reading_s = reading_s
         self._thread = threading.Thread(
             target=self._play, args=(lesson,), name="lesson", daemon=True
@@ -154,7 +154,9 @@ class LessonPlayer:
         before = self._orders()
         self._load.run(max(CLIENTS, self._load.clients))
         wait_until(
-            lambda: self._orders() >= before + PURCHASES, DEADLINE_S, f"{PURCHASES} purchases"
+            lambda: self._orders() >= before + PURCHASES,
+            DEADLINE_S,
+            f"{PURCHASES} purchases succeed",
         )
         return f"{self._orders() - before} purchases so far"
 
@@ -168,10 +170,12 @@ class LessonPlayer:
                 audit.update(self._get("/v1/audit"))
             return audit.get("good") is not None  # None while a replica restarts or hands over
 
-        wait_until(conclusive, DEADLINE_S, "an audit of all replicas")
+        wait_until(conclusive, DEADLINE_S, "the audit covers all replicas")
         stopped_ms = time.time() * 1000
         wait_until(
-            lambda: (self._cluster()["checks"]["at"] or 0) > stopped_ms, DEADLINE_S, "a new check"
+            lambda: (self._cluster()["checks"]["at"] or 0) > stopped_ms,
+            DEADLINE_S,
+            "the consistency checks have run",
         )
         checks = self._cluster()["checks"]
         gaps = [
@@ -223,4 +227,4 @@ class LessonPlayer:
             if status < HTTPStatus.MULTIPLE_CHOICES:
                 return found
             reason = str(found.get("detail", status))
-        raise LocalError(f"no frontend answers {path}: {reason}")
+        raise LocalError(f"{method} {path} failed on every frontend: {reason}")

@@ -33,18 +33,18 @@ BROKEN = 500
 
 
 def node_cut(context: ScenarioContext) -> None:
-    """Cut the node of a leading pod off, then heal it: the majority goes on without it."""
+    """Partition the leader's node, then reconnect it; the majority keeps serving."""
     context.needs(fault_injection.CUT_NODE, fault_injection.HEAL_NODE)
-    times, proof = context.options.repeats, ("the same processes come back", _same_process)
+    times, proof = context.options.repeats, ("the same processes reconnect", _same_process)
     _on_its_node(
         context, (fault_injection.CUT_NODE, fault_injection.HEAL_NODE), times, proof, CUT_THRESHOLD
     )
 
 
 def node_crashed(context: ScenarioContext) -> None:
-    """Crash the node of a leading pod, then bring it back: its disks and pods return."""
+    """Crash and restart the leader's node; its volumes and pods recover."""
     context.needs(fault_injection.CRASH_NODE, fault_injection.RESTART_NODE)
-    proof = ("other processes come back", lambda before, after: not _same_process(before, after))
+    proof = ("the processes were restarted", lambda before, after: not _same_process(before, after))
     _on_its_node(
         context, (fault_injection.CRASH_NODE, fault_injection.RESTART_NODE), len(GROUPS), proof
     )
@@ -78,7 +78,7 @@ def _on_its_node(
 
     repeat(context, inject, threshold, recover=recover, times=times, proof=proof)
     detail = f"{sum(silent)} of {times}: {', '.join(nodes)}"
-    context.evidence(f"{begin} silences the pod", sum(silent) == times, detail)
+    context.evidence(f"{begin} makes the pod unreachable", sum(silent) == times, detail)
 
 
 def _begin(context: ScenarioContext, begin: str, end: str, pod: str) -> str:
@@ -93,8 +93,7 @@ def _begin(context: ScenarioContext, begin: str, end: str, pod: str) -> str:
 
 
 def node_drained(context: ScenarioContext) -> None:
-    """Drain the node of the catalog's primary: the group may lose one replica, and no second
-    one."""
+    """Drain the catalog leader's node; the disruption budget blocks a second eviction."""
     context.needs(
         fault_injection.DRAIN_NODE, fault_injection.UNCORDON_NODE, fault_injection.EVICT_POD
     )
@@ -112,7 +111,7 @@ def node_drained(context: ScenarioContext) -> None:
     lowest = counts.lowest
     detail = ", ".join(f"{role} {low} of {counts.all[role]}" for role, low in lowest.items())
     majority = all(2 * low > counts.all[role] for role, low in lowest.items())
-    context.check("a majority of each group runs all the time", lowest and majority, detail)
+    context.check("each group keeps a running majority", lowest and majority, detail)
 
 
 def _check_disruption_budget(context: ScenarioContext, drained: MemberStatus) -> None:
@@ -127,11 +126,11 @@ def _check_disruption_budget(context: ScenarioContext, drained: MemberStatus) ->
                 not context.cluster.inject(fault_injection.EVICT_POD, pod=missing).get("refused")
             ),
             context.options.healthy_s,
-            f"{missing} may be evicted, now that {drained.name} is back",
+            f"{missing} can be evicted after the recovery of {drained.name}",
         )
     answer = context.cluster.inject(fault_injection.EVICT_POD, pod=context.primary(group).name)
     detail = f"{missing} is missing; {answer.get('reason', '')}"
-    context.evidence("the eviction of a second one is refused", answer.get("refused"), detail)
+    context.evidence("a second eviction is rejected", answer.get("refused"), detail)
 
 
 class _RunningCounts:
@@ -166,7 +165,7 @@ class _RunningCounts:
 
 
 def upgrade(context: ScenarioContext) -> None:
-    """`helm upgrade` with a value that every role reads: every pod is replaced, one by one."""
+    """Run `helm upgrade` with a changed setting; every pod is replaced in turn."""
     _roll(
         context,
         lambda: context.cluster.inject(fault_injection.UPGRADE, set=CHANGED),
@@ -175,7 +174,7 @@ def upgrade(context: ScenarioContext) -> None:
 
 
 def rollback(context: ScenarioContext) -> None:
-    """`helm rollback`: every pod is replaced again."""
+    """Run `helm rollback`; every pod is replaced in turn."""
     _roll(
         context, lambda: context.cluster.inject(fault_injection.ROLLBACK), fault_injection.ROLLBACK
     )
@@ -195,10 +194,10 @@ def _roll(context: ScenarioContext, update: Callable[[], object], *needs: str) -
 
 
 def next_version(context: ScenarioContext) -> None:
-    """Roll every pod to an image with the next message version, and back, under load."""
+    """Upgrade to an image with the next message version, then roll back."""
     tag = context.options.next_tag
     if not tag:
-        raise NotPossibleError("no image with another message version was given")
+        raise NotPossibleError("this scenario requires --next-tag")
     context.needs(fault_injection.UPGRADE, fault_injection.ROLLBACK)
     values = ",".join(f"image.tags.{role}={tag}" for role in ROLES)
     version = max(_message_versions(context).values())
@@ -228,11 +227,11 @@ def _prove_version(context: ScenarioContext, version: int, when: str) -> None:
     found = _message_versions(context)
     detail = ", ".join(f"{name} {used}" for name, used in found.items())
     shown = version > 0 and set(found.values()) == {version}
-    context.evidence(f"all use message version {version} {when}", shown, detail)
+    context.evidence(f"all replicas use message version {version} {when}", shown, detail)
 
 
 def secrets_rotated(context: ScenarioContext) -> None:
-    """Rotate the group secret in its two steps, then the operator token: the old token is refused.
+    """Rotate the group secret and the operator token; the old token is rejected.
 
     For the group secret, the evidence is the order of the steps, and that every pod is replaced in
     each and reaches the others: no process reveals its secret. For the operator token, both tokens
@@ -256,9 +255,13 @@ def secrets_rotated(context: ScenarioContext) -> None:
     )
     now = (secret + 1, token + 1)
     found = context.cluster.secret_generations()
-    context.evidence("the pods have new generations", found == now, f"{(secret, token)} → {found}")
-    _check_token(context, "the old operator token is refused", old, 401)
-    _check_token(context, "the new one is accepted", context.cluster.operator_token(), 200)
+    context.evidence(
+        "the pods use the new secret generations", found == now, f"{(secret, token)} → {found}"
+    )
+    _check_token(context, "the old operator token is rejected", old, 401)
+    _check_token(
+        context, "the new operator token is accepted", context.cluster.operator_token(), 200
+    )
 
 
 def _check_token(context: ScenarioContext, what: str, token: str, expected: int) -> None:
@@ -275,7 +278,7 @@ def _check_token(context: ScenarioContext, what: str, token: str, expected: int)
 
     try:
         context.cluster.wait_until(
-            all_answered, context.options.settle_s, f"all show whether {what}"
+            all_answered, context.options.settle_s, "all catalog replicas respond"
         )
     except DeadlinePassedError:
         pass  # the evidence will show it
@@ -286,7 +289,7 @@ def _check_token(context: ScenarioContext, what: str, token: str, expected: int)
 
 
 def api_outage(context: ScenarioContext) -> None:
-    """Stop Kubernetes' API server for a while: the store goes on selling without it."""
+    """Stop the Kubernetes API server temporarily; purchases continue."""
     context.needs(fault_injection.API_OUTAGE)
     for role in GROUPS:  # a failback during the outage would look like its effect
         context.settled_primary(role)
@@ -295,11 +298,11 @@ def api_outage(context: ScenarioContext) -> None:
         lambda: context.cluster.inject(fault_injection.API_OUTAGE, seconds=str(OUTAGE_S))
     )
     silent = _first_silence(context, outage)
-    context.evidence("the API server is silent", silent, "it doesn't list the pods")
+    context.evidence("the API server is unreachable", silent, "listing pods fails")
     context.wait_for_purchases(context.options.during)
     silent_after = not context.cluster.reachable()
-    detail = f"{context.options.during} purchases, and it is still silent"
-    context.evidence("purchases while it is silent", silent_after, detail)
+    detail = f"{context.options.during} purchases before the API server returned"
+    context.evidence("purchases continue during the outage", silent_after, detail)
     outage.wait()
     after = {r.name: (r.process, r.epoch) for r in context.wait_healthy()}
     changed = [name for name, state in after.items() if state != before.get(name)]
@@ -316,7 +319,7 @@ def _first_silence(context: ScenarioContext, outage: _BackgroundFault) -> bool:
         return silent or outage.over
 
     context.cluster.wait_until(
-        silent_or_over, context.options.healthy_s, "the API server is silent"
+        silent_or_over, context.options.healthy_s, "the API server is unreachable"
     )
     return silent
 
@@ -351,7 +354,7 @@ class _BackgroundFault:
 
 
 def scaled(context: ScenarioContext) -> None:
-    """`kubectl scale` up and down: the voters are in the log, so it does no harm."""
+    """Scale the StatefulSets up and down; the set of voters does not change."""
     context.needs(fault_injection.SCALE)
     counts = {role: len(context.replicas(role)) for role in ("catalog", "frontend", "order")}
     now: list[MemberStatus] = []
@@ -369,7 +372,7 @@ def scaled(context: ScenarioContext) -> None:
         context.evidence(f"{role} was scaled, and each pod started", found == expected, detail)
     voters = {role: sum(r.voter for r in now if r.role == role) for role in GROUPS}
     expected_voters = {role: counts[role] for role in GROUPS}
-    context.check("the voters are the same as before", voters == expected_voters, f"{voters}")
+    context.check("the voters are unchanged", voters == expected_voters, f"{voters}")
 
 
 def _scale(context: ScenarioContext, role: str, count: int) -> int:
@@ -384,6 +387,6 @@ def _scale(context: ScenarioContext, role: str, count: int) -> int:
             found.update(context.cluster.pods(role))
         return len(found) == count and all(found.values())
 
-    what = f"{role} has {count} pods, and each has been started"
+    what = f"{role} has {count} started pods"
     context.cluster.wait_until(all_started, context.options.healthy_s, what)
     return len(found)

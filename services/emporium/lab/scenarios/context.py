@@ -89,7 +89,9 @@ class ScenarioContext(FaultRunner):
         """Raise NotPossibleError when the cluster can't inject one of the faults."""
         missing = sorted(set(faults) - self.cluster.injectable())
         if missing:
-            raise NotPossibleError(f"this cluster has no fault for: {', '.join(missing)}")
+            raise NotPossibleError(
+                f"this cluster does not support these faults: {', '.join(missing)}"
+            )
 
     # --- clients ---
 
@@ -143,7 +145,9 @@ class ScenarioContext(FaultRunner):
         self.evidence(
             f"{', '.join(names)} killed",
             not alive,
-            f"{', '.join(alive)} still runs" if alive else f"process {', '.join(names.values())}",
+            f"still running: {', '.join(alive)}"
+            if alive
+            else f"process {', '.join(names.values())}",
         )
 
     def new_process(self, before: MemberStatus, after: MemberStatus) -> None:

@@ -22,7 +22,9 @@ def _buy_copies(context: ScenarioContext, before: int, number: int, marks: golde
     results = [store.buy_book(BOOK) for _ in range(COPIES)]
     expected = min(before, COPIES)
     bought = sum(isinstance(result, Recorded) for result in results)
-    context.check(f"{expected} of {COPIES} buys succeed", bought == expected, f"stock was {before}")
+    context.check(
+        f"{expected} of {COPIES} purchases succeed", bought == expected, f"stock was {before}"
+    )
     if expected == COPIES:
         golden.compare(context, number, marks, words={})
     after = store.lookup_book(BOOK).stock
@@ -74,9 +76,9 @@ def _recover(context: ScenarioContext, before: MemberStatus, number: int) -> Non
     check_stock_everywhere(context, store, BOOK, stock)
     if started:
         golden.compare(context, number, marks, words={"STOCK": str(stock)})
-    context.check("it is a voter and caught up", after.voter and after.caught_up)
+    context.check("the replica is a voter and has caught up", after.voter and after.caught_up)
     context.check(
-        "it kept its journal",
+        "the replica kept its journal",
         before.incarnation in ("", after.incarnation),
         f"incarnation {after.incarnation}",
     )
@@ -87,7 +89,7 @@ def _check_failback(context: ScenarioContext) -> None:
     """Check that the preferred replica becomes the primary again, where the mode has one."""
     if not context.fails_back("catalog"):
         return
-    text = "the preferred replica is the primary again"
+    text = "the preferred replica is the leader again"
     try:
         preferred = context.wait_for_failback("catalog", FAILBACK_S)
     except AssertionError as error:
@@ -97,7 +99,7 @@ def _check_failback(context: ScenarioContext) -> None:
 
 
 def primary_crashes(context: ScenarioContext) -> None:
-    """Kill -9 of the primary catalog: a backup takes over, and buys and lookups go on."""
+    """Kill the catalog leader; a follower takes over."""
     context.needs(KILL)
     before = _healthy_primary(context)
     _crash(context, before, 5)
@@ -107,7 +109,7 @@ def primary_crashes(context: ScenarioContext) -> None:
 
 
 def primary_recovers(context: ScenarioContext) -> None:
-    """The killed primary comes back, catches up and is the primary again."""
+    """Restart the killed leader; it catches up and, with failback, leads again."""
     context.needs(KILL)
     victim = _dead(context)
     if victim is None:
@@ -119,18 +121,18 @@ def primary_recovers(context: ScenarioContext) -> None:
 
 
 def backup_crashes(context: ScenarioContext) -> None:
-    """Kill -9 of a backup catalog: clients notice nothing."""
+    """Kill a catalog follower; clients are unaffected."""
     context.needs(KILL)
     before = _healthy_primary(context)
     victim = context.backups("catalog")[0]
     _crash(context, victim, 7)
     after = context.primary("catalog")
-    context.check("the primary is the same", after.name == before.name, after.name)
+    context.check("the leader is unchanged", after.name == before.name, after.name)
     check_even_load(context)
 
 
 def backup_recovers(context: ScenarioContext) -> None:
-    """The killed backup comes back and catches up."""
+    """Restart the killed follower; it catches up."""
     context.needs(KILL)
     victim = _dead(context)
     if victim is None:

@@ -30,7 +30,7 @@ def _refused(context: ScenarioContext, names: list[str]) -> dict[str, int]:
 
 
 def pause_primary(context: ScenarioContext) -> None:
-    """Pause the catalog's primary until a backup takes over: its late messages are refused.
+    """Pause the catalog leader until failover; its stale messages are rejected.
 
     Its messages are delayed a little before the pause, so that messages of its old epoch arrive
     when it runs again as a zombie.
@@ -43,12 +43,12 @@ def pause_primary(context: ScenarioContext) -> None:
         _pause(context, before, others)
     (zombie,) = outage.recovered
     context.evidence(
-        "the paused process itself came back",
+        "the same process resumed",
         (zombie.pid, zombie.process) == (before.pid, before.process),
         f"process {zombie.process or zombie.pid}",
     )
     context.check(
-        "the zombie follows the newer epoch",
+        "the old leader adopts the new epoch",
         zombie.epoch > before.epoch,
         f"epoch {before.epoch} → {zombie.epoch}",
     )
@@ -68,19 +68,21 @@ def _pause(context: ScenarioContext, before: MemberStatus, others: list[str]) ->
         return any(count > before_pause.setdefault(name, count) for name, count in found.items())
 
     with contextlib.suppress(DeadlinePassedError):  # a replica that has no event yet
-        context.cluster.wait_until(all_counted, context.options.settle_s, "all others count events")
+        context.cluster.wait_until(
+            all_counted, context.options.settle_s, "all followers report event counts"
+        )
     with context.outage(kinds.pause(context.cluster), before, wait=False) as outage:
         context.expect_failover(outage)
         context.wait_for_purchases()
     with contextlib.suppress(DeadlinePassedError):  # the evidence will show it
-        what = "a message of the zombie is refused"
+        what = "a stale message is rejected"
         context.cluster.wait_until(one_refused, context.options.settle_s, what)
     refused = sum(count - before_pause.get(name, 0) for name, count in found.items())
-    context.evidence("messages of the zombie are refused", refused, f"{refused} refused")
+    context.evidence("stale messages are rejected", refused, f"{refused} rejected")
 
 
 def retry_storm(context: ScenarioContext) -> None:
-    """Many clients send one purchase under one request id: it happens once."""
+    """Send one idempotency key from many clients; exactly one order is created."""
     request_id, item = new_request_id(), LOAD_ITEMS[0]
     gate = threading.Barrier(STORM_CLIENTS)
     results: list[PurchaseOutcome] = []
@@ -103,24 +105,25 @@ def retry_storm(context: ScenarioContext) -> None:
         thread.join(context.options.load_s)
     bought = [result for result in results if isinstance(result, Recorded)]
     numbers = {result.number for result in bought}
-    context.check("every call is answered with the one order", len(numbers) == 1, f"{numbers}")
+    context.check("all requests return the same order", len(numbers) == 1, f"{numbers}")
     calls = STORM_CLIENTS * STORM_CALLS
-    context.check("every call succeeds", len(bought) == calls, f"{len(bought)} of {calls}")
+    context.check("all requests succeed", len(bought) == calls, f"{len(bought)} of {calls}")
     repeats = sum(result.repeated for result in bought)
-    context.evidence("repeats received", repeats >= calls // 2, f"{repeats} of {calls} calls")
+    context.evidence(
+        "retries are deduplicated", repeats >= calls // 2, f"{repeats} of {calls} requests"
+    )
     store = context.store(recorded=False)
     purchase = store.purchase(request_id)
     found = isinstance(purchase, Recorded) and purchase.number in numbers
-    context.check("the request id leads to its order", found, f"{purchase}")
+    context.check("the order is found by its idempotency key", found, f"{purchase}")
     other = store.buy(item, 2, BUY, request_id)
     conflict = isinstance(other, Refused) and other.reason == "conflict"
-    context.check("another purchase under the same id is refused", conflict, f"{other}")
+    context.check("a different purchase with the same key is rejected", conflict, f"{other}")
     store.close()
 
 
 def lost_disk(context: ScenarioContext) -> None:
-    """A backup of each group loses its data folder: it returns as a learner, then is a voter
-    again."""
+    """Delete a follower's data in each group; it rebuilds and votes again."""
     context.needs(LOSE_DISK)
     victims = [context.backups(role)[-1] for role in GROUPS]
     with context.outage(kinds.lose_disk(context.cluster), *victims) as outage:
@@ -135,8 +138,7 @@ def lost_disk(context: ScenarioContext) -> None:
 
 
 def one_way_cuts(context: ScenarioContext) -> None:
-    """Cut the catalog's primary off, first its outgoing, then its incoming messages: a new
-    leader."""
+    """Drop the catalog leader's outgoing, then incoming messages; it is replaced."""
     context.needs(CUT)
     for outward in (True, False):
         before = context.settled_primary("catalog")
@@ -146,7 +148,7 @@ def one_way_cuts(context: ScenarioContext) -> None:
             (after,) = context.wait_failover(outage)
             direction = "outgoing" if outward else "incoming"
             context.evidence(
-                f"a new epoch while its {direction} messages are lost",
+                f"failover when the leader's {direction} messages are dropped",
                 after.epoch > before.epoch and after.name != before.name,
                 f"{before.name} in epoch {before.epoch} → {after.name} in epoch {after.epoch}",
             )

@@ -28,12 +28,11 @@ def _picks(context: ScenarioContext) -> list[int | None]:
 
 
 def two_frontends(context: ScenarioContext) -> None:
-    """Cut the order leader off from one of two frontends: they contradict each other, and the
-    leader stays."""
+    """Partition the order leader from one frontend; the leader does not change."""
     context.needs(CUT)
     frontends = context.replicas("frontend")
     if len(frontends) == 1:
-        raise NotPossibleError("a second frontend is needed")
+        raise NotPossibleError("this scenario requires two frontends")
     before = context.settled_primary(GROUP)
     picks: list[int | None] = []
 
@@ -42,19 +41,18 @@ def two_frontends(context: ScenarioContext) -> None:
         return len(set(picks)) > 1
 
     with context.outage(kinds.partition(context.cluster, [frontends[0].name]), before):
-        what = "the frontends contradict each other"
+        what = "the frontends disagree about the leader"
         context.cluster.wait_until(contradict, context.options.takeover_s, what)
-        context.evidence(what, shown=True, detail=f"their leaders of {GROUP}: {picks}")
+        context.evidence(what, shown=True, detail=f"{GROUP} leader per frontend: {picks}")
         context.wait_for_purchases()
         after = context.primary(GROUP)
     same = (after.name, after.epoch) == (before.name, before.epoch)
     detail = f"{before.name} in epoch {before.epoch} → {after.name} in epoch {after.epoch}"
-    context.check("the leader stays", same, detail)
+    context.check("the leader is unchanged", same, detail)
 
 
 def frontends_gone(context: ScenarioContext) -> None:
-    """Kill -9 of all frontends and the order leader at once: the replicas find the next leader by
-    themselves."""
+    """Kill all frontends and the order leader; the replicas elect a new leader."""
     context.needs(KILL)
     before = context.settled_primary(GROUP)
     victims: list[MemberStatus] = [*context.replicas("frontend"), before]

@@ -44,7 +44,7 @@ def _verbs(text: str) -> tuple[str, ...]:
         if verb not in fault_injection.VERBS:
             known = ", ".join(fault_injection.VERBS)
             raise argparse.ArgumentTypeError(
-                f"{verb!r} is no verb of the fault agent; there are: {known}"
+                f"unknown fault agent action {verb!r}; allowed: {known}"
             )
     return found
 
@@ -55,46 +55,67 @@ def _seconds(text: str) -> float:
     except ValueError:
         seconds = -1.0
     if not 0 <= seconds <= MOST_GAP_S:
-        raise argparse.ArgumentTypeError(f"{text!r} is no time from 0 to {MOST_GAP_S} s")
+        raise argparse.ArgumentTypeError(f"must be from 0 to {MOST_GAP_S} seconds, not {text!r}")
     return seconds
 
 
 def _arguments(arguments: Sequence[str]) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="emporium.lab.scenarios.job", description=__doc__)
+    parser = argparse.ArgumentParser(
+        prog="emporium.lab.scenarios.job",
+        description="Run fault scenarios from a pod in the store's namespace and print a report."
+        " Scenarios delete pods; other faults require an external fault agent, without which the"
+        " verdict is 'not shown'. The exit code is 0 only if every scenario passes.",
+    )
     add = parser.add_argument
-    add("names", nargs="*", metavar="NAME", help="names, numbers, 9-16; none: all")
-    add("--list", action="store_true", help="only list them")
+    add(
+        "names",
+        nargs="*",
+        metavar="NAME",
+        help="scenario names, numbers or ranges such as 9-16 (default: all)",
+    )
+    add("--list", action="store_true", help="list the scenarios and exit")
     add(
         "--fault-agent",
         type=_verbs,
         default=(),
         metavar="LIST",
-        help="verbs that an agent outside can do",
+        help="comma-separated actions that the external fault agent supports (default: none)",
     )
     add(
         "--repeats",
         type=whole_number(1, MOST_REPEATS),
         default=3,
         metavar="N",
-        help="of a fault (3)",
+        help="number of injections of each timed fault (default: 3)",
     )
-    rounds = "of all scenarios; those that need a fresh store run in the first round only (1)"
+    rounds = "number of rounds; scenarios that need a fresh store run only once (default: 1)"
     add("--rounds", type=whole_number(1, MOST_REPEATS), default=1, metavar="N", help=rounds)
     add(
         "--purchases",
         type=whole_number(1, MOST_PURCHASES),
         default=500,
         metavar="N",
-        help="each (500)",
+        help="minimum number of purchases in each scenario under load (default: 500)",
     )
-    add("--longest-gap", type=_seconds, default=0.0, metavar="S", help="without a buy (0: any)")
-    add("--next-tag", default="", metavar="TAG", help="of images with a higher message version")
+    add(
+        "--longest-gap",
+        type=_seconds,
+        default=0.0,
+        metavar="S",
+        help="maximum allowed write downtime in seconds (default: 0, no limit)",
+    )
+    add(
+        "--next-tag",
+        default="",
+        metavar="TAG",
+        help="image tag with the next message version, for next-version (default: none)",
+    )
     add(
         "--output",
         type=Path,
         default=Path(fault_injection.REPORT),
         metavar="DIR",
-        help="for the report",
+        help="report directory (default: %(default)s)",
     )
     return parser.parse_args(arguments)
 
@@ -117,7 +138,7 @@ def main(arguments: Sequence[str]) -> int:
     for url in cluster.frontends():
         problems = wait_until_healthy(getter(url), DEADLINE_S)
         if problems:
-            print(f"emporium.lab.scenarios.job: the store isn't healthy: {'; '.join(problems)}")
+            print(f"emporium.lab.scenarios.job: the store is unhealthy: {'; '.join(problems)}")
             return 1
     passed = True
     for number in range(1, chosen.rounds + 1):
@@ -143,7 +164,7 @@ def connect(
     found = _settings(environ)
     missing = [name for name in (NAMESPACE, STORE) if not environ.get(name)]
     if missing:
-        raise ValueError(f"{', '.join(missing)} isn't set; the chart's scenario job sets it")
+        raise ValueError(f"{', '.join(missing)} must be set, as in the chart's scenario job")
     api = InPodApi(environ[NAMESPACE])
     queue = fault_injection.CommandQueue(output)
 
@@ -157,7 +178,7 @@ def _settings(environ: Mapping[str, str]) -> settings.ClientSettings:
     """Read the settings again, with the files that they name."""
     found = settings.read(environ, "client")
     if not isinstance(found, settings.ClientSettings):
-        raise TypeError("the settings of a client are ClientSettings")
+        raise TypeError("expected ClientSettings for the client role")
     return found
 
 
@@ -185,7 +206,7 @@ def _collect_report(cluster: KubernetesCluster) -> None:
             cluster.inject(fault_injection.COLLECT)
         except FaultInjectionError as error:
             print(
-                f"emporium.lab.scenarios.job: the report wasn't fetched: {error}", file=sys.stderr
+                f"emporium.lab.scenarios.job: cannot collect the report: {error}", file=sys.stderr
             )
 
 

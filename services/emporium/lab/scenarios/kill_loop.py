@@ -102,7 +102,7 @@ def run(
     and `.json` in `output_dir`."""
     output_dir.mkdir(parents=True, exist_ok=True)
     form = "waiting" if waiting else "without waiting"
-    summary = f"{n} faults of random replicas of both groups, {form}, seed {seed}."
+    summary = f"Inject {n} faults into random catalog and order replicas ({form}, seed {seed})."
     report = Report(f"Emporium kill loop: {modes_of(cluster)}")
     result = ScenarioResult(1, f"kill-loop, {form}", summary)
     report.results.append(result)

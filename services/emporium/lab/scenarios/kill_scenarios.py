@@ -13,16 +13,16 @@ from emporium.lab.scenarios.timed_faults import restart_together
 
 
 def order_primary(context: ScenarioContext) -> None:
-    """Kill -9 of the order primary: a backup takes over, and the killed replica comes back."""
+    """Kill the order leader; a follower takes over and the old leader rejoins."""
     _kill_leaders(context, "order")
 
 
 def cache_and_frontend(context: ScenarioContext) -> None:
-    """Kill -9 of the cache, then of one of two frontends: clients use the other one."""
+    """Kill the cache, then a frontend; clients use the other frontend."""
     context.needs(KILL)
     frontends = context.replicas("frontend")
     if len(frontends) == 1:
-        raise NotPossibleError("a second frontend is needed")
+        raise NotPossibleError("this scenario requires two frontends")
     victims = [*context.replicas("cache"), frontends[-1]]
     with ExitStack() as stack:
         for victim in victims:
@@ -36,7 +36,7 @@ def cache_and_frontend(context: ScenarioContext) -> None:
 
 
 def everything_at_once(context: ScenarioContext) -> None:
-    """Kill -9 of all catalog and order replicas at once: the store recovers by itself."""
+    """Kill and restart all catalog and order replicas; the store recovers."""
     context.needs(KILL)
     primaries = {role: context.primary(role) for role in GROUPS}
     victims = [replica for role in GROUPS for replica in context.replicas(role)]
@@ -46,7 +46,7 @@ def everything_at_once(context: ScenarioContext) -> None:
 
 
 def both_primaries(context: ScenarioContext) -> None:
-    """Kill -9 of the catalog's and the order's primary at once."""
+    """Kill the catalog and order leaders together; both groups fail over."""
     _kill_leaders(context, *GROUPS)
 
 

@@ -51,7 +51,7 @@ def mark(context: ScenarioContext, replicas: Sequence[MemberStatus]) -> dict[str
     seconds = context.options.settle_s
     try:
         for replica in replicas:
-            what = f"{replica.name} answers a read"
+            what = f"{replica.name} serves a read"
             context.cluster.wait_until(functools.partial(answers, replica), seconds, what)
         for replica in replicas:
             what = f"{replica.name} has logged a read"

@@ -15,19 +15,19 @@ ROLLING_LOAD_S = 900.0
 
 
 def graceful_deletion(context: ScenarioContext) -> None:
-    """Delete the leading pod as `kubectl delete pod` does: it transfers the leadership."""
+    """Delete the leader's pod gracefully; it transfers leadership."""
     context.needs(KILL)
     repeat(context, lambda name: context.cluster.kill(name, GRACEFUL), GRACEFUL_THRESHOLD)
 
 
 def forced_deletion(context: ScenarioContext) -> None:
-    """Delete the leading pod without grace: its successor waits for the same volume."""
+    """Force-delete the leader's pod; the replacement waits for the same volume."""
     context.needs(KILL)
     repeat(context, lambda name: context.cluster.kill(name, FORCED))
 
 
 def process_killed(context: ScenarioContext) -> None:
-    """SIGKILL of the leading pod's process: the pod stays, and its container starts again."""
+    """Kill the leader's process; its container restarts in the same pod."""
     context.needs(fault_injection.KILL_PROCESS)
 
     def inject(name: str) -> None:
@@ -37,7 +37,7 @@ def process_killed(context: ScenarioContext) -> None:
         context,
         inject,
         SIGKILL_THRESHOLD,
-        proof=("the same pods, other containers", _container_restarted),
+        proof=("containers restarted in the same pods", _container_restarted),
     )
 
 
@@ -48,7 +48,7 @@ def _container_restarted(before: MemberStatus, after: MemberStatus) -> bool:
 
 
 def role_deleted(context: ScenarioContext) -> None:
-    """Delete all pods of a role at once, role after role: each comes back by itself."""
+    """Delete all pods of each role in turn; every role recovers."""
     context.needs(KILL)
     for role in ("cache", "catalog", "order", "frontend"):
         victims = context.replicas(role)
@@ -58,13 +58,13 @@ def role_deleted(context: ScenarioContext) -> None:
 
 
 def release_restarted(context: ScenarioContext) -> None:
-    """Delete every pod of the store at once: it comes back with all its data."""
+    """Delete all pods at once; the store recovers with all its data."""
     context.needs(KILL)
     restart_together(context, context.cluster.replicas(), GRACEFUL)
 
 
 def rolling_deletion(context: ScenarioContext) -> None:
-    """Delete every pod, one after the other, under thousands of purchases: they end in time."""
+    """Delete each pod in turn under sustained load, and measure purchase latency."""
     context.needs(KILL)
     if context.load is None:
         return

@@ -42,7 +42,9 @@ class StoreAudit:
             return bool(found) and conservation.replicas_equal(found).passed
 
         with contextlib.suppress(DeadlinePassedError):  # the check will show the difference
-            context.cluster.wait_until(equal, context.options.settle_s, "replicas are equal")
+            context.cluster.wait_until(
+                equal, context.options.settle_s, "the replicas have converged"
+            )
         return found
 
     def orders(self, context: ScenarioContext) -> list[Order]:
@@ -55,7 +57,9 @@ class StoreAudit:
         finally:
             store.close()
         now = {order.number: order for order in found}
-        lost = [f"{was} is {now.get(n)}" for n, was in self._known.items() if now.get(n) != was]
+        lost = [
+            f"{was} changed to {now.get(n)}" for n, was in self._known.items() if now.get(n) != was
+        ]
         context.check("orders never change", not lost, "; ".join(lost[:5]))
         differs = [
             f"{number}: {alone[number]}" for number in sample if alone[number] != now[number]
@@ -82,7 +86,7 @@ def stock_before(context: ScenarioContext, audit: StoreAudit) -> tuple[dict[str,
     """The stock of every item and the number of orders, at rest. Raises FaultInjectionError."""
     digests = [digest for digest in audit.digests(context) if digest.role == "catalog"]
     if not digests:
-        raise FaultInjectionError("no catalog replica gives a digest")
+        raise FaultInjectionError("no catalog replica returned a digest")
     best = max(digests, key=lambda digest: digest.applied)
     return {item: counts["stock"] for item, counts in best.inventory.items()}, best.length
 
@@ -95,7 +99,7 @@ def check_store(
     history = context.recorder.operations()
     digests = audit.digests(context)
     if len(digests) < FEWEST_DIGESTS:
-        context.check("digests", passed=False, detail="not every replica gives a digest")
+        context.check("digests", passed=False, detail="some replicas returned no digest")
         return
     orders = audit.orders(context)
     context.result.checks += conservation.check_all(digests, orders, history)
@@ -115,7 +119,7 @@ def reads_linearizable(
     store's automatic one."""
     violations = linearizability.check(history, initial, orders, restock=restock)
     reads = sum(operation.kind == READ for operation in history)
-    detail = f"{len(history)} operations, {reads} of them reads"
+    detail = f"{len(history)} operations, including {reads} reads"
     if violations:
         detail = "\n".join(str(violation) for violation in violations[:SHOWN_VIOLATIONS])
     return Finding("reads linearizable", not violations, detail)

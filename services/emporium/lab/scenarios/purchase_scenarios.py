@@ -32,10 +32,10 @@ def begin(context: ScenarioContext) -> golden.Marks:
     store = context.store(logged=False, recorded=False)
     if context.cluster.cache_mode() != "off":
         context.cluster.wait_until(
-            lambda: store.lookup(LOAD_ITEMS[0]).cached, CACHE_READY_S, "a copy answers a lookup"
+            lambda: store.lookup(LOAD_ITEMS[0]).cached, CACHE_READY_S, "the cache serves a lookup"
         )
         for book in STOCKS:
-            what = f"the copies of book {book} go"
+            what = f"the cache entries of book {book} are invalidated"
             gone = functools.partial(_drop_copies, context, store, book)
             context.cluster.wait_until(gone, context.options.settle_s, what)
     store.close()
@@ -58,7 +58,7 @@ def _drop_copies(context: ScenarioContext, store: Store, book: str) -> bool:
 
 
 def search_twice(context: ScenarioContext) -> None:
-    """Search each topic twice: both answers are right, the second comes from the cache."""
+    """Search each topic twice; the cache serves the second search."""
     marks = begin(context)
     store = context.store()
     answers = [store.get(f"/search?topic={quote(topic)}") for _ in range(2) for topic in TOPICS]
@@ -69,7 +69,7 @@ def search_twice(context: ScenarioContext) -> None:
 
 
 def lookup_twice(context: ScenarioContext) -> None:
-    """Look each book up twice: both answers are right, the second comes from the cache."""
+    """Look up each book twice; the cache serves the second lookup."""
     marks = begin(context)
     store = context.store()
     wrong = []
@@ -77,17 +77,17 @@ def lookup_twice(context: ScenarioContext) -> None:
         first, second = store.lookup_book(item), store.lookup_book(item)
         if (first.stock, second.stock) != (stock, stock) or first.title != second.title:
             wrong.append(f"book {item}: {first}, {second}")
-    context.check("both lookups of a book agree and are right", not wrong, "; ".join(wrong))
+    context.check("both lookups of a book are correct", not wrong, "; ".join(wrong))
     golden.compare(context, 2, marks)
 
 
 def buy_until_gone(context: ScenarioContext) -> None:
-    """Buy the 3 copies of book 1 and one more: replicas and cache agree, the load is even."""
+    """Buy a book until it sells out; the replicas and the cache agree."""
     marks = begin(context)
     store = context.store()
     results = [store.buy_book("1") for _ in range(4)]
     context.check(
-        "three buys succeed, the fourth fails",
+        "three purchases succeed, the fourth fails",
         all(isinstance(result, Recorded) for result in results[:3])
         and isinstance(results[3], Refused),
         _kinds(results),
@@ -100,7 +100,7 @@ def buy_until_gone(context: ScenarioContext) -> None:
 
 
 def race_for_the_last(context: ScenarioContext) -> None:
-    """Four clients race for the 3 copies of book 2: three get one, on every replica."""
+    """Race four clients for three units; exactly three succeed."""
     marks = begin(context)
     gate = threading.Barrier(4)
     results: list[PurchaseOutcome] = []
@@ -153,7 +153,7 @@ def check_stock_everywhere(context: ScenarioContext, store: Store, item: str, st
         what = f"the catalog's replicas return the stock of book {item}"
         context.cluster.wait_until(all_answered, context.options.settle_s, what)
     context.check(
-        f"all catalog replicas have {stock} copies of book {item}",
+        f"all catalog replicas report stock {stock} for book {item}",
         set(seen.values()) == {stock},
         ", ".join(f"{name} {count}" for name, count in seen.items()),
     )
@@ -187,7 +187,7 @@ def check_even_load(context: ScenarioContext) -> None:
         return {name: sum(line in each for each in lines) for name, lines in logs.items()}
 
     with contextlib.suppress(DeadlinePassedError):  # then the last reads count
-        what = f"no replica comes or goes during {EVEN_READS} reads"
+        what = f"the set of replicas is stable for {EVEN_READS} reads"
         context.cluster.wait_until(undisturbed, context.options.healthy_s, what)
     store.close()
     counts: dict[str, int] = {}
@@ -204,7 +204,7 @@ def check_even_load(context: ScenarioContext) -> None:
     dead = [count for name, count in counts.items() if name not in healthy]
     even = alive and max(alive) - min(alive) <= 1 and sum(alive) == EVEN_READS and not any(dead)
     detail = ", ".join(f"{name} {count}" for name, count in counts.items())
-    context.check("reads are spread evenly, a dead replica gets none", even, detail)
+    context.check("reads are balanced across live replicas", even, detail)
 
 
 def _view(store: Store) -> list[tuple[object, ...]]:

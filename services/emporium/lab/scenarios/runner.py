@@ -138,8 +138,8 @@ KUBERNETES = (
 """Scenarios that need a substrate which restarts processes."""
 
 
-ONCE = "it needs a fresh store, and was run in the first round"
-BOOKS = "it reads the bookstore's routes and logs, and the store's edition is another one"
+ONCE = "requires a fresh store and ran in the first round"
+BOOKS = "requires the routes and activity logs of the bookstore edition"
 
 
 def catalogue(known: Sequence[Scenario] = ONE_MACHINE) -> list[tuple[int, str, str]]:
@@ -161,11 +161,11 @@ def choose(names: Sequence[str], known: Sequence[Scenario] = ONE_MACHINE) -> lis
             chosen.add(int(name))
         elif dash and low.isdecimal() and high.isdecimal() and {int(low), int(high)} <= numbers:
             if int(low) > int(high):
-                raise ValueError(f"{name!r} is a reversed range; {high}-{low} is valid")
+                raise ValueError(f"{name!r} is a reversed range; use {high}-{low}")
             chosen |= numbers & set(range(int(low), int(high) + 1))
         else:
             listed = ", ".join(f"{s.number} {s.name}" for s in known)
-            raise ValueError(f"there is no scenario {name!r}; there are: {listed}")
+            raise ValueError(f"unknown scenario {name!r}; available: {listed}")
     return [s for s in known if not names or s.number in chosen]
 
 
@@ -194,7 +194,7 @@ def run(
     report.left_out = {s.name: why for s in chosen if why and s.fresh_store}
     audit, memory = StoreAudit(), dict[str, MemberStatus]()
     for name, why in report.left_out.items():
-        progress(f"{name} is left out: {why}")
+        progress(f"{name} skipped: {why}")
     for scenario in [s for s in chosen if s.name not in report.left_out]:
         progress(f"{scenario.number:2} {scenario.name}: {scenario.summary}")
         result = ScenarioResult(scenario.number, scenario.name, scenario.summary)
@@ -212,7 +212,7 @@ def _line(result: ScenarioResult) -> str:
     parts = [f"{result.number:2} {result.name}: {result.verdict}", f"{result.seconds:.1f} s"]
     gap = result.figures.get("longest_gap_s")
     if isinstance(gap, float):
-        parts.append(f"longest time without a buy {gap:.2f} s")
+        parts.append(f"write downtime {gap:.2f} s")
     bad = [found.name for found in result.checks + result.evidence if not found.passed]
     if bad or result.error:
         parts.append("; ".join([*bad, *result.error.splitlines()[:1]]))
@@ -321,17 +321,17 @@ def finish(context: ScenarioContext) -> None:
     if context.all_answered:
         detail = f"{counts.unknown} purchases unknown, {counts.failed_reads} reads failed"
         answered = not counts.unknown and not counts.failed_reads
-        context.check("every purchase and read was answered", answered, detail)
+        context.check("every request got a response", answered, detail)
         result.figures["latency"] = str(latency(context.recorder.operations()))
     if context.cluster.cache_mode() != "off":
         context.evidence(
-            "a cached read", counts.cached_reads, f"{counts.cached_reads} cached reads"
+            "the cache served reads", counts.cached_reads, f"{counts.cached_reads} cached reads"
         )
     if bound := context.options.longest_gap_s:
         result.figures["gap_bound_s"] = bound
         context.check(
-            f"a buy every {bound:g} s at least",
+            f"write downtime at most {bound:g} s",
             counts.longest_gap_s <= bound,
-            f"the longest time without one is {counts.longest_gap_s:.2f} s",
+            f"longest: {counts.longest_gap_s:.2f} s",
         )
-    context.check("the load ran to its end", not load.errors, "; ".join(load.errors[:3]))
+    context.check("no load generator errors", not load.errors, "; ".join(load.errors[:3]))

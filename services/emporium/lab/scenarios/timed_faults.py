@@ -64,8 +64,8 @@ def restart_together(
     began = time.monotonic()
     context.wait_for_purchases(1)
     took_s = time.monotonic() - began
-    detail = f"{took_s:.2f} s after a majority runs"
-    context.check(f"sells again within {SELLS_AGAIN_S:g} s", took_s <= SELLS_AGAIN_S, detail)
+    detail = f"{took_s:.2f} s after a majority was running"
+    context.check(f"purchases resume within {SELLS_AGAIN_S:g} s", took_s <= SELLS_AGAIN_S, detail)
     context.wait_recovered(outage)
     context.all_restarted(outage)
 
@@ -151,7 +151,7 @@ def _proved(
 
     with contextlib.suppress(DeadlinePassedError):  # the evidence will show it
         context.cluster.wait_until(
-            proves, context.options.settle_s, f"{before.name} proves the fault"
+            proves, context.options.settle_s, f"{before.name} shows the effect of the fault"
         )
     return found[-1]
 
@@ -181,7 +181,7 @@ def repeat(
             now = _proved(context, proof[1], before, now)
             shown.append(proof[1](before, now))
         processes.append(f"{now.name} {before.process or before.pid} → {now.process or now.pid}")
-        context.progress(f"   {number + 1}/{times} {role}'s primary: {gaps[-1]:.2f} s")
+        context.progress(f"   {number + 1}/{times} {role} leader: write downtime {gaps[-1]:.2f} s")
     after = {role: context.primary(role).epoch for role in GROUPS}
     detail = ", ".join(f"{role} {epochs[role]} → {after[role]}" for role in GROUPS)
     if proof is not None:
