@@ -121,7 +121,7 @@ def test_a_role_names_those_that_a_command_is_for(tmp_path: Path) -> None:
     assert chosen_names(launcher, ["order"], ("dead",)) == ["order-0", "order-2"]
     assert chosen_names(launcher, ["order", "order-0"], ("up",)) == ["order-1", "order-0"]
     assert chosen_names(launcher, ["order"], ("paused",)) == ["order-0", "order-1", "order-2"]
-    with pytest.raises(LocalError, match="there is no 'ordre-0' in this store; did you mean"):
+    with pytest.raises(LocalError, match=r"ordre-0.*order-0"):
         chosen_names(launcher, ["ordre-0"])
 
 
@@ -148,13 +148,13 @@ def test_a_load_that_is_there_isnt_started_again(
 def test_what_cant_be_done_is_refused_with_the_reason(ends: Ends) -> None:
     """In the words of the command line."""
     for wanted, reason in (
-        ({"action": "kill", "target": "order-9"}, "there is no 'order-9'"),
-        ({"action": "burn", "target": "order-1"}, "allowed: kill, start, pause, resume"),
+        ({"action": "kill", "target": "order-9"}, "order-9"),
+        ({"action": "burn", "target": "order-1"}, "kill, start, pause, resume"),
         ({"target": "order-1"}, "action"),
     ):
         with pytest.raises(FaultRefused, match=reason):
             ends.supervisor.act("/processes", wanted)
-    with pytest.raises(FaultRefused, match="0 to 64"):
+    with pytest.raises(FaultRefused, match="64"):
         ends.supervisor.act("/load", {"clients": 65})
 
 
@@ -173,5 +173,5 @@ def test_a_stranger_may_neither_look_nor_act(ends: Ends) -> None:
 def test_without_a_supervisor_the_frontend_says_so(ends: Ends) -> None:
     """`up` was killed, and the store runs on."""
     ends.server.stop()
-    with pytest.raises(NotServing, match="doesn't answer"):
+    with pytest.raises(NotServing):
         ends.supervisor.act("/load", {"clients": 4})

@@ -3,7 +3,6 @@ behind."""
 
 from __future__ import annotations
 
-import io
 import json
 import os
 import signal
@@ -11,41 +10,30 @@ import subprocess
 import sys
 import uuid
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
+import psutil
 import pytest
 
 from emporium.cli import demo
-from emporium.cli.console import Console
+from emporium.cli import main as cli
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.launcher import Launcher
 from emporium.local.readiness import wait_until_answers
 from tests.support.up_process import SERVICES
 from tests.support.waiting import eventually
 
-LONGEST_S = 180.0
 START_S = 60.0
 MARK = "DEMO_UNDER_TEST"
 
-pytestmark = [
-    pytest.mark.slow,
-    pytest.mark.skipif(not sys.platform.startswith("linux"), reason="looks into /proc"),
-]
+pytestmark = pytest.mark.slow
 
 
 def marked(mark: str) -> list[int]:
     """The living processes that have the mark in their environment."""
-    found = []
-    for folder in Path("/proc").iterdir():
-        if folder.name.isdigit():
-            try:
-                environment = (folder / "environ").read_bytes()
-                state = (folder / "stat").read_text().rpartition(")")[2].split()[0]
-            except OSError:
-                continue
-            if f"{MARK}={mark}".encode() in environment.split(b"\0") and state != "Z":
-                found.append(int(folder.name))
-    return found
+    found = psutil.process_iter(["environ"])
+    return [each.pid for each in found if (each.info["environ"] or {}).get(MARK) == mark]
 
 
 @pytest.fixture
@@ -70,22 +58,10 @@ def start(mark: str, output: Path) -> subprocess.Popen[str]:
     )
 
 
-def test_demo(mark: str, tmp_path: Path) -> None:
-    """The verdict is good, and it is the exit code."""
-    with start(mark, tmp_path) as process:
-        text, _ = process.communicate(timeout=LONGEST_S)
-    assert process.returncode == 0, text
-    assert "kill -9 catalog-0" in text
-    assert "without a successful buy was" in text
-    assert "GOOD: no acknowledged purchase was lost" in text
-    assert "\x1b" not in text
-    assert marked(mark) == []
-    report = json.loads((tmp_path / "demo" / "demo.json").read_text())
-    assert report["passed"] is True
-
-
-def test_the_demo_kills_the_smallest_id(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """The demo waits for the failback to the smallest id before it kills the primary."""
+def test_demo(mark, monkeypatch, tmp_path, capsys):
+    """The demo passes and cleans up. It waits for failback before it kills the primary."""
+    monkeypatch.setenv(MARK, mark)
+    monkeypatch.setattr(demo, "OPTIONS", replace(demo.OPTIONS, purchases=60, before=20, during=20))
     smallest = "catalog-0"
     start_all = Launcher.start_all
 
@@ -93,6 +69,7 @@ def test_the_demo_kills_the_smallest_id(monkeypatch: pytest.MonkeyPatch, tmp_pat
         start_all(launcher)
         replicas = LocalCluster(launcher).replicas
         wait_until_answers(launcher, START_S)
+        assert marked(mark)
         launcher.kill(smallest)
         eventually(
             lambda: any(each.leading and each.name != smallest for each in replicas("catalog")),
@@ -102,10 +79,18 @@ def test_the_demo_kills_the_smallest_id(monkeypatch: pytest.MonkeyPatch, tmp_pat
         launcher.start(smallest)
 
     monkeypatch.setattr(Launcher, "start_all", start_all_and_one_again)
-    output = io.StringIO()
-    assert demo.run(Console(output, colour=False), tmp_path) == 0, output.getvalue()
-    assert f"kill -9 {smallest}" in output.getvalue()
-    assert f"{smallest} is the primary again" in output.getvalue()
+    code = cli.main(["demo", "--output", str(tmp_path)])
+    text = capsys.readouterr().out
+    assert code == 0, text
+    assert f"kill -9 {smallest}" in text
+    assert "\x1b" not in text
+    assert marked(mark) == []
+    report = json.loads((tmp_path / "demo" / "demo.json").read_text())
+    assert report["passed"] is True
+    figures = report["results"][0]["figures"]
+    assert all(
+        figures[name] > 0 for name in ("gap_ms", "longest_gap_s", "purchases", "cached reads")
+    )
 
 
 def test_an_interrupted_demo_leaves_nothing(mark: str, tmp_path: Path) -> None:

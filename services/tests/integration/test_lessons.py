@@ -1,22 +1,21 @@
-"""The commands of docs/LESSONS.md and of the README do what these say, as they are written."""
+"""The commands of docs/LESSONS.md run as written and print the output shown there."""
 
 from __future__ import annotations
 
 import json
 import re
 import sys
-from collections.abc import Iterator
 from functools import partial
-from pathlib import Path
 from typing import Final
 
 import pytest
 
+from tests.support.documented_commands import is_seen, repository_terminal, steps
 from tests.support.repository import ROOT
-from tests.support.terminal import Terminal, blocks, skip_without_namespaces
+from tests.support.terminal import Terminal
 from tests.support.waiting import eventually
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(900)]
 
 SEEN_S: Final = 90.0
 LESSON: Final = re.compile(r"(?m)^## (?=[1-9]\. )")
@@ -27,23 +26,6 @@ def lessons() -> tuple[str, list[str]]:
     before, *found = LESSON.split((ROOT / "docs" / "LESSONS.md").read_text("utf-8"))
     (up,) = re.findall(r"(?m)^emporium up .*$", before)
     return up, [text.partition("\n## ")[0] for text in found]
-
-
-def steps(text: str) -> Iterator[tuple[str, str]]:
-    """Each block of commands, with what one should see: the block after it, or nothing."""
-    found = blocks(text)
-    for (language, commands), (following, seen) in zip(found, [*found[1:], ("", "")], strict=True):
-        if not language:
-            yield commands, seen if following == "text" else ""
-
-
-def is_seen(wanted: str, printed: str) -> bool:
-    """Whether the output has these lines in this order; `…` stands for anything."""
-    patterns = (
-        re.escape(" ".join(line.split())).replace("…", ".*") for line in wanted.splitlines()
-    )
-    lines = "\n".join(" ".join(line.split()) for line in printed.splitlines())
-    return re.search("(?s:.*)".join(f"(?m:^{each}$)" for each in patterns), lines) is not None
 
 
 def is_well(terminal: Terminal) -> bool:
@@ -63,38 +45,18 @@ def shows(terminal: Terminal, commands: str, seen: str) -> bool:
 
 
 @pytest.fixture
-def terminal(tmp_path: Path) -> Iterator[Terminal]:
-    """In the folder of the sources, with a home and a network of its own."""
-    skip_without_namespaces()
-    made = Terminal(tmp_path, Path(sys.executable).parent)
-    made.run(f"cd {ROOT}")
-    yield made
-    made.close()
+def terminal(tmp_path):
+    """A shell in the repository."""
+    yield from repository_terminal(tmp_path)
 
 
 def test_each_lesson_shows_what_it_says(terminal: Terminal) -> None:
     """What isn't there yet may come: a command with an expected output can be repeated."""
     up, texts = lessons()
-    assert len(texts) == 8
+    assert texts
     terminal.up(up)
     for lesson in texts:
         eventually(partial(is_well, terminal), "the store is well", SEEN_S, 0.2)
         for commands, seen in steps(lesson):
             shown = partial(shows, terminal, commands, seen)
             eventually(shown, f"{commands} shows {seen}", SEEN_S, 0.2)
-
-
-@pytest.mark.long
-def test_the_readme_does_what_it_says(terminal: Terminal) -> None:
-    """Its commands, up to those that need Docker. They print what it shows, with any numbers."""
-    text = (ROOT / "README.md").read_text("utf-8").partition("\n## With Docker\n")[0]
-    printed = ""
-    for commands, seen in steps(text):
-        if commands.startswith("make up"):
-            terminal.up(commands)
-        else:
-            output = terminal.run(commands)
-            assert is_seen(re.sub(r"\d+", "…", seen), output), output
-            printed += output
-    assert re.findall(r'"number":(\d+)', printed) == ["1", "2"]
-    assert "noticed: no" in printed

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from pathlib import Path
 from typing import Any
@@ -24,7 +25,15 @@ ALIEN = (*OTHER, str(NOW + 2), str(NOW + 1))
 BOOK, GROUP = "4", ("catalog-0", "catalog-1", "catalog-2")
 SERVES_S = 30.0
 
-pytestmark = [pytest.mark.slow, pytest.mark.long]
+pytestmark = pytest.mark.acceptance
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    """A store with a replicated catalog. Each test ends with the current program running."""
+    counts = {"frontend": 1, "catalog": 3, "order": 1}
+    with LocalCluster.fresh(counts, cache_mode="off", settings=(("LOG_LEVEL", "debug"),)) as store:
+        yield store
 
 
 def version_of(cluster: LocalCluster, name: str) -> Any:
@@ -59,32 +68,30 @@ def rolled(cluster: LocalCluster, program: tuple[str, ...]) -> list[int]:
     return numbers
 
 
-def test_a_group_is_rolled_to_a_newer_message_version_and_back() -> None:
+def test_a_group_is_rolled_to_a_newer_message_version_and_back(cluster):
     """One process after the other: purchases go on, and two newer ones speak the newer version."""
-    counts = {"frontend": 1, "catalog": 3, "order": 1}
-    settings = (("LOG_LEVEL", "debug"),)
-    with LocalCluster.fresh(counts, cache_mode="off", settings=settings) as cluster:
-        assert rolled(cluster, NEWER) == [1, 2, 3]
-        log = cluster.folder.log("catalog-2")
-        line = f"a stream with catalog-1: message version {NOW + 1}"
-        eventually(lambda: line in log.read_text(), line)
-        # Frontend and order stay as they were, so that everybody speaks NOW with somebody.
-        eventually(lambda: version_of(cluster, "catalog-2") == NOW, "the frontend's stream")
-        assert rolled(cluster, SERVE) == [4, 5, 6]
+    assert rolled(cluster, NEWER) == [1, 2, 3]
+    log = cluster.folder.log("catalog-2")
+    agreed = re.compile(rf"catalog-1.*version {NOW + 1}\b")
+    eventually(lambda: agreed.search(log.read_text()), "the newer version is negotiated")
+    # Frontend and order stay as they were, so that everybody speaks NOW with somebody.
+    eventually(lambda: version_of(cluster, "catalog-2") == NOW, "the frontend's stream")
+    assert rolled(cluster, SERVE) == [4, 5, 6]
 
 
-def test_a_program_without_a_common_version_is_kept_out() -> None:
+def test_a_program_without_a_common_version_is_kept_out(cluster):
     """It is a replica that nobody hears; the others sell, and it comes back as the old program."""
-    with LocalCluster.fresh({"frontend": 1, "catalog": 3, "order": 1}, cache_mode="off") as cluster:
-        replaced(cluster, "catalog-2", ALIEN)
-        log = cluster.folder.log("catalog-2")
-        ours = f"this side {NOW + 1} to {NOW + 2}"
-        line = f"no message version in common: the other side speaks {spoken()}, {ours}"
-        eventually(lambda: line in log.read_text(), line, timeout_s=SERVES_S)
-        store = Store(cluster.frontends())
-        assert isinstance(store.buy(BOOK), Recorded)
-        store.close()
-        assert version_of(cluster, "catalog-2") == NOW + 2
-        assert not cluster.replicas("catalog")[2].serving
-        replaced(cluster, "catalog-2", SERVE)
-        cluster.wait_until(lambda: whole(cluster), SERVES_S, "the group is whole again")
+    replaced(cluster, "catalog-2", ALIEN)
+    log = cluster.folder.log("catalog-2")
+    ranges = (spoken(), f"{NOW + 1} to {NOW + 2}")
+    eventually(
+        lambda: any(all(each in line for each in ranges) for line in log.read_text().splitlines()),
+        "the log names the versions of both sides",
+    )
+    store = Store(cluster.frontends())
+    assert isinstance(store.buy("1"), Recorded)
+    store.close()
+    assert version_of(cluster, "catalog-2") == NOW + 2
+    assert not cluster.replicas("catalog")[2].serving
+    replaced(cluster, "catalog-2", SERVE)
+    cluster.wait_until(lambda: whole(cluster), SERVES_S, "the group is whole again")

@@ -67,9 +67,12 @@ def shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shop]:
     made.up.close([] if launcher is None else list(launcher.keys().values()))
 
 
-def test_a_scenario_is_played_and_its_verdict_is_good(shop: Shop) -> None:
-    """The order group loses its leader while four clients buy; every frontend knows of it."""
-    shop.ask("POST", "/v1/scenarios/9?reading_ms=0")
+@pytest.mark.parametrize(
+    "number", [9, *(pytest.param(each, marks=pytest.mark.long) for each in (12, 15, 16, 11))]
+)
+def test_a_scenario_is_played_and_its_verdict_is_good(shop: Shop, number: int) -> None:
+    """A group loses its leader while four clients buy; every frontend knows of it."""
+    shop.ask("POST", f"/v1/scenarios/{number}?reading_ms=0")
     port = shop.ports[1]
     steps: list[dict[str, Any]] = []
     with closing(http.client.HTTPConnection("127.0.0.1", port, timeout=PLAYED_S)) as line:
@@ -79,10 +82,12 @@ def test_a_scenario_is_played_and_its_verdict_is_good(shop: Shop) -> None:
             text = stream.readline()
             assert text, "the stream ended before the verdict"
             if text == b"event: step\n":
-                steps.append(json.loads(stream.readline().removeprefix(b"data: ")))
+                step = json.loads(stream.readline().removeprefix(b"data: "))
+                steps += [step] if step["scenario"] == number else []
     assert steps[-1]["state"] == "passed", steps[-1]
-    assert steps[-1]["verdict"].startswith("0 lost, 0 double, 0 oversold")
-    assert ("kill", "order", 0) in shop.changes()
+    assert steps[-1]["step"] == steps[-1]["steps"]
+    fault = {12: ("pause", "catalog"), 15: ("cut", "catalog")}.get(number, ("kill", "order"))
+    assert fault in [change[:2] for change in shop.changes()]
     eventually(lambda: shop.changes(0) == shop.changes(1), "both frontends have the same history")
 
 

@@ -1,4 +1,4 @@
-"""The seeds' tests, a zombie and a short kill loop against real processes on this machine."""
+"""All local scenarios and a short kill loop against real processes on this machine."""
 
 from __future__ import annotations
 
@@ -13,21 +13,19 @@ from emporium.lab.scenarios.items import scenario_items
 from emporium.local.layout import DEFAULT_COUNTS
 from emporium.local.modes import settings_of
 
-OPTIONS = Options(purchases=200)
+OPTIONS = Options(purchases=60, before=20, during=20)
 
 
-def test_the_seeds_tests_and_a_zombie_pass(tmp_path: Path) -> None:
-    """Scenarios 1-8 agree with the golden logs, and a paused primary does no harm."""
-    with LocalCluster.fresh(DEFAULT_COUNTS, items=scenario_items()) as cluster:
-        names = ["1-8", "pause"]
-        report = runner.run(cluster, names, tmp_path, lambda _line: None, OPTIONS)
-    assert report.passed, report.to_text()
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("mode", ["leader", "raft"])
-def test_the_seeds_tests_pass_in_every_mode(tmp_path: Path, mode: str) -> None:
-    """Scenarios 1 to 16, whichever way a group gets its leader."""
+@pytest.mark.parametrize(
+    "mode",
+    [
+        pytest.param("primary-backup", marks=pytest.mark.acceptance),
+        pytest.param("leader", marks=pytest.mark.long),
+        pytest.param("raft", marks=pytest.mark.long),
+    ],
+)
+def test_the_scenarios_pass(tmp_path: Path, mode: str) -> None:
+    """Scenarios 1 to 16 pass. test_modes.py runs 17 and 18."""
     settings = settings_of({"catalog": mode, "order": mode})
     with LocalCluster.fresh(DEFAULT_COUNTS, items=scenario_items(), settings=settings) as cluster:
         report = runner.run(cluster, ["1-16"], tmp_path, lambda _line: None, OPTIONS)
@@ -50,6 +48,12 @@ def test_a_short_kill_loop_passes(
         settings=settings_of({"catalog": mode, "order": mode}),
     ) as cluster:
         report = kill_loop.run(
-            cluster, 6, 11, waiting, tmp_path, progress=lambda _line: None, options=OPTIONS
+            cluster,
+            2 if waiting else 4,
+            11,
+            waiting,
+            tmp_path,
+            progress=lambda _line: None,
+            options=OPTIONS,
         )
     assert report.passed, report.to_text()

@@ -92,7 +92,8 @@ class Terminal:
         """Run `emporium up …` as in a second terminal, until the store answers."""
         self.run(f"({command.strip()}) >~/up.log 2>&1 &")
         return self.run(
-            f"for _ in $(seq {READY_S}); do grep -q '{READY}' ~/up.log && break; sleep 1; done;"
+            f"for _ in $(seq {READY_S * 5}); do"
+            f" grep -q '{READY}' ~/up.log && break; sleep 0.2; done;"
             f" cat ~/up.log; grep -q '{READY}' ~/up.log",
             READY_S + 10.0,
         )

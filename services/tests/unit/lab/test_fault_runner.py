@@ -20,12 +20,14 @@ FOLLOWER = replace(LEADER, name="order-1", replica=1, leading=False)
 
 @pytest.fixture
 def runner():
+    """A runner whose cluster never elects a new leader."""
     cluster = Mock(wait_until=wait_until, replicas=lambda _role="": [LEADER, FOLLOWER])
     return FaultRunner(cluster, Deadlines(0, 0))
 
 
 @pytest.mark.parametrize("restart_error", [None, FaultInjectionError])
 def test_a_missed_failover_is_reported_after_recovery(runner, restart_error):
+    """An error during recovery does not hide the timeout."""
     runner.cluster.start.side_effect = restart_error
     kill = kinds.kill(runner.cluster)
     with pytest.raises(DeadlinePassedError), runner.outage(kill, LEADER) as outage:
@@ -34,6 +36,7 @@ def test_a_missed_failover_is_reported_after_recovery(runner, restart_error):
 
 
 def test_a_partial_injection_is_undone(runner):
+    """Only the target that was paused is resumed."""
     runner.cluster.pause.side_effect = [None, FaultInjectionError]
     with pytest.raises(FaultInjectionError):
         runner.inject(kinds.pause(runner.cluster), LEADER, FOLLOWER)
@@ -41,6 +44,7 @@ def test_a_partial_injection_is_undone(runner):
 
 
 def test_a_failed_recovery_tries_every_target_and_can_be_retried(runner):
+    """The retry skips the target that has recovered."""
     runner.cluster.resume.side_effect = [FaultInjectionError, None, None]
     outage = runner.inject(kinds.pause(runner.cluster), LEADER, FOLLOWER)
     with pytest.raises(FaultInjectionError):

@@ -102,7 +102,7 @@ def test_an_empty_log_has_no_mark(tmp_path: Path) -> None:
         assert isinstance(cluster, LateLogs)
         cluster.readings = 10_000
         context = context_of(cluster, tmp_path, QUICK)
-        with pytest.raises(DeadlinePassedError, match="catalog-0 has logged a read"):
+        with pytest.raises(DeadlinePassedError, match="catalog-0"):
             log_marks.mark(context, context.replicas("catalog"))
 
 

@@ -92,8 +92,8 @@ def test_an_unreadable_event_count_isnt_zero(tmp_path: Path) -> None:
         cluster.store.processes["catalog-1"].event_counts["stale_epoch_refused"] = 5
         options = dataclasses.replace(QUICK, settle_s=20)
         (result,) = runner.run(cluster, ["12"], tmp_path, lambda _line: None, options).results
-    (found,) = [each for each in result.evidence if "zombie" in each.name]
-    assert (found.passed, found.detail) == (True, "1 refused")
+    (found,) = [each for each in result.evidence if "stale" in each.name]
+    assert (found.passed, found.detail.split()[0]) == (True, "1")
 
 
 def test_a_late_event_count_is_a_baseline(tmp_path: Path) -> None:
@@ -109,8 +109,8 @@ def test_a_late_event_count_is_a_baseline(tmp_path: Path) -> None:
     with Silent.open() as cluster:
         cluster.store.processes["catalog-1"].event_counts["stale_epoch_refused"] = 5
         (result,) = runner.run(cluster, ["12"], tmp_path, lambda _line: None, QUICK).results
-    (found,) = [each for each in result.evidence if "zombie" in each.name]
-    assert found.detail in ("0 refused", "1 refused"), found
+    (found,) = [each for each in result.evidence if "stale" in each.name]
+    assert found.detail.split()[0] in ("0", "1"), found
 
 
 def test_reads_are_counted_while_the_replicas_stay_the_same(
