@@ -202,7 +202,7 @@ def test_a_kill_deletes_exactly_this_pod(tmp_path: Path) -> None:
         ]
         with pytest.raises(FaultInjectionError, match="3"):
             cluster.kill("catalog-0", 3)
-        with pytest.raises(FaultInjectionError, match="-[0-9]"):
+        with pytest.raises(FaultInjectionError, match=r"-[0-9]"):
             cluster.kill("order-0")
         with pytest.raises(FaultInjectionError, match="catalog-7"):
             cluster.kill("catalog-7")
