@@ -13,7 +13,8 @@ import pytest
 
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
-from tests.support.up_process import Up, config_text, run_apart
+from tests.support.in_process import run_here
+from tests.support.up_process import Up, config_text
 from tests.support.waiting import eventually
 
 COUNTS = {"frontend": 2, "catalog": 3, "order": 3}
@@ -46,7 +47,7 @@ class Shop:
 
     def run(self, *words: str) -> Any:
         """The JSON that a command prints."""
-        return json.loads(run_apart(*words, "--json", "--data", str(self.data)))
+        return json.loads(run_here(*words, "--json", "--data", str(self.data)))
 
     def changes(self, frontend: int = 0) -> list[tuple[str, str, int]]:
         """What has happened since the start."""

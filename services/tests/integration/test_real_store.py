@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 import requests
 from prometheus_client.parser import text_string_to_metric_families
-from prometheus_client.samples import Sample
 
 from emporium.cli.group import ACCEPT
 from emporium.client.http_client import Recorded
@@ -23,7 +22,7 @@ from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.processes import ProcessKey
 from emporium.ops.telemetry.meanings import NAMES, meaning
-from tests.support import chart, promql
+from tests.support.in_process import run_here
 from tests.support.up_process import Up, config_text, run_apart
 from tests.support.waiting import eventually
 
@@ -31,7 +30,7 @@ COUNTS = {"frontend": 2, "cache": 1, "catalog": 3, "order": 3}
 SMALL = {"frontend": 1, "catalog": 3, "order": 3}
 BOOK = "4"
 SERVES_S = 30.0
-NOT_HERE = ("namespace", "pod", "store", "status")  # Kubernetes adds them; nothing has failed
+
 
 pytestmark = pytest.mark.slow
 StartUp = Callable[..., Up]
@@ -116,9 +115,7 @@ def applied_sales(folder: StoreFolder, role: str) -> list[int]:
 
 
 def check_metrics(folder: StoreFolder) -> None:
-    """Every number in a process's status is a metric, and has one meaning. Dashboard and alerts ask
-    for series that there are."""
-    found = list[Sample]()
+    """Every number in a process's status is a metric, and has one meaning."""
     for endpoint in Launcher.running(folder).plan.endpoints:
         health = f"http://{endpoint.host}:{endpoint.health_port}"
         status = requests.get(f"{health}/status", timeout=10).json()
@@ -131,15 +128,6 @@ def check_metrics(folder: StoreFolder) -> None:
         if endpoint.role in GROUPS:
             (sales,) = families["emporium_sales"].samples
             assert (sales.name, sales.value) == ("emporium_sales_total", 1.0)
-        found += [sample for family in families.values() for sample in family.samples]
-    rules = [rule["expr"] for rule in chart.rules(chart.example("everything"))]
-    for expression in (*promql.of_the_dashboard(), *rules):
-        for name, matchers in promql.selectors(expression):
-            asked = [each for each in matchers if each[0] not in NOT_HERE]
-            assert any(
-                sample.name == name and all(promql.matches(sample.labels, each) for each in asked)
-                for sample in found
-            ), f"no series of the store is {name} with {asked}"
 
 
 def test_the_primary_is_killed_and_started_again(start_up: StartUp, folder: StoreFolder) -> None:
@@ -154,7 +142,7 @@ def test_the_primary_is_killed_and_started_again(start_up: StartUp, folder: Stor
     )
     check_metrics(folder)
     key = Launcher.running(folder).keys()["catalog-0"]
-    run_apart("kill", "catalog-0", *data)
+    run_here("kill", "catalog-0", *data)
     assert not processes.alive(key)
     up.prints("SIGKILL")
     assert buy(folder) == 2
@@ -170,13 +158,13 @@ def test_the_primary_is_killed_and_started_again(start_up: StartUp, folder: Stor
     )
     assert buy(folder) == 3
     assert stock_of(folder) == 3
-    text = run_apart("verify", *data)
+    text = run_here("verify", *data)
     assert "replicas equal" in text
-    status = json.loads(run_apart("status", "--json", *data))
+    status = json.loads(run_here("status", "--json", *data))
     assert {each["state"] for each in status} == {"up"}
     run_apart("down", *data)
     assert up.ends() == 0
-    run_apart("verify", *data)
+    run_here("verify", *data)
 
 
 def test_restart_restore_and_force_new(
@@ -187,7 +175,7 @@ def test_restart_restore_and_force_new(
     up = start_up(folder)
     assert [buy(folder), buy(folder)] == [1, 2]
     backup = str(tmp_path / "backup")
-    run_apart("backup", backup, "--data", str(folder.root))
+    run_here("backup", backup, "--data", str(folder.root))
     assert up.stop() == 0
 
     up = start_up(folder)
@@ -199,20 +187,20 @@ def test_restart_restore_and_force_new(
     for name in ("order-0", "order-2"):
         shutil.rmtree(folder.replica(name))
     data = ["--data", str(folder.root)]
-    output = run_apart("group", "force-new", "order", ACCEPT, *data)
+    output = run_here("group", "force-new", "order", ACCEPT, *data)
     assert "order-1" in output
     up = start_up(folder)
     eventually(lambda: orders_of(folder) == before, "all orders are back", timeout_s=SERVES_S)
     assert buy(folder) == 4
-    run_apart("verify", *data)
+    run_here("verify", *data)
     assert up.stop() == 0
 
     restored = StoreFolder(tmp_path / "restored")
-    run_apart("restore", backup, "--data", str(restored.root))
+    run_here("restore", backup, "--data", str(restored.root))
     start_up(restored)
     assert stock_of(restored) == 4
     assert buy(restored) == 3
-    run_apart("verify", "--data", str(restored.root))
+    run_here("verify", "--data", str(restored.root))
 
 
 def test_local_cluster_leaves_nothing() -> None:

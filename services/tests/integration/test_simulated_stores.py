@@ -16,6 +16,7 @@ from emporium.lab.workload.store import Store
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from tests.integration.test_modes import BOUGHT
+from tests.support.in_process import run_here
 from tests.support.up_process import Up, config_text, run_apart
 from tests.support.waiting import eventually
 
@@ -74,13 +75,13 @@ def test_clients_notice_the_delay_alone(store: tuple[StoreFolder, Up]) -> None:
         "order-2 is a voter again",
         timeout_s=30,
     )
-    text = run_apart("verify", "--data", str(folder.root))
+    text = run_here("verify", "--data", str(folder.root))
     files = [folder.output / f"order{number}" / "orders.csv" for number in range(COUNTS["order"])]
     assert len({file.read_bytes() for file in files}) == 1
     content = files[0].read_text()
     assert content.count("\n") == 1 + 2 * STOCK
     assert hashlib.sha256(content.encode()).hexdigest() in text
-    run_apart("export", str(folder.root.parent / "tables"), "--data", str(folder.root))
+    run_here("export", str(folder.root.parent / "tables"), "--data", str(folder.root))
     for file in (*files, folder.output / "catalog0" / "catalog.csv"):
         exported = folder.root.parent / "tables" / file.relative_to(folder.output)
         lines = zip(exported.read_text().splitlines(), file.read_text().splitlines(), strict=True)

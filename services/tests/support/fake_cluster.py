@@ -169,4 +169,4 @@ class FakeCluster:
         }
 
     def wait_until(self, condition: Any, deadline_s: float, what: str) -> None:
-        cluster.wait_until(condition, deadline_s, what)
+        cluster.wait_until(condition, deadline_s, what, poll_s=0.01)

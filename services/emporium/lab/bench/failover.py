@@ -24,7 +24,8 @@ from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus, wait_un
 from emporium.lab.downtime import longest_gap
 from emporium.lab.faults import kinds
 from emporium.lab.faults.runner import Deadlines, FaultRunner
-from emporium.lab.workload.generator import GOOD, LoadConnection, buy
+from emporium.lab.workload.connection import LoadConnection
+from emporium.lab.workload.generator import GOOD, buy
 from emporium.local.errors import LocalError
 from emporium.local.modes import settings_of
 from emporium.ops.config.settings import MODES

@@ -14,8 +14,8 @@ from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
 from emporium.lab.report.results import PASSED, ScenarioResult
 from emporium.lab.scenarios import crash_scenarios, log_marks, runner
 from emporium.lab.scenarios.context import Options, ScenarioContext
-from tests.support.fake_state import Process
-from tests.support.fake_store import FakeCluster
+from tests.support.fake_cluster import FakeCluster
+from tests.support.fake_replicas import Process
 from tests.support.healing_cluster import HealingCluster
 from tests.unit.lab.test_scenarios import QUICK
 

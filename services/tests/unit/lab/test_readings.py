@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import dataclasses
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from emporium.lab.cluster.port import FaultInjectionError, MemberStatus
 from emporium.lab.report.results import PASSED
 from emporium.lab.scenarios import cluster_scenarios, purchase_scenarios, runner, timed_faults
-from tests.support.fake_state import Process
-from tests.support.fake_store import FakeCluster, FakeStore, Reply
+from tests.support.fake_cluster import FakeCluster
+from tests.support.fake_replicas import Process, ReplicatedStore
+from tests.support.fake_server import json_response
 from tests.support.healing_cluster import HealingCluster
 from tests.unit.lab.test_log_marks import context_of
 from tests.unit.lab.test_scenarios import QUICK
@@ -45,17 +45,16 @@ class Busy(FakeCluster):
 def refuse(monkeypatch: pytest.MonkeyPatch, kind: str, times: int = 1) -> list[str]:
     """Make the store answer 503 to the first `times` requests whose method and target begin with
     `kind`. Returns the targets of all such requests."""
-    answer = FakeStore.answer
+    handle = ReplicatedStore.handle
     requested: list[str] = []
 
-    def refuses(store: FakeStore, name: str, method: str, target: str, *rest: Any) -> Reply:
-        if not f"{method} {target}".startswith(kind):
-            return answer(store, name, method, target, *rest)
-        requested.append(target)
-        refused = len(requested) <= times
-        return (503, {}, {}) if refused else answer(store, name, method, target, *rest)
+    def refuses(store, name, request):
+        if not f"{request.method} {request.path}".startswith(kind):
+            return handle(store, name, request)
+        requested.append(request.path)
+        return json_response({}, 503) if len(requested) <= times else handle(store, name, request)
 
-    monkeypatch.setattr(FakeStore, "answer", refuses)
+    monkeypatch.setattr(ReplicatedStore, "handle", refuses)
     return requested
 
 
@@ -117,16 +116,17 @@ def test_reads_are_counted_while_the_replicas_stay_the_same(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A replica that came back during the reads gets some of them, so they are repeated."""
-    search = FakeStore.search
+    handle = ReplicatedStore.handle
     reads: list[str] = []
 
-    def comes_back(store: FakeStore, topic: str) -> Reply:
-        reads.append(topic)
+    def comes_back(store, name, request):
+        if name.startswith("frontend") and request.path == "/search":
+            reads.append(request.args["topic"])
         if len(reads) == purchase_scenarios.EVEN_READS // 2:
             store.processes["catalog-0"].paused = False
-        return search(store, topic)
+        return handle(store, name, request)
 
-    monkeypatch.setattr(FakeStore, "search", comes_back)
+    monkeypatch.setattr(ReplicatedStore, "handle", comes_back)
     with FakeCluster.open() as cluster:
         cluster.pause("catalog-0")
         context = context_of(cluster, tmp_path)

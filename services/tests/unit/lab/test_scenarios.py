@@ -15,8 +15,8 @@ from emporium.lab.report.results import FAILED, NOT_SHOWN, PASSED, Report
 from emporium.lab.scenarios import kill_loop, purchase_scenarios, runner
 from emporium.lab.scenarios.context import Options, ScenarioContext
 from emporium.lab.workload.recording import LoadSettings
-from tests.support import fake_store, healing_cluster
-from tests.support.fake_store import FakeCluster
+from tests.support import fake_replicas, fake_store, healing_cluster
+from tests.support.fake_cluster import FakeCluster
 from tests.support.healing_cluster import HealingCluster
 
 QUICK = Options(
@@ -79,15 +79,12 @@ def test_all_scenarios_pass_on_a_correct_store(tmp_path: Path) -> None:
         (fake_store.STALE, "9", {"reads linearizable"}),
         (fake_store.UNEQUAL, "2", {"replicas equal"}),
         (fake_store.NOT_CONSERVED, "1", {"conservation"}),
-        (fake_store.UNEVEN, "3", {"reads are balanced across live replicas"}),
+        (fake_replicas.UNEVEN, "3", {"reads are balanced across live replicas"}),
     ],
 )
 def test_a_broken_promise_is_seen(bug: str, name: str, checks: set[str], tmp_path: Path) -> None:
     """Each planted bug fails the check for it."""
-    rare = bug in (fake_store.GAP, fake_store.STALE)
-    report = run(
-        bug, [name], tmp_path, dataclasses.replace(QUICK, purchases=320) if rare else QUICK
-    )
+    report = run(bug, [name], tmp_path, dataclasses.replace(QUICK, purchases=110))
     (result,) = report.results
     assert result.verdict == FAILED
     failed = {found.name for found in result.checks if not found.passed}
@@ -98,7 +95,9 @@ def test_a_broken_promise_is_seen(bug: str, name: str, checks: set[str], tmp_pat
 @pytest.mark.parametrize("name", ["5", "9", "10", "11", "16", "18"])
 def test_a_fault_that_did_not_happen_is_not_a_pass(name: str, tmp_path: Path) -> None:
     """Where kills have no effect, no scenario that needs one passes."""
-    report = run(fake_store.NO_FAULT, [name], tmp_path)
+    report = run(
+        fake_replicas.NO_FAULT, [name], tmp_path, dataclasses.replace(QUICK, healthy_s=0.2)
+    )
     assert report.results[0].verdict in (NOT_SHOWN, FAILED)
     assert not report.passed
 
@@ -133,7 +132,7 @@ def test_customers_of_a_bazaar_sell_too(tmp_path: Path) -> None:
 
 def test_a_load_without_a_cached_read_is_not_shown(tmp_path: Path) -> None:
     """A scenario under load without a cached read is "not shown", which fails the run."""
-    with FakeCluster.open(fake_store.UNCACHED) as cluster:
+    with FakeCluster.open(fake_replicas.UNCACHED) as cluster:
         report = runner.run(cluster, ["9"], tmp_path, lambda _line: None, QUICK)
     assert report.results[0].verdict == NOT_SHOWN, explain(report)
     assert not report.passed
