@@ -29,10 +29,11 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "completion",
-        help="print a script that completes commands in your shell",
-        description="In bash: `source <(emporium completion bash)`; in zsh the same with zsh.",
+        help="print a shell completion script",
+        description="Print a shell completion script. Load it with `source <(emporium completion"
+        " bash)` or `source <(emporium completion zsh)`.",
     )
-    parser.add_argument("shell", choices=SHELLS)
+    parser.add_argument("shell", choices=SHELLS, help="shell to generate the script for")
     parser.set_defaults(run=lambda arguments, console: _print(arguments, console, commands))
 
 

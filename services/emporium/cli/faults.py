@@ -17,30 +17,44 @@ LONGEST_MS = 60_000
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    cut = commands.add_parser("cut", help="cut the link between two replicas, or to all others")
+    cut = commands.add_parser("cut", help="partition a process from one peer or from all peers")
     _add_ends(cut)
     cut.set_defaults(run=lambda arguments, console: _disturb("cut", arguments, console))
-    delay = commands.add_parser("delay", help="delay the messages between two replicas")
+    delay = commands.add_parser("delay", help="add latency between a process and its peers")
     _add_ends(delay)
     delay.add_argument(
         "--ms",
         type=whole_number(1, LONGEST_MS),
         default=300,
         metavar="N",
-        help="one way (default: 300)",
+        help="added one-way latency in ms (default: 300)",
     )
     delay.set_defaults(run=lambda arguments, console: _disturb("delay", arguments, console))
-    heal = commands.add_parser("heal", help="end cuts and delays")
+    heal = commands.add_parser("heal", help="remove injected partitions and latency")
     add_data(heal)
-    heal.add_argument("name", metavar="ROLE-ID", nargs="?", default="", help="(default: all)")
+    heal.add_argument(
+        "name",
+        metavar="ROLE-ID",
+        nargs="?",
+        default="",
+        help="process whose links to restore (default: all)",
+    )
     add_json(heal)
     heal.set_defaults(run=_heal)
 
 
 def _add_ends(parser: argparse.ArgumentParser) -> None:
     add_data(parser)
-    parser.add_argument("name", metavar="ROLE-ID", help="for example catalog-0")
-    parser.add_argument("other", metavar="ROLE-ID", nargs="?", default="", help="(default: all)")
+    parser.add_argument(
+        "name", metavar="ROLE-ID", help="target process, such as catalog-0 or order-leader"
+    )
+    parser.add_argument(
+        "other",
+        metavar="ROLE-ID",
+        nargs="?",
+        default="",
+        help="peer at the other end of the link (default: all peers)",
+    )
     add_json(parser)
 
 
@@ -51,24 +65,26 @@ def _disturb(action: str, arguments: argparse.Namespace, console: Console) -> in
         wanted["from"] = _name(arguments, arguments.other)
     if action == "delay":
         wanted["ms"] = arguments.ms
-    ends = f"{name} and {wanted.get('from', 'all others')}"
-    what = "is cut" if action == "cut" else f"takes {arguments.ms} ms longer"
-    return _ask(arguments, console, wanted, f"the link between {ends} {what}")
+    ends = f"{name} and {wanted.get('from', 'all peers')}"
+    what = "Injected a partition" if action == "cut" else f"Added {arguments.ms} ms of latency"
+    return _ask(arguments, console, wanted, f"{what} between {ends}.")
 
 
 def _heal(arguments: argparse.Namespace, console: Console) -> int:
     wanted: dict[str, object] = {"action": "heal"}
     if arguments.name:
         wanted["target"] = _name(arguments, arguments.name)
-    whose = wanted.get("target", "all replicas")
-    return _ask(arguments, console, wanted, f"the links of {whose} are healed")
+    whose = wanted.get("target", "all processes")
+    return _ask(arguments, console, wanted, f"Restored the links of {whose}.")
 
 
 def _name(arguments: argparse.Namespace, word: str) -> str:
     """The one process that a word names. Raises LocalError."""
     names = chosen_names(Launcher.running(folder_of(arguments)), [word])
     if len(names) != 1:
-        raise LocalError(f"{word} names {len(names)} processes", f"one of {', '.join(names)}")
+        raise LocalError(
+            f"{word} matches {len(names)} processes", f"choose one of {', '.join(names)}"
+        )
     return names[0]
 
 

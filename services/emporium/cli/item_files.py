@@ -21,14 +21,16 @@ from emporium.ops.config.arguments import whole_number
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser("check-items", help="show how an item file is read")
+    parser = commands.add_parser("check-items", help="validate an item file and show its items")
     parser.add_argument("items", metavar="FILE", help="a CSV file, a shop's export or init lines")
     add_item_options(parser)
     parser.add_argument(
         "--topic", default=DEFAULT, help=f"topic of items that have none (default: {DEFAULT})"
     )
     parser.add_argument(
-        "--output", metavar="FILE", help="write the items to this new file as UTF-8 init lines"
+        "--output",
+        metavar="FILE",
+        help="write the items to this new file as UTF-8 init lines (default: print a table)",
     )
     parser.set_defaults(run=check_items)
 
@@ -41,7 +43,8 @@ def add_item_options(parser: argparse.ArgumentParser) -> None:
         action="append",
         default=[],
         metavar="FIELD=NAME",
-        help=f"read a field ({', '.join(FIELDS)}) from this column of the item file; repeatable",
+        help=f"read a field ({', '.join(FIELDS)}) from this column of the item file; repeatable"
+        " (default: detected from the header row)",
     )
     parser.add_argument(
         "--stock",
@@ -53,7 +56,8 @@ def add_item_options(parser: argparse.ArgumentParser) -> None:
         "--decimal-mark",
         choices=(".", ","),
         metavar="MARK",
-        help="'.' or ',', for numbers such as 1,299 (default: as in the file's other numbers)",
+        help="decimal mark of the item file, '.' or ',', for numbers such as 1,299 (default: as in"
+        " the file's other numbers)",
     )
     parser.add_argument(
         "--encoding",

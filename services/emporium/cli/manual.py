@@ -12,7 +12,7 @@ from emporium.ops.telemetry.meanings import VERSION
 _HEAD = f"""\
 .TH EMPORIUM 1 "" "Emporium {VERSION}" "User commands"
 .SH NAME
-emporium \\- an online store whose own services are replicated
+emporium \\- an online store with replicated services
 .SH SYNOPSIS
 .B emporium
 .I COMMAND
@@ -24,9 +24,9 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "man",
-        help="print the manual page of all commands",
-        description="To read it: `emporium man | man -l -`. To keep it:"
-        " `emporium man > ~/.local/share/man/man1/emporium.1`.",
+        help="print the manual page",
+        description="Print the manual page. Read it with `emporium man | man -l -`, or install it"
+        " with `emporium man > ~/.local/share/man/man1/emporium.1`.",
     )
     parser.set_defaults(run=lambda _arguments, console: _print(console, commands))
 

@@ -26,20 +26,28 @@ def add_data(parser: argparse.ArgumentParser) -> None:
     try:
         default = str(default_root()).replace("%", "%%")
     except LocalError:
-        default = "none, since no home folder is known"
+        default = "none, because the home directory is unknown"
     parser.add_argument(
-        "--data", metavar="DIR", default="", help=f"the data folder (default: {default})"
+        "--data",
+        metavar="DIR",
+        default="",
+        help=f"data directory of the store (default: {default})",
     )
 
 
 def add_names(parser: argparse.ArgumentParser) -> None:
     """Add ROLE-ID, once or more."""
-    parser.add_argument("names", metavar="ROLE-ID", nargs="+", help="for example catalog-0")
+    parser.add_argument(
+        "names",
+        metavar="ROLE-ID",
+        nargs="+",
+        help="a process (catalog-0), a whole role (catalog) or a group's leader (catalog-leader)",
+    )
 
 
 def add_json(parser: argparse.ArgumentParser) -> None:
     """Add `--json`."""
-    parser.add_argument("--json", action="store_true", help="print JSON")
+    parser.add_argument("--json", action="store_true", help="print the result as JSON")
 
 
 def chosen_names(
@@ -61,9 +69,8 @@ def chosen_names(
             found.append(word)
         else:
             raise LocalError(
-                f"there is no {word!r} in this store{did_you_mean(word, names)}",
-                f"there are: {', '.join(names)}; a role names all of its own, and for example"
-                " order-leader the one that leads",
+                f"unknown process {word!r}{did_you_mean(word, names)}",
+                f"use a role, catalog-leader, order-leader or one of: {', '.join(names)}",
             )
     return list(dict.fromkeys(found))
 
@@ -77,7 +84,7 @@ def _leader(launcher: Launcher, role: str) -> str:
         if status and status.get("leading")
     }
     if not leading:
-        raise LocalError(f"{role} has no leader now", "try it again in a second")
+        raise LocalError(f"the {role} group has no leader", "retry after the election")
     return max(leading, key=lambda name: leading[name])
 
 
@@ -107,6 +114,6 @@ def store_in(folder: StoreFolder) -> dict[str, Any]:
     if store is None:
         raise LocalError(
             f"there is no store in {folder.root}",
-            f"{folder.command('up')} makes one; or give --data DIR",
+            f"create one with {folder.command('up')}, or pass --data DIR",
         )
     return store

@@ -26,5 +26,5 @@ class CommandParser(argparse.ArgumentParser):
             known = re.findall(r"[^\s,']+", found["known"])
             suggestion = did_you_mean(found["word"], known)
             if suggestion:
-                message = f"{message[: found.start()]}there is no {found['word']!r}{suggestion}"
+                message = f"{message[: found.start()]}invalid choice: {found['word']!r}{suggestion}"
         super().error(message)

@@ -21,31 +21,43 @@ FOLLOW_S = 0.2
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    kill = commands.add_parser("kill", help="kill -9 a process with its whole group")
+    kill = commands.add_parser("kill", help="kill a process; it stays down until you start it")
     add_data(kill)
     add_names(kill)
-    kill.add_argument("--signal", default="KILL", metavar="NAME", help="another one: TERM, INT …")
+    kill.add_argument(
+        "--signal",
+        default="KILL",
+        metavar="NAME",
+        help="name or number of the signal to send, such as TERM (default: KILL)",
+    )
     kill.set_defaults(run=kill_names)
     for name, summary, run in (
-        ("start", "start a dead process, wait until it serves", start_names),
-        ("pause", "freeze a process (SIGSTOP)", pause_names),
-        ("resume", "let a paused process run again (SIGCONT)", resume_names),
+        ("start", "start a stopped process and wait until it is ready", start_names),
+        ("pause", "suspend a process (SIGSTOP)", pause_names),
+        ("resume", "resume a paused process (SIGCONT)", resume_names),
     ):
         parser = commands.add_parser(name, help=summary)
         add_data(parser)
         add_names(parser)
         parser.set_defaults(run=run)
-    logs = commands.add_parser("logs", help="show the logs of the processes")
+    logs = commands.add_parser("logs", help="show process logs")
     add_data(logs)
-    logs.add_argument("names", metavar="ROLE-ID", nargs="*", help="(default: all)")
-    logs.add_argument("--follow", "-f", action="store_true", help="go on with new lines")
+    logs.add_argument(
+        "names",
+        metavar="ROLE-ID",
+        nargs="*",
+        help="processes to show, such as catalog-0 (default: all)",
+    )
+    logs.add_argument(
+        "--follow", "-f", action="store_true", help="keep printing new lines until interrupted"
+    )
     logs.add_argument(
         "--lines",
         "-n",
         type=whole_number(0, 100_000),
         default=20,
         metavar="N",
-        help="of each, at first",
+        help="number of recent lines to show from each log (default: 20)",
     )
     logs.set_defaults(run=show_logs)
 
@@ -59,7 +71,7 @@ def signal_named(text: str) -> signal.Signals:
         return signal.Signals[name if name.startswith("SIG") else f"SIG{name}"]
     except (KeyError, ValueError):
         raise CommandLineError(
-            f"there is no signal {text!r}", "for example: KILL, TERM, INT"
+            f"unknown signal {text!r}", "use a signal number or a name such as KILL, TERM or INT"
         ) from None
 
 
@@ -69,7 +81,7 @@ def kill_names(arguments: argparse.Namespace, console: Console) -> int:
     launcher = Launcher.running(folder_of(arguments))
     for name in chosen_names(launcher, arguments.names, ("up", "paused")):
         key = launcher.kill(name, number)
-        done = "is dead" if number is signal.SIGKILL else f"received {number.name}"
+        done = "was killed" if number is signal.SIGKILL else f"received {number.name}"
         console.line(f"{name} (pid {key.pid}) {done}")
     return 0
 
@@ -81,7 +93,7 @@ def start_names(arguments: argparse.Namespace, console: Console) -> int:
     keys = {name: launcher.start(name) for name in names}
     for name, key in keys.items():
         wait_until_serves(launcher, name, SERVES_S, console.line)
-        console.line(f"{name} (pid {key.pid}) serves")
+        console.line(f"{name} (pid {key.pid}) is ready")
     return 0
 
 
@@ -97,7 +109,7 @@ def resume_names(arguments: argparse.Namespace, console: Console) -> int:
     """Send SIGCONT to each process."""
     launcher = Launcher.running(folder_of(arguments))
     for name in chosen_names(launcher, arguments.names, ("paused",)):
-        console.line(f"{name} (pid {launcher.resume(name).pid}) runs again")
+        console.line(f"{name} (pid {launcher.resume(name).pid}) has resumed")
     return 0
 
 
@@ -128,13 +140,15 @@ def _log_files(folder: Path, names: list[str]) -> list[Path]:
     if not names:
         if not present:
             raise LocalError(
-                f"there are no logs in {folder}", "was a store run there? (--data DIR)"
+                f"there are no logs in {folder}", "pass the store's directory with --data DIR"
             )
         return present
     for name in names:
         if folder / f"{name}.log" not in present:
             known = ", ".join(path.stem for path in present) or "none"
-            raise LocalError(f"there is no log of {name!r} in {folder}", f"there are: {known}")
+            raise LocalError(
+                f"there is no log for {name!r} in {folder}", f"available logs: {known}"
+            )
     return [folder / f"{name}.log" for name in names]
 
 

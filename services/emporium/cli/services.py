@@ -10,17 +10,17 @@ from __future__ import annotations
 import argparse
 import os
 import sys
-from collections.abc import Callable
 from typing import Any, Final
 
 from emporium.admin.standalone import DEFAULT_ROOT, prepare_directory
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, check_settings
+from emporium.cli.setting_options import add_setting, option_of
 from emporium.contracts.roles import GROUPS, ROLES
 from emporium.editions import designs, find_edition
 from emporium.local.launcher import SERVE
 from emporium.local.layout import config_endpoints, with_third_voters
-from emporium.ops.config.setting_kinds import FLAG, PREFIX, Kind, Setting
+from emporium.ops.config.setting_kinds import PREFIX, Setting
 from emporium.ops.config.settings import RECORDS, SETTINGS, ReplicaSettings, settings_of
 
 ID: Final[Setting[Any]] = SETTINGS["replica"]
@@ -30,50 +30,23 @@ DATA_DIR: Final[Setting[Any]] = SETTINGS["data_dir"]
 def register(commands: Commands) -> None:
     """Add the parser of each role."""
     for role in ROLES:
-        parser = commands.add_parser(role, help=f"run one {role} process by hand")
+        parser = commands.add_parser(
+            role,
+            help=f"run one {role} process in the foreground",
+            epilog="Options override environment variables: --cache-mode overrides"
+            " EMPORIUM_CACHE_MODE, and so on. Both override --like.",
+        )
         for field, setting in settings_of(RECORDS[role]).items():
             if field != "role":
-                _add_setting(parser, setting)
+                aliases = ["--data"] if field == "data_dir" else []
+                add_setting(parser, setting, *aliases)
         parser.add_argument(
             "--like",
             choices=designs(),
-            help="as in that course design, where no option and no EMPORIUM_ variable says"
-            " otherwise: addresses of all processes, items, mode, cache and dialect",
+            help="take the addresses, items, mode, cache and dialect from this preset (default:"
+            " none)",
         )
         parser.set_defaults(run=serve)
-
-
-def _add_setting(parser: argparse.ArgumentParser, setting: Setting[Any]) -> None:
-    option = _option(setting)
-    names = ("--data", option) if setting.name == DATA_DIR.name else (option,)
-    default = f" (default: {setting.default})" if setting.default else ""
-    bare: dict[str, Any] = {"nargs": "?", "const": "true"} if setting.kind is FLAG else {}
-    parser.add_argument(
-        *names,
-        **bare,
-        dest=setting.variable,
-        type=_checked(setting.kind),
-        metavar=setting.name.rpartition("_")[2],
-        help=f"{setting.meaning}{default}".replace("%", "%%"),
-    )
-
-
-def _option(setting: Setting[Any]) -> str:
-    return "--" + setting.name.lower().replace("_", "-")
-
-
-def _checked(kind: Kind[Any]) -> Callable[[str], str]:
-    """Checks an option's text by the setting's kind, and leaves it as it is."""
-
-    def check(text: str) -> str:
-        try:
-            kind.parse(text)
-        except (ValueError, KeyError, OSError):
-            allowed = f"{text!r}; allowed: {kind.allowed}"
-            raise argparse.ArgumentTypeError(allowed) from None
-        return text
-
-    return check
 
 
 def _designed(design: str) -> dict[str, str]:
@@ -109,7 +82,7 @@ def serve(arguments: argparse.Namespace, _console: Console) -> int:
     if role in GROUPS and not environ.get(DATA_DIR.variable):
         replica = ID.kind.parse(environ.get(ID.variable) or ID.default)
         environ[DATA_DIR.variable] = str(DEFAULT_ROOT / f"{role}-{replica}")
-    names = {each.variable: _option(each) for each in SETTINGS.values()}
+    names = {each.variable: option_of(each) for each in SETTINGS.values()}
     from_outside = {name for name in names if environ.get(name) and not given.get(name)}
     found = check_settings(environ, role, {n: o for n, o in names.items() if n not in from_outside})
     if isinstance(found, ReplicaSettings):

@@ -14,8 +14,8 @@ from emporium.cli.options import Commands, add_data, add_json, folder_of
 from emporium.client.http_client import Client, StoreError
 from emporium.contracts.prices import format_price
 from emporium.editions.money import LARGEST_CENTS, text_as_cents
-from emporium.lab.cluster.local import LocalCluster
 from emporium.local.errors import LocalError
+from emporium.local.launcher import Launcher
 from emporium.ops.config.arguments import whole_number
 
 MOST_PIECES = 1_000_000
@@ -26,31 +26,38 @@ PAGE = 256
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    items = commands.add_parser("items", help="list the items with their stock")
+    items = commands.add_parser("items", help="list items with their stock and price")
     add_data(items)
-    items.add_argument("--topic", default="", help="only those of this topic")
+    items.add_argument(
+        "--topic", default="", help="list only the items of this topic (default: all topics)"
+    )
     add_json(items)
     items.set_defaults(run=show_items)
-    orders = commands.add_parser("orders", help="list the newest orders")
+    orders = commands.add_parser("orders", help="list the most recent orders")
     add_data(orders)
     orders.add_argument(
         "--last",
         type=whole_number(1, MOST_SHOWN),
         default=20,
         metavar="N",
-        help="how many (default: 20)",
+        help="number of orders to list (default: 20)",
     )
     add_json(orders)
     orders.set_defaults(run=show_orders)
     restock = commands.add_parser("restock", help="adjust an item's stock (negative to reduce it)")
     add_data(restock)
-    restock.add_argument("item", metavar="ITEM", help="its number or name, as `items` shows it")
-    restock.add_argument("pieces", type=whole_number(-MOST_PIECES, MOST_PIECES), metavar="N")
+    restock.add_argument("item", metavar="ITEM", help="item ID, as listed by `emporium items`")
+    restock.add_argument(
+        "pieces",
+        type=whole_number(-MOST_PIECES, MOST_PIECES),
+        metavar="N",
+        help="number of units to add; a negative number removes units",
+    )
     add_json(restock)
     restock.set_defaults(run=restock_item)
     price = commands.add_parser("price", help="set an item's price")
     add_data(price)
-    price.add_argument("item", metavar="ITEM", help="its number or name, as `items` shows it")
+    price.add_argument("item", metavar="ITEM", help="item ID, as listed by `emporium items`")
     price.add_argument("cents", type=_cents, metavar="AMOUNT", help="the new price, such as 12.50")
     add_json(price)
     price.set_defaults(run=set_price)
@@ -69,10 +76,10 @@ def _cents(text: str) -> int:
 def operator_of(arguments: argparse.Namespace) -> Iterator[Client]:
     """A client of the running store, with the operator's token. Raises LocalError, also for a
     StoreError inside the block."""
-    cluster = LocalCluster.running(folder_of(arguments))
-    token = cluster.operator_token()
+    folder = folder_of(arguments)
+    frontends = [each.url for each in Launcher.running(folder).plan.of("frontend")]
     try:
-        with Client(cluster.frontends(), token=token, retry_s=DEADLINE_S, direct=True) as client:
+        with Client(frontends, token=folder.token(), retry_s=DEADLINE_S, direct=True) as client:
             yield client
     except StoreError as error:
         raise LocalError(str(error)) from None

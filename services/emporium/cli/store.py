@@ -21,6 +21,7 @@ from emporium.cli.up_arguments import (
     requested_store,
 )
 from emporium.cli.up_settings import add_setting_options, record_settings
+from emporium.contracts.roles import GROUPS
 from emporium.editions import designs
 from emporium.lab.control import Control, ControlServer
 from emporium.local import processes
@@ -31,91 +32,118 @@ from emporium.local.layout import CACHE_MODES
 from emporium.local.modes import add_mode
 from emporium.local.readiness import wait_until_answers
 from emporium.ops.config.arguments import whole_number
+from emporium.ops.config.settings import SETTINGS
 from emporium.ops.terminal import plural
 
 READY_S = 60.0
 REFRESH_S = 1.0
-DATA_STAYS = "; the data stays."
+DATA_STAYS = "; the data is kept."
 
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    _register_up(commands.add_parser("up", help="start the store, stay in the foreground"))
+    _register_up(commands.add_parser("up", help="run a store on this machine, in the foreground"))
     look = commands.add_parser(
-        "status", help="show every process: the primaries, and who is behind"
+        "status", help="show each process's state, leadership and replication lag"
     )
     add_data(look)
     look.add_argument("--watch", action="store_true", help="refresh every second")
-    look.add_argument("--json", action="store_true", help="print JSON, one array for each refresh")
+    look.add_argument("--json", action="store_true", help="print one JSON array per refresh")
     look.set_defaults(run=show_status)
-    down = commands.add_parser("down", help="stop the store")
+    down = commands.add_parser("down", help="stop the store and keep its data")
     add_data(down)
     down.set_defaults(run=down_store)
 
 
 def _register_up(parser: argparse.ArgumentParser) -> None:
     add_data(parser)
-    parser.add_argument("--edition", help="what the shop sells (default: bookstore)")
+    parser.add_argument(
+        "--edition",
+        metavar="NAME",
+        help=f"{SETTINGS['edition'].meaning} (default: the existing store's, or bookstore)",
+    )
     parser.add_argument(
         "--like",
         choices=designs(),
-        help="run the store as that course design: its items, processes, ports, cache and dialect",
+        help="take the items, processes, ports, cache and dialect from this preset (default: the"
+        " existing store's, or none)",
     )
     parser.add_argument(
-        "--dialect", metavar="NAME", help="the form of the edition's answers (default: course)"
+        "--dialect",
+        metavar="NAME",
+        help="response format of the edition's own routes (default: the existing store's, or"
+        " course)",
     )
-    for role, most, default in (("catalog", 5, 3), ("order", 5, 3), ("frontend", 9, 2)):
+    for role in GROUPS:
         parser.add_argument(
             f"--{role}",
-            type=whole_number(1, most),
+            type=whole_number(1, 5),
             metavar="N",
-            help=f"how many (default: {default})",
+            help=f"number of {role} replicas: 1, 3 or 5; 2 is raised to 3 (default: the existing"
+            " store's, or 3)",
         )
+    parser.add_argument(
+        "--frontend",
+        type=whole_number(1, 9),
+        metavar="N",
+        help="number of frontends, from 1 to 9 (default: 2)",
+    )
     parser.add_argument(
         "--cache",
         choices=CACHE_MODES,
-        help="where copies of items are (default: as the edition has it; server: a cache process)",
+        help=f"{SETTINGS['cache_mode'].meaning} (default: set by the edition)",
     )
     parser.add_argument(
         "--cache-items",
         type=whole_number(1, 10_000_000),
         metavar="N",
-        help="copies that one cache or frontend keeps (default: as the edition has it)",
+        help="maximum number of entries in each cache (default: set by the edition)",
     )
     _add_group_options(parser)
-    parser.add_argument("--config", metavar="FILE", help="lines `type,ip:port`; wins over counts")
     parser.add_argument(
-        "--items", metavar="FILE", help="initial catalog: a CSV file, a shop's export or init lines"
+        "--config",
+        metavar="FILE",
+        help="file with one `role,ip:port` line per process; overrides --catalog, --order and"
+        " --frontend (default: ports from 8000)",
+    )
+    parser.add_argument(
+        "--items",
+        metavar="FILE",
+        help="initial catalog: a CSV file, a shop's export or init lines (default: the edition's"
+        " items)",
     )
     add_item_options(parser)
     add_setting_options(parser)
     parser.add_argument(
         "--faults",
         action="store_true",
-        help="open the operator and fault routes without a token, for the course designs' programs",
+        help="allow operator and fault-injection requests without a token",
     )
     parser.add_argument(
-        "--heartbeat-ms", type=whole_number(10, 60_000), metavar="N", help="period (default: 250)"
+        "--heartbeat-ms",
+        type=whole_number(10, 60_000),
+        metavar="N",
+        help="heartbeat interval in ms (default: 250)",
     )
     _add_simulations(parser)
     parser.add_argument(
         "--restart",
         action=argparse.BooleanOptionalAction,
         default=True,
-        help="restart crashed processes, with growing delays (default); what"
-        " `emporium kill` ended stays dead until `emporium start`",
+        help="restart crashed processes with exponential backoff, except those stopped by"
+        " `emporium kill` (default: true)",
     )
     parser.set_defaults(run=up)
 
 
 def _add_group_options(parser: argparse.ArgumentParser) -> None:
     """Add how the groups choose their leaders, and what a customer waits for."""
-    add_mode(parser, "primary-backup, or that of the data")
+    add_mode(parser, "the existing store's, or primary-backup")
+    acknowledge = SETTINGS["order_acknowledge"]
     parser.add_argument(
         "--acknowledge",
         choices=("sold", "recorded"),
-        help="answer a purchase when the catalog has sold it (default), or when a majority of the"
-        " order group has recorded it, too",
+        help=f"{acknowledge.meaning} (default: {acknowledge.shown_default})",
     )
 
 
@@ -125,18 +153,19 @@ def _add_simulations(parser: argparse.ArgumentParser) -> None:
         "--restock",
         type=whole_number(0, 3_600_000),
         metavar="MS",
-        help="restock what is sold out so often; 0: never (default: as the edition does)",
+        help="interval in ms for restocking sold-out items; 0 disables it (default: set by the"
+        " edition)",
     )
     parser.add_argument(
         "--store-delay-ms",
         type=whole_number(0, 60_000),
         metavar="N",
-        help="answer so much later where a catalog or order replica is needed",
+        help="simulated storage latency in ms (default: 0)",
     )
     parser.add_argument(
         "--fail-store",
         metavar="order-ID@order=N",
-        help="let that replica's disk fail when it writes order N",
+        help="simulate one disk failure when that order replica writes order N (default: none)",
     )
 
 
@@ -180,14 +209,14 @@ def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> N
         launcher, READY_S, lambda reason: console.line(f"  waiting: {reason}", "dim")
     )
     create_missing_table(requested)
-    console.line(f"The store answers after {time.monotonic() - started:.1f} s.", "green")
+    console.line(f"The store is ready after {time.monotonic() - started:.1f} s.", "green")
     for name, how_far in fetching.items():
-        console.line(f"It sells without {name}, which {how_far}.", "yellow")
+        console.line(f"{name} is still recovering: {how_far}.", "yellow")
     console.line()
     status.show_short(console, status.read_reports(launcher))
     console.line()
     for endpoint in launcher.plan.of("frontend")[:1]:
-        console.line(f"  shop            {endpoint.url}/")
+        console.line(f"  web UI          {endpoint.url}/")
     console.line(f"  operator token  {launcher.folder.token_file}")
     console.line(f"  logs            {launcher.folder.root / 'logs'}")
     console.line(f"  activity logs   {launcher.folder.output}")
@@ -196,7 +225,7 @@ def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> N
             "  faults          operator and fault routes are open without a token", "yellow"
         )
     console.line()
-    console.line(f"Ctrl-C or {launcher.folder.command('down')} stops it.")
+    console.line(f"Ctrl-C or {launcher.folder.command('down')} stops the store.")
 
 
 def _stop(launcher: Launcher, console: Console, ending: str = DATA_STAYS) -> None:
@@ -242,7 +271,7 @@ def down_store(arguments: argparse.Namespace, console: Console) -> int:
     while processes.runs(supervisor) and time.monotonic() < deadline:
         time.sleep(processes.POLL_S)
     if processes.runs(supervisor):
-        raise LocalError(f"`emporium up` (pid {supervisor.pid}) doesn't stop")
+        raise LocalError(f"`emporium up` (pid {supervisor.pid}) did not stop in time")
     if folder.run_file.exists():  # `up` was killed while it stopped the others
         launcher.stop()
     console.line(f"The store has stopped{DATA_STAYS}")

@@ -84,9 +84,11 @@ class Supervisor:
                 self._report_exit(name)
             elif before == "dead":
                 self._restarts.started(name, time.monotonic())
-                self.console.line(f"{name} is back (pid {self.launcher.keys()[name].pid})", "green")
+                self.console.line(
+                    f"{name} was started (pid {self.launcher.keys()[name].pid})", "green"
+                )
             else:
-                self.console.line(f"{name} {'is paused' if now == 'paused' else 'runs again'}")
+                self.console.line(f"{name} {'is paused' if now == 'paused' else 'has resumed'}")
 
     def _report_exit(self, name: str) -> None:
         reason = self.launcher.exit_reason(name)
@@ -96,11 +98,13 @@ class Supervisor:
         # After `killed` was read: where `emporium start` was quicker than this report, it runs.
         if not self._restart or killed or self.launcher.state(name) != "dead":
             command = self.launcher.folder.command(f"start {name}")
-            self.console.line(f"{name} {reason}; {command} brings it back", "red")
+            self.console.line(f"{name} {reason}; restart it with {command}", "red")
             return
         delay = self._restarts.crashed(name, time.monotonic())
-        self.console.line(f"{name} {reason}; it is started again in {delay:g} s", "red")
-        self.launcher.log_event(name, f"it {reason} by itself", starts_again_in_s=f"{delay:g}")
+        self.console.line(f"{name} {reason}; restarting in {delay:g} s", "red")
+        self.launcher.log_event(
+            name, f"the process {reason} unexpectedly", starts_again_in_s=f"{delay:g}"
+        )
 
     def _restart_due(self) -> None:
         """Start the crashed processes whose delay is over."""
@@ -109,14 +113,14 @@ class Supervisor:
                 key = self.launcher.restart_unless_killed(name)
             except LocalError as error:
                 delay = self._restarts.crashed(name, time.monotonic())
-                self.console.line(f"{name} can't be started: {error}; again in {delay:g} s", "red")
+                self.console.line(f"cannot restart {name}: {error}; retrying in {delay:g} s", "red")
                 if error.hint:
                     self.console.line(f"  {error.hint}")
                 continue
             self._restarts.started(name, time.monotonic())
             if key is not None:  # `emporium kill` hasn't ended it meanwhile
                 self.states[name] = "up"
-                self.console.line(f"{name} was started again (pid {key.pid})", "green")
+                self.console.line(f"{name} was restarted (pid {key.pid})", "green")
 
     def _check_primaries(self) -> None:
         """Report a new primary of a group."""
@@ -134,5 +138,5 @@ class Supervisor:
             if role in self.primaries:
                 mode = self.launcher.plan.modes().get(role, DEFAULT_MODE)
                 name = "primary" if mode == DEFAULT_MODE else "leader"
-                self.console.line(f"{role}-{replica} is the {name} now (epoch {epoch})", "bold")
+                self.console.line(f"{role}-{replica} is the new {name} (epoch {epoch})", "bold")
             self.primaries[role] = (epoch, replica)

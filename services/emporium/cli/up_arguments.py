@@ -122,7 +122,7 @@ def _notes(cache_mode: str, settings: dict[str, str], items: int) -> list[str]:
     copies = int(settings.get("CACHE_ITEMS", 0))
     if cache_mode == "off" or copies < items:
         return []
-    return [f"The cache never evicts: it has room for {copies} copies of {items} items."]
+    return [f"The cache never evicts: its capacity is {copies} and there are {items} items."]
 
 
 def _items(
@@ -138,8 +138,8 @@ def _items(
             found = read_item_file(arguments, edition.name)
             return found.items, found.summary()
         notes.append(
-            f"Warning: {path} does not exist. The store sells the edition's"
-            f" {len(edition.items)} items, and writes them to that file once it runs."
+            f"Warning: {path} does not exist. It will be created with the edition's"
+            f" {len(edition.items)} items once the store is running."
         )
     if stock is not None:
         return tuple(replace(each, stock=stock) for each in edition.items), notes
@@ -180,7 +180,7 @@ def _endpoints(
     defaults, has_cache = DEFAULT_COUNTS, True
     recorded = {role: int(existing[role]) for role in GROUPS} if existing else {}
     if designed:
-        endpoints, has_cache = _from_lines(designed, "the design")
+        endpoints, has_cache = _from_lines(designed, "the preset")
         endpoints = with_third_voters(endpoints, ports.is_free)
         defaults = {role: sum(each.role == role for each in endpoints) for role in DEFAULT_COUNTS}
         if not any(counts.values()) and (arguments.like or recorded.items() <= defaults.items()):
@@ -226,9 +226,9 @@ def _check_same_store(
                 _way_to(folder, role, existing, requested) for role in GROUPS if role in different
             ]
         raise LocalError(
-            f"the data in {folder.root} is of another store: it has"
-            f" {_listed(existing, different)}, and {_listed(requested, different)} is asked for",
-            "; ".join(["ask for what it has, or give another folder with --data", *ways]),
+            f"the store in {folder.root} has {_listed(existing, different)}, but the options"
+            f" specify {_listed(requested, different)}",
+            "; ".join(["use matching options, or choose another directory with --data", *ways]),
         )
 
 
@@ -239,12 +239,12 @@ def _way_to(
     has, wanted = int(existing[role]), int(requested[role])
     action, ids = ("add", range(has, wanted)) if wanted > has else ("remove", range(wanted, has))
     commands = [folder.command(f"group {action} {role} {replica}") for replica in ids]
-    return f"while the store runs, {', then '.join(commands)} makes it {wanted}"
+    return f"to change to {wanted}, start the store and run {', then '.join(commands)}"
 
 
 def _listed(content: dict[str, Any], names: list[str]) -> str:
     return ", ".join(
-        f"{'design' if name == 'like' else name} {content.get(name)}" for name in names
+        f"{'preset' if name == 'like' else name} {content.get(name)}" for name in names
     )
 
 
@@ -262,10 +262,10 @@ def record_store(folder: StoreFolder, requested: RequestedStore) -> list[str]:
     """Write store.json and the items file into a fresh folder. Returns the lines that tell a user
     which existing data is used instead."""
     if requested.existing is not None:
-        made = requested.existing.get("made", "an earlier run")
-        lines = [f"Going on from the data of {made} in {folder.root}"]
+        made = requested.existing.get("made", "earlier")
+        lines = [f"Using the existing store in {folder.root} (created {made})"]
         if requested.items:
-            lines.append("  (the items aren't read again: the first stock is in the log)")
+            lines.append("  Initial items and stock apply only to a new store and are ignored.")
         return lines
     more = {"made": time.strftime("%Y-%m-%d %H:%M:%S")}
     if dialect := dict(requested.plan.settings).get("DIALECT"):

@@ -9,41 +9,35 @@ import argparse
 from collections.abc import Mapping
 from typing import Final
 
+from emporium.cli.setting_options import checked, option_of
 from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder, read_json, write_json
-from emporium.ops.config.setting_kinds import PREFIX
+from emporium.ops.config.setting_kinds import FLAG, PREFIX
 from emporium.ops.config.settings import SETTINGS
 
-_OPTIONS: Final = {
-    "orders_private": (
-        "",
-        "require an order's idempotency key or the operator token to read it",
-        "public",
-    ),
-    "purchase_rate": ("N", "maximum purchases per client and minute at each frontend", "no limit"),
-    "purchase_rate_by": ("address|key", "what identifies a client for --purchase-rate", "address"),
-    "currency": ("SIGN", "currency sign in the web UI", "none"),
-    "allowed_hosts": (
-        "NAMES",
-        "comma-separated host names that a reverse proxy sends",
-        "local names",
-    ),
-}
-"""By setting: the metavar (empty for a flag), the help, and the default in words."""
-
-
-def _option(field: str) -> str:
-    return "--" + field.replace("_", "-")
+_OPTIONS: Final = (
+    "orders_private",
+    "purchase_rate",
+    "purchase_rate_by",
+    "currency",
+    "allowed_hosts",
+)
 
 
 def add_setting_options(parser: argparse.ArgumentParser) -> None:
     """Add an option for each setting."""
-    for field, (metavar, meaning, default) in _OPTIONS.items():
-        text = f"{meaning} (default: {SETTINGS[field].variable}, the last value, or {default})"
-        if metavar:
-            parser.add_argument(_option(field), metavar=metavar, help=text)
+    group = parser.add_argument_group(
+        "remembered options",
+        "If one of these is omitted, its environment variable applies (EMPORIUM_CURRENCY for"
+        " --currency, and so on), then its value from the last run, then the default.",
+    )
+    for field in _OPTIONS:
+        setting = SETTINGS[field]
+        text = f"{setting.meaning} (default: {setting.shown_default})"
+        if setting.kind is FLAG:
+            group.add_argument(option_of(setting), action=argparse.BooleanOptionalAction, help=text)
         else:
-            parser.add_argument(_option(field), action=argparse.BooleanOptionalAction, help=text)
+            group.add_argument(option_of(setting), metavar=setting.kind.metavar, help=text)
 
 
 def chosen_settings(
@@ -54,7 +48,7 @@ def chosen_settings(
     chosen, recorded = {}, read_json(folder.settings_file) or {}
     for field in _OPTIONS:
         setting = SETTINGS[field]
-        source, text = _option(field), getattr(arguments, field)
+        source, text = option_of(setting), getattr(arguments, field)
         if text is None:
             source, text = setting.variable, environ.get(setting.variable) or None
         if text is None:
@@ -64,12 +58,9 @@ def chosen_settings(
             )
         if text := str(text).lower() if isinstance(text, bool) else str(text).strip():
             try:
-                setting.kind.parse(text)
-            except (ValueError, KeyError):
-                raise CommandLineError(
-                    f"{source} is {text!r}; allowed: {setting.kind.allowed}"
-                ) from None
-            chosen[setting.name] = text
+                chosen[setting.name] = checked(setting, text)
+            except argparse.ArgumentTypeError as error:
+                raise CommandLineError(f"{source}: {error}") from None
     return chosen
 
 

@@ -45,7 +45,8 @@ NOT_PULLED = "NOT_PULLED"
 """A file in a replica's folder: the journal wasn't copied from its volume, which still exists."""
 FORMAT = 2
 """Version of store.json and run.json."""
-REMOVE_HINT = "remove the file once no process of the store runs any more"
+REMOVE_HINT = "stop all processes of the store, then delete the file"
+_OTHER_DIRECTORY = "choose another directory with --data DIR"
 FIRST_PID, LAST_PID = 2, 2**31 - 1
 FILES = (
     "store.json",
@@ -74,8 +75,8 @@ def _home() -> Path:
         return Path.home().absolute()
     except RuntimeError:  # HOME isn't set, and the user isn't in passwd
         raise LocalError(
-            f"no home folder is known for user id {os.getuid()}",
-            "give --data DIR, or set HOME or XDG_STATE_HOME",
+            f"cannot find the home directory of user ID {os.getuid()}",
+            "pass --data DIR, or set HOME or XDG_STATE_HOME",
         ) from None
 
 
@@ -93,7 +94,7 @@ class StoreFolder:
         try:
             return StoreFolder(Path(path).expanduser().absolute())
         except RuntimeError:
-            raise LocalError(f"no home folder is known for {str(path)!r}") from None
+            raise LocalError(f"cannot find the home directory for {str(path)!r}") from None
 
     @property
     def store_file(self) -> Path:
@@ -173,17 +174,17 @@ class StoreFolder:
     def check(self) -> None:
         """Refuse a path that can't be a data folder: too long, not readable, a file, or with a
         folder in a file's place. Raises LocalError."""
-        found = self._mode(self.root, stat.S_ISDIR, "a folder")
+        found = self._mode(self.root, stat.S_ISDIR, "a directory")
         if not fits(self.replica(LONGEST_NAME)):
-            raise self._unusable(f"is too long: paths in it may have {PATH_BYTES} bytes")
+            raise self._unusable(f"is too long: paths in it are limited to {PATH_BYTES} bytes")
         if found is None:
             return
         if not os.access(self.root, os.R_OK | os.X_OK):
-            raise self._unusable(f"isn't readable for user id {os.geteuid()}{self._owner()}")
+            raise self._unusable(f"is not readable by user ID {os.geteuid()}{self._owner()}")
         for name in FILES:
             self._mode(self.root / name, stat.S_ISREG, "a file")
         for name in FOLDERS:
-            self._mode(self.root / name, stat.S_ISDIR, "a folder")
+            self._mode(self.root / name, stat.S_ISDIR, "a directory")
 
     def _mode(self, path: Path, expected: Callable[[int], bool], kind: str) -> int | None:
         """The mode of a path; None where it doesn't exist. Raises LocalError."""
@@ -191,21 +192,21 @@ class StoreFolder:
             mode = path.stat().st_mode
         except FileNotFoundError:
             if path.is_symlink():
-                raise self._unusable("is a link that leads nowhere", path) from None
+                raise self._unusable("is a broken symbolic link", path) from None
             return None
         except OSError as error:
-            raise self._unusable(f"can't be used: {error.strerror}", path) from None
+            raise self._unusable(f"cannot be used: {error.strerror}", path) from None
         if not expected(mode):
-            raise self._unusable(f"isn't {kind}", path)
+            raise self._unusable(f"is not {kind}", path)
         return mode
 
     def _unusable(self, why: str, path: Path | None = None) -> LocalError:
-        what = "the data folder" if path in (None, self.root) else "in the data folder,"
-        return LocalError(f"{what} {path or self.root} {why}", "give another one with --data DIR")
+        what = f"the data directory {self.root}" if path in (None, self.root) else path
+        return LocalError(f"{what} {why}", _OTHER_DIRECTORY)
 
     def _owner(self) -> str:
         owner = self.root.stat().st_uid
-        return "" if owner == os.geteuid() else f"; it belongs to user id {owner}"
+        return "" if owner == os.geteuid() else f"; it belongs to user ID {owner}"
 
     def _check_usable(self) -> None:
         """Refuse to write into a folder that belongs to another user, is read-only or holds other
@@ -214,11 +215,11 @@ class StoreFolder:
         if not self.root.exists():
             return
         if self._owner():
-            raise self._unusable(f"isn't that of user id {os.geteuid()}{self._owner()}")
+            raise self._unusable(f"is not owned by user ID {os.geteuid()}{self._owner()}")
         if not os.access(self.root, os.W_OK):
             read_only = os.statvfs(self.root).f_flag & os.ST_RDONLY
             cause = "read-only file system" if read_only else "permission denied"
-            raise self._unusable(f"can't be written: {cause}")
+            raise self._unusable(f"is not writable: {cause}")
         known = {*FILES, *MARKERS, *FOLDERS, "lost+found"}
         foreign = sorted(
             each.name
@@ -227,7 +228,7 @@ class StoreFolder:
         )
         if foreign and not self.store_file.exists():
             some = ", ".join(foreign[:FOREIGN_SHOWN]) + (", …" if foreign[FOREIGN_SHOWN:] else "")
-            raise self._unusable(f"holds no store, but has {some} in it")
+            raise self._unusable(f"is neither empty nor a store: it contains {some}")
 
     def make(self) -> None:
         """Make the folder, or take an existing one, readable by its user alone: it holds the token.
@@ -239,7 +240,9 @@ class StoreFolder:
             for part in FOLDERS:
                 (self.root / part).mkdir(exist_ok=True, mode=0o700)
         except OSError as error:
-            raise LocalError(f"cannot make the data folder {self.root}: {error.strerror}") from None
+            raise LocalError(
+                f"cannot create the data directory {self.root}: {error.strerror}"
+            ) from None
 
     def _make_private(self) -> None:
         """Take all rights from other users. Raises LocalError for a folder that has folders of
@@ -249,9 +252,9 @@ class StoreFolder:
             foreign = sorted({*others} - {*FOLDERS, "lost+found"})  # the file system makes this one
             if foreign:
                 raise LocalError(
-                    f"{self.root} can be read by others, and it isn't the store's own"
-                    f" (it holds {foreign[0]})",
-                    "give a folder of its own with --data",
+                    f"{self.root} is accessible to other users and contains the unrelated"
+                    f" directory {foreign[0]}",
+                    _OTHER_DIRECTORY,
                 )
             self.root.chmod(0o700)
         for path in (self.token_file, self.secret_file, self.run_file, self.store_file):
@@ -303,7 +306,7 @@ class StoreFolder:
         except FileNotFoundError:
             raise LocalError(f"the data directory {self.root} was moved or deleted") from None
         except OSError as error:
-            raise LocalError(f"{path} can't be opened: {error.strerror}") from None
+            raise LocalError(f"cannot open {path}: {error.strerror}") from None
         with lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             yield
@@ -322,7 +325,7 @@ def write_private(path: Path, text: str) -> None:
     try:
         replace_file(path, text)
     except OSError as error:
-        raise LocalError(f"{path} can't be written: {error.strerror}") from None
+        raise LocalError(f"cannot write {path}: {error.strerror}") from None
 
 
 def write_json(path: Path, content: dict[str, Any]) -> None:
@@ -337,16 +340,16 @@ def read_json(path: Path) -> dict[str, Any] | None:
     except FileNotFoundError:
         return None
     except OSError as error:
-        raise LocalError(f"{path}: not readable: {error.strerror}") from None
+        raise LocalError(f"cannot read {path}: {error.strerror}") from None
     except (ValueError, RecursionError):
-        raise LocalError(f"{path}: broken: it isn't JSON", REMOVE_HINT) from None
+        raise LocalError(f"{path} is corrupt: invalid JSON", REMOVE_HINT) from None
     if not isinstance(content, dict):
-        raise LocalError(f"{path}: broken: it isn't a JSON object", REMOVE_HINT)
+        raise LocalError(f"{path} is corrupt: expected a JSON object", REMOVE_HINT)
     if content.get("format") != FORMAT:
         raise LocalError(
-            f"{path}: written by another version of Emporium: format"
-            f" {str(content.get('format'))[:40]}, and this one knows {FORMAT}",
-            "use the `emporium` that started the store, or give another folder with --data DIR",
+            f"{path} was written by another version of Emporium: found format"
+            f" {str(content.get('format'))[:40]}, expected {FORMAT}",
+            f"use the version that started the store, or {_OTHER_DIRECTORY}",
         )
     return content
 
@@ -366,7 +369,7 @@ def read_run_file(path: Path) -> dict[str, Any] | None:
     supervisor = content.get("supervisor")
     keys = [*(entries.values() if isinstance(entries, dict) else ()), *filter(None, [supervisor])]
     if not whole or not all(_is_key(each) for each in keys):
-        raise LocalError(f"{path}: broken: it isn't what `emporium up` writes", REMOVE_HINT)
+        raise LocalError(f"{path} is corrupt: missing or invalid fields", REMOVE_HINT)
     return None if _is_copied(content, path) else content
 
 
@@ -411,7 +414,7 @@ def _replica_files(folder: StoreFolder) -> set[str]:
     except (FileNotFoundError, NotADirectoryError):
         return set()
     except OSError as error:
-        raise LocalError(f"{error.filename} can't be read: {error.strerror}") from None
+        raise LocalError(f"cannot read {error.filename}: {error.strerror}") from None
 
 
 def read_store(folder: StoreFolder) -> dict[str, Any] | None:
@@ -430,14 +433,14 @@ def read_store(folder: StoreFolder) -> dict[str, Any] | None:
         if names == {"lock"}:  # left by a restore that failed before it changed anything
             return None
         raise LocalError(
-            f"{folder.root} has replicas' data and no store.json that describes it",
-            "give another folder with --data",
+            f"{folder.root} contains replica data but no store.json",
+            _OTHER_DIRECTORY,
         )
     if not isinstance(store.get("edition"), str) or any(
         store.get(role) not in GROUP_SIZES for role in GROUPS
     ):
         raise LocalError(
-            f"{folder.store_file}: broken: it lacks the edition or the numbers of replicas",
-            "give another folder with --data DIR",
+            f"{folder.store_file} is corrupt: missing or invalid edition or replica counts",
+            _OTHER_DIRECTORY,
         )
     return store

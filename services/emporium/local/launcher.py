@@ -90,8 +90,8 @@ class Launcher:
             running = _alive_names(read_run_file(self.folder.run_file))
             if running:
                 raise LocalError(
-                    f"a store runs in {self.folder.root} already ({', '.join(running)})",
-                    f"{self.folder.command('down')} stops it",
+                    f"a store is already running in {self.folder.root} ({', '.join(running)})",
+                    f"stop it with {self.folder.command('down')}",
                 )
             lost_data.check_catalog(self.folder, stopped=True)
             if not self.folder.store_file.exists():
@@ -173,8 +173,8 @@ class Launcher:
         self.reap()
         key = self.keys().get(name)
         if key is None or not processes.alive(key):
-            hint = f"{self.folder.command(f'start {name}')} starts it"
-            raise LocalError(f"{name} doesn't run", hint)
+            hint = f"start it with {self.folder.command(f'start {name}')}"
+            raise LocalError(f"{name} is not running", hint)
         return key
 
     # --- starting ---
@@ -186,7 +186,7 @@ class Launcher:
                 if why := ports.refusal(endpoint.host, port):
                     raise LocalError(
                         f"port {port} ({_port_use(endpoint, port)}) {why}",
-                        "free it, or give other ports in a config file (--config)",
+                        "free the port, or choose other ports with --config FILE",
                     )
 
     def environment(self, endpoint: Endpoint) -> dict[str, str]:
@@ -240,7 +240,7 @@ class Launcher:
         self.reap()
         key = self.keys().get(endpoint.name)
         if key is not None and processes.alive(key):
-            raise LocalError(f"{endpoint.name} runs already (pid {key.pid})")
+            raise LocalError(f"{endpoint.name} is already running (pid {key.pid})")
         if endpoint.role == "catalog":
             lost_data.check_catalog(self.folder)
         self.check_ports([endpoint])
@@ -257,7 +257,7 @@ class Launcher:
             gate.close()  # the gate exits, and the role has never run
             child.wait()
             if isinstance(error, OSError):
-                raise LocalError(f"{endpoint.name} can't be started: {error}") from None
+                raise LocalError(f"cannot start {endpoint.name}: {error}") from None
             raise
         gate.close()
         self.children[endpoint.name] = child
@@ -289,7 +289,7 @@ class Launcher:
                     start_new_session=True,
                 )
         except OSError as error:
-            raise LocalError(f"{endpoint.name} can't be started: {error}") from None
+            raise LocalError(f"cannot start {endpoint.name}: {error}") from None
 
     # --- observing ---
 
@@ -311,9 +311,9 @@ class Launcher:
         child = self.children.get(name)
         key = self.keys().get(name)
         if child is None or child.returncode is None or (key and key.pid != child.pid):
-            return "ended"
+            return "exited"
         if child.returncode >= 0:
-            return f"ended with exit code {child.returncode}"
+            return f"exited with code {child.returncode}"
         with contextlib.suppress(ValueError):
             return f"was killed by {signal.Signals(-child.returncode).name}"
         return f"was killed by signal {-child.returncode}"
@@ -366,13 +366,15 @@ class Launcher:
         if number is signal.SIGKILL:
             processes.signal_group(key, number)
             if processes.wait_gone([key], KILL_WAIT_S):
-                raise LocalError(f"{name} (pid {key.pid}) is still there after {KILL_WAIT_S:g} s")
+                raise LocalError(f"{name} (pid {key.pid}) is still running after {KILL_WAIT_S:g} s")
             self.reap()
         else:
             processes.signal_leader(key, number)
         if unrecorded is not None:
-            hint = "`emporium up` starts it again, as after a crash"
-            raise LocalError(f"{name} got {number.name}, but {unrecorded}", hint)
+            hint = "`emporium up` will treat this as a crash and restart the process"
+            raise LocalError(
+                f"{name} received {number.name}, but the kill was not recorded: {unrecorded}", hint
+            )
         return key
 
     def pause(self, name: str) -> ProcessKey:
@@ -431,12 +433,12 @@ class Launcher:
         self.reap()
         if survivors:
             pids = ", ".join(str(key.pid) for key in survivors)
-            raise LocalError(f"still there {KILL_WAIT_S:g} s after -9: pid {pids}")
+            raise LocalError(f"processes still running {KILL_WAIT_S:g} s after SIGKILL: pid {pids}")
 
 
 def _no_store(folder: StoreFolder) -> LocalError:
-    hint = f"{folder.command('up')} starts one; or give --data DIR"
-    return LocalError(f"no store runs in {folder.root}", hint)
+    hint = f"start one with {folder.command('up')}, or pass --data DIR"
+    return LocalError(f"no store is running in {folder.root}", hint)
 
 
 def _alive_names(content: dict[str, Any] | None) -> list[str]:
@@ -458,7 +460,7 @@ def _key_from_json(content: dict[str, Any]) -> ProcessKey:
     try:
         return ProcessKey(int(content["pid"]), str(content["started"]))
     except (KeyError, TypeError, ValueError) as error:
-        raise LocalError(f"the run file has an invalid process: {error}") from None
+        raise LocalError(f"run.json has an invalid process: {error}") from None
 
 
 def _addresses(endpoints: Iterable[Endpoint]) -> str:

@@ -95,7 +95,7 @@ class Plan:
             if endpoint.name == name:
                 return endpoint
         names = ", ".join(endpoint.name for endpoint in self.endpoints)
-        raise LocalError(f"there is no {name!r} in this store", f"there are: {names}")
+        raise LocalError(f"unknown process {name!r}", f"choose one of: {names}")
 
     def counts(self) -> dict[str, int]:
         """The number of processes of each role."""
@@ -118,13 +118,13 @@ class Plan:
             settings = tuple((str(name), str(value)) for name, value in content["settings"])
             plan = Plan(**{**content, "endpoints": endpoints, "settings": settings})
         except (KeyError, TypeError, ValueError) as error:
-            raise LocalError(f"the run file has no valid plan: {error}") from None
+            raise LocalError(f"run.json has an invalid plan: {error}") from None
         if not all(_is_valid(endpoint) for endpoint in endpoints):
-            raise LocalError("the run file has no valid plan: an endpoint without a role or a port")
+            raise LocalError("run.json has an invalid plan: invalid endpoint role, ID or address")
         texts: tuple[Any, ...] = (plan.edition, plan.cache_mode, plan.items_file)
         if not all(isinstance(text, str) and "\0" not in text for text in texts):
             raise LocalError(
-                "the run file has no valid plan: an edition, a cache mode or a file that is no text"
+                "run.json has an invalid plan: edition, cache_mode and items_file must be strings"
             )
         return plan
 
@@ -166,12 +166,12 @@ def check_counts(counts: dict[str, int]) -> None:
     for role in GROUPS:
         if counts[role] not in (PAIR, *GROUP_SIZES):
             raise CommandLineError(
-                f"--{role} {counts[role]}: a group has 1, 3 or 5 replicas",
-                "2 get a third voter beside them; an even number makes no better majority",
+                f"--{role} {counts[role]}: a group must have 1, 3 or 5 replicas",
+                "4 replicas tolerate no more failures than 3; a group of 2 is raised to 3",
             )
     if not 1 <= counts["frontend"] <= MOST_FRONTENDS:
         raise CommandLineError(
-            f"--frontend {counts['frontend']}: from 1 to {MOST_FRONTENDS} are allowed"
+            f"--frontend {counts['frontend']}: must be from 1 to {MOST_FRONTENDS}"
         )
 
 
@@ -183,7 +183,7 @@ def with_third_voters(
     for role in GROUPS:
         group = [endpoint for endpoint in result if endpoint.role == role]
         if len(group) == PAIR:
-            result.append(next_endpoint(result, role, is_free, note="third voter, beside two"))
+            result.append(next_endpoint(result, role, is_free, note="added as third voter"))
     return in_order(result)
 
 
@@ -217,15 +217,17 @@ def config_endpoints(lines: Sequence[tuple[str, str, int, str]]) -> tuple[Endpoi
     users: dict[int, str] = {}
     for role, host, port, where in lines:
         if role not in ROLES:
-            raise LocalError(f"{where}: unknown type {role!r}", f"known: {', '.join(ROLES)}")
+            raise LocalError(
+                f"{where}: unknown role {role!r}", f"choose one of: {', '.join(ROLES)}"
+            )
         check_host(host, where)
         if not 1 <= port <= LAST_PORT:
-            raise LocalError(f"{where}: port {port} isn't between 1 and {LAST_PORT}")
+            raise LocalError(f"{where}: port {port} must be from 1 to {LAST_PORT}")
         endpoint = Endpoint(role, sum(each.role == role for each in endpoints), host, port)
         for each in endpoint.ports:
             if each in users:
                 raise LocalError(
-                    f"{where}: port {each} of {endpoint.name} is {users[each]}'s already"
+                    f"{where}: port {each} of {endpoint.name} is already used by {users[each]}"
                 )
             users[each] = endpoint.name
         endpoints.append(endpoint)
@@ -236,13 +238,13 @@ def check_config(endpoints: Sequence[Endpoint], name: str) -> None:
     """Refuse a config file that doesn't describe a whole store. Raises LocalError."""
     for role in ("frontend", *GROUPS):
         if not any(endpoint.role == role for endpoint in endpoints):
-            raise LocalError(f"{name}: names no {role}")
+            raise LocalError(f"{name}: at least one {role} line is required")
     for role in GROUPS:
         count = sum(endpoint.role == role for endpoint in endpoints)
         if count not in (PAIR, *GROUP_SIZES):
-            raise LocalError(f"{name}: names {count} of {role}; 1, 2, 3 or 5 are possible")
+            raise LocalError(f"{name}: found {count} {role} lines, expected 1, 2, 3 or 5")
     if sum(endpoint.role == "cache" for endpoint in endpoints) > 1:
-        raise LocalError(f"{name}: names more than one cache")
+        raise LocalError(f"{name}: at most one cache line is allowed")
 
 
 def check_host(host: str, where: str) -> None:
@@ -253,11 +255,11 @@ def check_host(host: str, where: str) -> None:
     try:
         address = ipaddress.ip_address(host)
     except ValueError:
-        raise LocalError(f"{where}: {host!r} is no IP address") from None
+        raise LocalError(f"{where}: {host!r} is not an IP address") from None
     if not address.is_loopback:
         raise LocalError(
-            f"{where}: {host} isn't an address of this machine's loopback",
-            "`emporium up` runs every role on 127.0.0.1 or [::1]; elsewhere use the Helm chart",
+            f"{where}: {host} is not a loopback address",
+            "use 127.0.0.1 or [::1]; to run on several machines, use the Helm chart",
         )
 
 

@@ -15,7 +15,7 @@ from emporium.ops.config.settings import MODES
 
 DEFAULT_MODE: Final = MODES[0]
 OTHER_MODE: Final = (
-    "`emporium backup FILE`, then `emporium restore FILE --mode …` makes new groups of another mode"
+    "to change the mode, run `emporium backup FILE`, then `emporium restore FILE --mode MODE`"
 )
 
 
@@ -26,11 +26,11 @@ def modes(text: str) -> dict[str, str]:
     if len(pairs) == 1 and not named:
         named = dict.fromkeys(GROUPS, text)
     if (len(named) != len(pairs) and len(pairs) > 1) or not named.keys() <= {*GROUPS}:
-        raise argparse.ArgumentTypeError(f"{text!r}: write MODE, or catalog=MODE,order=MODE")
+        raise argparse.ArgumentTypeError(f"{text!r} must be MODE or catalog=MODE,order=MODE")
     for mode in named.values():
         if mode not in MODES:
             known = ", ".join(MODES)
-            raise argparse.ArgumentTypeError(f"{mode!r} is no mode; there are: {known}")
+            raise argparse.ArgumentTypeError(f"unknown mode {mode!r}; choose one of: {known}")
     return named
 
 
@@ -40,7 +40,7 @@ def add_mode(parser: argparse.ArgumentParser, default: str) -> None:
         "--mode",
         type=modes,
         default={},
-        help=f"how the groups elect their leaders: {', '.join(MODES)};"
+        help=f"leader election mode ({', '.join(MODES)}) of both groups,"
         f" or catalog=MODE,order=MODE (default: {default})",
     )
 

@@ -42,10 +42,10 @@ def refusal(host: str, port: int) -> str:
     if error is None:
         return ""
     if isinstance(error, PermissionError):
-        return f"is privileged: user id {os.geteuid()} may not listen there"
+        return f"is privileged: user ID {os.geteuid()} may not listen on it"
     if error.errno == errno.EADDRINUSE:
-        return f"is taken by {owner(port) or 'another program'}"
-    return f"can't be listened at on {host}: {error.strerror}"
+        return f"is in use by {owner(port) or 'another program'}"
+    return f"cannot be bound on {host}: {error.strerror}"
 
 
 def _socket_for(host: str) -> socket.socket:

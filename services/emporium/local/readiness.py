@@ -73,7 +73,7 @@ def fetches(status: dict[str, Any] | None) -> str:
     doesn't."""
     found = status or {}
     missing = found.get("missing_rows", 0)
-    return str(found.get("starting") or (f"fetches {missing:,} more rows" if missing else ""))
+    return str(found.get("starting") or (f"{missing:,} rows left to copy" if missing else ""))
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,7 +97,7 @@ def first_not_ready(launcher: Launcher, without: Container[str] = ()) -> NotRead
         if endpoint.name in without:
             continue
         if get_json(endpoint.host, endpoint.health_port, "/readyz")[0] != HTTPStatus.OK:
-            return NotReady(endpoint.name, "isn't ready")
+            return NotReady(endpoint.name, "is not ready")
     groups = (_check_group(launcher.plan.of(role), without) for role in GROUPS)
     frontends = (_check_frontend(endpoint) for endpoint in launcher.plan.of("frontend"))
     return next(filter(None, chain(groups, frontends)), None)
@@ -107,11 +107,11 @@ def _check_group(endpoints: tuple[Endpoint, ...], without: Container[str]) -> No
     statuses = [(each, status_of(each)) for each in endpoints if each.name not in without]
     for endpoint, status in statuses:
         if not status or not (status.get("voter") or status.get("outside")):
-            return NotReady(endpoint.name, "isn't a voter")
+            return NotReady(endpoint.name, "is not a voter")
         if not status.get("serving"):
-            return NotReady(endpoint.name, "doesn't serve")
+            return NotReady(endpoint.name, "is not serving")
     if sum(bool(status and status.get("leading")) for _, status in statuses) != 1:
-        return NotReady(endpoints[0].name, "sees no primary in its group")
+        return NotReady(endpoints[0].name, "has no leader in its group")
     return None
 
 
@@ -119,9 +119,9 @@ def _check_frontend(endpoint: Endpoint) -> NotReady | None:
     code, cluster = get_json(endpoint.host, endpoint.port, "/v1/cluster")
     leaders = {str(each.get("role")) for each in _records(cluster) if each.get("leading")}
     if code != HTTPStatus.OK or not leaders.issuperset(GROUPS):
-        return NotReady(endpoint.name, "sees no primary of a group")
+        return NotReady(endpoint.name, "has not found the leaders of both groups")
     if get_json(endpoint.host, endpoint.port, f"/v1/purchases/{NOBODYS_ID}")[0] != HTTPStatus.OK:
-        return NotReady(endpoint.name, "gets no answer from the groups")
+        return NotReady(endpoint.name, "gets no response from the replicas")
     return None
 
 
@@ -163,13 +163,13 @@ def wait_until_answers(
             answers_since = min(answers_since, now)
             if not fetching or now - answers_since >= FETCHES_S:
                 return fetching
-        reason = found or NotReady(min(fetching), "fetches its rows")
+        reason = found or NotReady(min(fetching), "is copying data from a peer")
         if reason != last:
             report(str(reason))
             last = reason
         if found is not None and now > deadline:
             end = _log_end(launcher, found.name)
-            raise LocalError(f"the store doesn't answer after {seconds:g} s: {found}{end}")
+            raise LocalError(f"the store is not ready after {seconds:g} s: {found}{end}")
         time.sleep(POLL_S)
 
 
@@ -191,11 +191,11 @@ def wait_until_serves(
             deadline = time.monotonic() + seconds
             if time.monotonic() - reported >= REPORT_S:
                 reported = time.monotonic()
-                report(f"{name} {how_far}")
+                report(f"{name}: {how_far}")
         elif time.monotonic() > deadline:
             raise LocalError(
-                f"{name} runs and isn't ready after {seconds:g} s: "
-                + (reason.decode("utf-8", "replace").strip() or "it doesn't answer"),
+                f"{name} is running but not ready after {seconds:g} s: "
+                + (reason.decode("utf-8", "replace").strip() or "no response"),
                 f"see {launcher.folder.command(f'logs {name}')}",
             )
         time.sleep(POLL_S)
@@ -210,4 +210,4 @@ def _log_end(launcher: Launcher, name: str) -> str:
     """The end of a process's log. It is part of the error, since the logs of an `up` that fails at
     its first start are removed."""
     tail = launcher.log_tail(name)
-    return f"; the end of its log:\n{tail}" if tail else "; it wrote no log"
+    return f"; last log lines:\n{tail}" if tail else "; its log is empty"

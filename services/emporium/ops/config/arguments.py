@@ -12,7 +12,7 @@ def whole_number(least: int, most: int) -> Callable[[str], int]:
 
     def parse(text: str) -> int:
         if not re.fullmatch(r"-?[0-9]{1,18}", text) or not least <= int(text) <= most:
-            raise argparse.ArgumentTypeError(f"{text!r} is no whole number from {least} to {most}")
+            raise argparse.ArgumentTypeError(f"{text!r} must be an integer from {least} to {most}")
         return int(text)
 
     return parse
@@ -31,7 +31,7 @@ def share(text: str) -> float:
     except ValueError:
         value = -1.0
     if not 0 <= value <= 1:
-        raise argparse.ArgumentTypeError(f"{text!r} is no number from 0 to 1")
+        raise argparse.ArgumentTypeError(f"{text!r} must be a number from 0 to 1")
     return value
 
 
@@ -43,7 +43,7 @@ def whole_range(least: int, most: int) -> Callable[[str], tuple[int, int]]:
         first, _, last = text.partition("-")
         found = number(first), number(last or first)
         if found[0] > found[1]:
-            raise argparse.ArgumentTypeError(f"{text!r} ends before it begins")
+            raise argparse.ArgumentTypeError(f"{text!r} must be a range N-M with N <= M")
         return found
 
     return parse

@@ -57,6 +57,7 @@ class Kind(Generic[T]):
 
     parse: Callable[[str], T]
     allowed: str
+    metavar: str = "VALUE"  # the placeholder in command-line help
 
 
 def whole(low: int, high: int) -> Kind[int]:
@@ -69,7 +70,7 @@ def whole(low: int, high: int) -> Kind[int]:
             raise ValueError(text)
         return int(text)
 
-    return Kind(parse, f"a whole number from {low} to {high}")
+    return Kind(parse, f"an integer from {low} to {high}", "N")
 
 
 def choice(*words: str) -> Kind[str]:
@@ -81,7 +82,7 @@ def choice(*words: str) -> Kind[str]:
             raise ValueError(text)
         return text
 
-    return Kind(parse, " or ".join(words))
+    return Kind(parse, " or ".join(words), "{" + ",".join(words) + "}")
 
 
 def _parse_flag(text: str) -> bool:
@@ -108,7 +109,7 @@ def file(allowed: str) -> Kind[str]:
             raise ValueError(text)
         return text
 
-    return Kind(parse, allowed)
+    return Kind(parse, allowed, "FILE")
 
 
 def secret_lines(most: int) -> Kind[tuple[str, ...]]:
@@ -124,8 +125,9 @@ def secret_lines(most: int) -> Kind[tuple[str, ...]]:
             raise ValueError(path)
         return lines
 
-    allowed = f"a readable file of 1 to {most} lines of at least {SECRET_LENGTH} characters each"
-    return Kind(parse, allowed)
+    count = "one line" if most == 1 else f"1 to {most} lines"
+    allowed = f"a readable file with {count} of at least {SECRET_LENGTH} characters"
+    return Kind(parse, allowed, "FILE")
 
 
 def _parse_data_dir(text: str) -> str:
@@ -186,30 +188,34 @@ def _parse_host_names(text: str) -> tuple[str, ...]:
     return names
 
 
-HOST: Final = Kind(_parse_host, "a host name or an IP address, without a port")
-HOST_NAMES: Final = Kind(_parse_host_names, "comma-separated host names without scheme or port")
-TEXT: Final = Kind(str, "any text")
+HOST: Final = Kind(_parse_host, "a host name or an IP address, without a port", "HOST")
+HOST_NAMES: Final = Kind(
+    _parse_host_names, "comma-separated host names without scheme or port", "NAMES"
+)
+TEXT: Final = Kind(str, "any string")
 CURRENCY: Final = _name(r"[^\s\x00-\x1f]{0,4}", "at most four characters, such as $ or CHF")
-FLAG: Final = Kind(_parse_flag, "true or false")
-MODULE: Final = _name(r"[a-z][a-z0-9_]{0,62}", "an edition's name, such as bookstore")
-WORD: Final = _name(r"[a-z0-9]{1,20}", "a word, such as course or 003")
-ORDINAL: Final = Kind(_parse_ordinal, "a number from 0 to 9999, or a pod name that ends in one")
+FLAG: Final = Kind(_parse_flag, "true or false", "{true,false}")
+MODULE: Final = _name(r"[a-z][a-z0-9_]{0,62}", "an edition name, such as bookstore")
+WORD: Final = _name(r"[a-z0-9]{1,20}", "up to 20 lowercase letters and digits")
+ORDINAL: Final = Kind(
+    _parse_ordinal, "an integer from 0 to 9999, or a pod name that ends in one", "ID"
+)
 ADDRESSES: Final = Kind(
-    _parse_addresses, "different host:port pairs with commas between, in the order of ids"
+    _parse_addresses, "distinct comma-separated host:port pairs, in ID order", "ADDRESSES"
 )
 SUPERVISOR: Final[Kind[tuple[Address, ...]]] = Kind(
-    lambda text: (_parse_address(text),) if text else (), "host:port, or nothing"
+    lambda text: (_parse_address(text),) if text else (), "host:port", "HOST:PORT"
 )
 PORT: Final = whole(1, LAST_PORT)
 OFFSET: Final = whole(1, 50_000)
 TIME: Final = whole(1, 3_600_000)
 COUNT: Final = whole(1, 10_000_000)
-FAILING_STORE: Final = Kind(_parse_failing_store, "order-ID@order=NUMBER, as in order-2@order=5")
-TLS_FILE: Final = file("a file, for all three TLS settings or for none")
+FAILING_STORE: Final = Kind(
+    _parse_failing_store, "order-ID@order=NUMBER, such as order-2@order=5", "order-ID@order=N"
+)
+TLS_FILE: Final = file("an existing file (TLS requires a certificate, a key and a CA file)")
 DATA_DIR: Final = Kind(
-    _parse_data_dir,
-    "the folder where this replica keeps its data, whose files have paths of at most"
-    f" {PATH_BYTES} bytes",
+    _parse_data_dir, f"a directory whose file paths fit in {PATH_BYTES} bytes", "DIR"
 )
 
 
@@ -223,6 +229,12 @@ class Setting(Generic[T]):
     meaning: str
     derived: Callable[[Mapping[str, Any]], T] | None = None
     name: str = ""
+    default_text: str = ""
+
+    @property
+    def shown_default(self) -> str:
+        """The default as command-line help describes it."""
+        return self.default_text or self.default or "none"
 
     @property
     def variable(self) -> str:

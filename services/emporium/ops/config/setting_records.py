@@ -64,17 +64,21 @@ def _setting(
     name: str = "",
     secret: bool = False,
     optional: bool = False,
+    default_text: str = "",
 ) -> T:
     """A field of a record with its setting, which has the field's name where no other is given.
     Secrets stay out of the printed form. The constructor does not require an `optional` field."""
-    made = Setting(kind, default, meaning, derived, name)
+    made = Setting(kind, default, meaning, derived, name, default_text)
     value = kind.parse(default) if optional else MISSING
     return cast("T", field(default=value, repr=not secret, metadata={"setting": made}))
 
 
 def _addresses(role: str, count: int) -> tuple[Address, ...]:
-    meaning = f"public addresses of the role {role}, by id"
-    return _setting(ADDRESSES, "", meaning, lambda _: default_addresses(role, count))
+    meaning = f"comma-separated public addresses of the {role} processes, in ID order"
+    default = default_addresses(role, count)
+    return _setting(
+        ADDRESSES, "", meaning, lambda _: default, default_text=", ".join(map(str, default))
+    )
 
 
 def settings_of(record: type) -> dict[str, Setting[object]]:
@@ -102,85 +106,135 @@ class Tls:
 class CommonSettings:
     """The settings of every role."""
 
-    role: str = _setting(choice(*ROLES), "", "what this process is")
+    role: str = _setting(choice(*ROLES), "", "role of this process")
     replica: int = _setting(
-        ORDINAL, "0", "its id among those of its role: the StatefulSet ordinal", name="ID"
+        ORDINAL,
+        "0",
+        "ID of this process within its role, or a pod name that ends in the ID",
+        name="ID",
     )
     allowed_hosts: tuple[str, ...] = _setting(
-        HOST_NAMES, "", "extra Host names accepted on loopback, for a reverse proxy", optional=True
+        HOST_NAMES,
+        "",
+        "comma-separated host names to accept from a reverse proxy on loopback",
+        optional=True,
     )
     catalog: tuple[Address, ...] = _addresses("catalog", 3)
     order: tuple[Address, ...] = _addresses("order", 3)
     cache: tuple[Address, ...] = _addresses("cache", 1)  # none unless the cache mode is server
     frontend: tuple[Address, ...] = _addresses("frontend", 1)
     host: str = _setting(
-        HOST, "127.0.0.1", "the address to listen on; ::1 if listed so for role and id", own_host
+        HOST,
+        "127.0.0.1",
+        "address to listen on",
+        own_host,
+        default_text="127.0.0.1, or ::1 if the role's address list has it for this ID",
     )
-    port: int = _setting(PORT, "", "the public port; as listed for role and id", own_port)
-    internal_offset: int = _setting(OFFSET, "1000", "from the public port to the internal port")
-    health_offset: int = _setting(OFFSET, "2000", "from the public port to the health port")
-    output_dir: str = _setting(TEXT, "", "folder of the activity log; empty: stdout")
-    edition: str = _setting(MODULE, "bookstore", "what is sold")
-    dialect: str = _setting(WORD, "course", "the form in which the edition's routes answer")
-    mode: str = _setting(choice(*MODES), "primary-backup", "how the groups elect their leaders")
+    port: int = _setting(
+        PORT, "", "public port", own_port, default_text="from the role's address list"
+    )
+    internal_offset: int = _setting(
+        OFFSET, "1000", "offset of the internal port from the public port"
+    )
+    health_offset: int = _setting(OFFSET, "2000", "offset of the health port from the public port")
+    output_dir: str = _setting(
+        TEXT, "", "directory for the activity log", default_text="standard output"
+    )
+    edition: str = _setting(
+        MODULE, "bookstore", "shop edition: bookstore, stocks, toys or a package on the Python path"
+    )
+    dialect: str = _setting(WORD, "course", "response format of the edition's own routes")
+    mode: str = _setting(choice(*MODES), "primary-backup", "leader election mode of both groups")
     catalog_mode: str = _setting(
-        choice(*MODES), "", "the catalog's mode, where it is another one", common_mode
+        choice(*MODES),
+        "",
+        "leader election mode of the catalog group",
+        common_mode,
+        default_text="the value of --mode",
     )
     order_mode: str = _setting(
-        choice(*MODES), "", "the order group's mode, where it is another one", common_mode
+        choice(*MODES),
+        "",
+        "leader election mode of the order group",
+        common_mode,
+        default_text="the value of --mode",
     )
     cache_mode: str = _setting(
-        choice("server", "frontend", "off"), "server", "where copies of items are kept"
+        choice("server", "frontend", "off"),
+        "server",
+        "cache items in a cache server, in each frontend, or not at all",
     )
-    heartbeat_interval_ms: int = _setting(TIME, "250", "between two heartbeats")
+    heartbeat_interval_ms: int = _setting(TIME, "250", "heartbeat interval in ms")
     failure_timeout_ms: int = _setting(
         TIME,
         "",
-        "silence after which a replica counts as failed; 4 heartbeats",
+        "time in ms after which an unresponsive replica counts as failed",
         lambda values: 4 * int(values["heartbeat_interval_ms"]),
+        default_text="4 heartbeat intervals",
     )
     lease_ms: int = _setting(
         TIME,
         "",
-        "a holder's lease; min(400, failure timeout / 2)",
+        "duration of cache and leader leases in ms",
         lambda values: min(400, values["failure_timeout_ms"] // 2),
+        default_text="half the failure timeout, at most 400",
     )
-    request_timeout_ms: int = _setting(TIME, "5000", "deadline of a public request")
-    threads: int = _setting(whole(4, 512), "16", "request threads of the one gunicorn worker")
-    waiting_requests: int = _setting(
-        whole(0, 100_000), "1000", "requests that may wait for their turn; one more is refused"
+    request_timeout_ms: int = _setting(
+        TIME, "5000", "timeout of a client request in ms, including retries"
     )
+    threads: int = _setting(whole(4, 512), "16", "number of request threads")
+    waiting_requests: int = _setting(whole(0, 100_000), "1000", "maximum number of queued requests")
     patience_ms: int = _setting(
         TIME,
         "",
-        "how long one may wait for its turn; half of its whole time",
+        "maximum queue wait in ms",
         lambda values: int(values["request_timeout_ms"]) // 2,
+        default_text="half the request timeout",
     )
-    faults: bool = _setting(FLAG, "false", "open fault and operator routes to all")
+    faults: bool = _setting(
+        FLAG, "false", "allow operator and fault-injection requests without a token"
+    )
     secrets: tuple[str, ...] = _setting(
         secret_lines(2),
         "",
-        "the internal secret, newest first; none only on loopback",
+        "file with one or two peer secrets, newest first; required except on loopback",
         name="SECRET_FILE",
         secret=True,
     )
     operator_tokens: tuple[str, ...] = _setting(
-        secret_lines(1), "", "the operators' token", name="OPERATOR_TOKEN_FILE", secret=True
+        secret_lines(1),
+        "",
+        "file with the bearer token for operator routes",
+        name="OPERATOR_TOKEN_FILE",
+        secret=True,
     )
-    orders_private: bool = _setting(FLAG, "false", "orders need their id to be read")
+    orders_private: bool = _setting(
+        FLAG, "false", "require an order's idempotency key or the operator token to read it"
+    )
     log_level: str = _setting(
-        choice("debug", "info", "warning", "error"), "info", "lines below it are dropped"
+        choice("debug", "info", "warning", "error"), "info", "minimum level of log messages"
     )
-    max_body_bytes: int = _setting(whole(256, 16_777_216), "65536", "longer ones are refused")
+    max_body_bytes: int = _setting(
+        whole(256, 16_777_216), "65536", "maximum size of a request body in bytes"
+    )
     purchase_rate: int = _setting(
-        whole(0, 1_000_000), "0", "purchases a minute of one client; 0: no bound"
+        whole(0, 1_000_000),
+        "0",
+        "maximum purchases per client and minute at each frontend",
+        default_text="0, no limit",
     )
     purchase_rate_by: str = _setting(
-        choice("address", "key"), "address", "a client: its address, or its ids up to a colon"
+        choice("address", "key"),
+        "address",
+        "identify rate-limited clients by IP address or by idempotency key up to the first colon",
     )
-    tls_cert_file: str = _setting(TLS_FILE, "", "internal TLS: certificate; all three or none")
-    tls_key_file: str = _setting(TLS_FILE, "", "internal TLS: its key; all three or none")
-    tls_ca_file: str = _setting(TLS_FILE, "", "internal TLS: who signs peers; all three or none")
+    tls_cert_file: str = _setting(
+        TLS_FILE, "", "PEM certificate for TLS on the internal port; requires the key and CA files"
+    )
+    tls_key_file: str = _setting(TLS_FILE, "", "PEM private key for TLS on the internal port")
+    tls_ca_file: str = _setting(
+        TLS_FILE, "", "PEM CA certificate that verifies peers on the internal port"
+    )
 
     @property
     def name(self) -> str:
@@ -240,30 +294,37 @@ class CommonSettings:
 class ReplicaSettings(CommonSettings):
     """A replica of a replicated log."""
 
-    data_dir: str = _setting(DATA_DIR, "", "the data folder of this one replica; needed")
+    data_dir: str = _setting(
+        DATA_DIR, "", "data directory of this replica", default_text="data/ROLE-ID"
+    )
     items_file: str = _setting(
-        file("a file with the first stock, or nothing"),
+        file("an existing item file"),
         "",
-        "the first stock; empty: the edition's own",
+        "item file with the initial catalog",
+        default_text="the edition's items",
     )
-    revision: str = _setting(TEXT, "", "of program and settings; a change is shown as an upgrade")
+    revision: str = _setting(
+        TEXT, "", "deployment revision; the web UI shows a change as an upgrade"
+    )
     lock_wait_ms: int = _setting(
-        whole(0, 600_000), "10000", "wait for a data folder that is in use"
+        whole(0, 600_000), "10000", "maximum wait for a locked data directory in ms"
     )
-    batch_entries: int = _setting(whole(1, 10_000), "256", "entries in one message at most")
-    snapshot_entries: int = _setting(COUNT, "1000", "entries between two snapshots")
-    keep_entries: int = _setting(whole(0, 10_000_000), "2000", "entries kept before one")
+    batch_entries: int = _setting(
+        whole(1, 10_000), "256", "maximum log entries per replication message"
+    )
+    snapshot_entries: int = _setting(COUNT, "1000", "number of log entries between snapshots")
+    keep_entries: int = _setting(
+        whole(0, 10_000_000), "2000", "number of log entries retained before the latest snapshot"
+    )
     pending_proposals: int = _setting(
-        whole(1, 1_000_000), "1024", "writes in flight, then: overloaded"
+        whole(1, 1_000_000), "1024", "maximum number of writes in flight"
     )
     step_events: int = _setting(
-        whole(1, 10_000), "1024", "events that share one step and sync; 1: no group commit"
+        whole(1, 10_000), "1024", "maximum events per fsync; 1 disables group commit"
     )
-    store_delay_ms: int = _setting(
-        whole(0, 60_000), "0", "simulated: answers of a store are so much slower"
-    )
+    store_delay_ms: int = _setting(whole(0, 60_000), "0", "simulated storage latency in ms")
     fail_store: tuple[int, ...] = _setting(
-        FAILING_STORE, "", "simulated: the disk of this order replica fails once, at that order"
+        FAILING_STORE, "", "simulate one disk failure when that order replica writes order N"
     )
 
     @property
@@ -297,33 +358,39 @@ class CatalogSettings(ReplicaSettings):
     """A replica of the catalog."""
 
     items_columns: str = _setting(
-        TEXT, "", "catalog: JSON object from item field to column name", optional=True
+        TEXT,
+        "",
+        "JSON object that maps item fields to columns of the item file",
+        optional=True,
+        default_text="detected from the header row",
     )
     items_stock: int = _setting(
         whole(-1, 1_000_000_000),
         "-1",
-        "catalog: initial stock of every item; -1: as in the file",
+        "initial stock of every item",
         optional=True,
+        default_text="-1, as in the item file",
     )
     reads: str = _setting(
         choice("lease", "round"),
         "lease",
-        "catalog: how the leader answers linearizable reads; round: no clock counts",
+        "serve linearizable reads under the leader's lease, or after a round trip to a majority",
     )
     refusals_mib: int = _setting(
-        whole(1, 65_536), "64", "catalog: memory for refused request ids, kept a day"
+        whole(1, 65_536), "64", "memory in MiB for the idempotency keys of rejected purchases"
     )
     restock_interval_ms: int = _setting(
         whole(0, 3_600_000),
         "",
-        "catalog: between two automatic restocks; 0: never; empty: as the edition does",
+        "interval of automatic restocking in ms; 0 disables it",
         lambda _: AS_THE_EDITION,
+        default_text="set by the edition",
     )
     restock_below: int = _setting(
-        whole(1, 1_000_000), "1", "catalog: items with fewer pieces are restocked"
+        whole(1, 1_000_000), "1", "automatically restock items with fewer units than this"
     )
     restock_level: int = _setting(
-        whole(1, 1_000_000), "100", "catalog: pieces of an item after an automatic restock"
+        whole(1, 1_000_000), "100", "stock of an item after automatic restocking"
     )
 
     def core(self, data: str = "") -> CoreSettings:
@@ -336,7 +403,11 @@ class OrderSettings(ReplicaSettings):
     """A replica of the order role."""
 
     order_acknowledge: str = _setting(
-        choice("sold", "recorded"), "sold", "when a purchase is answered; mode raft: recorded"
+        choice("sold", "recorded"),
+        "sold",
+        "confirm a purchase once the catalog has committed it (sold), or once the order group has"
+        " too (recorded)",
+        default_text="sold; always recorded in raft mode",
     )
 
 
@@ -344,7 +415,7 @@ class OrderSettings(ReplicaSettings):
 class LeaseHolderSettings(CommonSettings):
     """A process that may keep copies of items."""
 
-    cache_items: int = _setting(COUNT, "1024", "copies kept by one holder (LRU)")
+    cache_items: int = _setting(COUNT, "1024", "maximum number of entries in each cache")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -356,12 +427,15 @@ class CacheSettings(LeaseHolderSettings):
 class FrontendSettings(LeaseHolderSettings):
     """A frontend."""
 
-    currency: str = _setting(CURRENCY, "", "frontend: the sign before prices on the page")
+    currency: str = _setting(CURRENCY, "", "currency sign in the web UI")
     frontend_minimum: int = _setting(
-        COUNT, "10000", "frontend: so many of all always run; an autoscaler starts the others"
+        COUNT,
+        "10000",
+        "number of frontends that always run when an autoscaler manages the rest",
+        default_text="10000, meaning all",
     )
     supervisor: tuple[Address, ...] = _setting(
-        SUPERVISOR, "", "frontend: the control route of `emporium up`, which sets this"
+        SUPERVISOR, "", "control address of `emporium up`, which sets it automatically"
     )
 
 

@@ -132,7 +132,7 @@ class _Reader:
     def _refused(self, name: str, allowed: str) -> SettingsError:
         """The error for a value: which setting, which value, what is allowed."""
         setting, text = SETTINGS[name], self._text(name)
-        unset = f"not set, so {setting.default}" if setting.default else "not set"
+        unset = f"{setting.default} by default" if setting.default else "not set"
         return SettingsError(
             f"{setting.variable} is {repr(text) if text else unset}; allowed: {allowed}"
         )
@@ -143,7 +143,7 @@ class _Reader:
             if name.startswith(PREFIX) and name not in NAMES:
                 near = difflib.get_close_matches(name, sorted(NAMES), n=1, cutoff=0.7)
                 hint = f"; did you mean {near[0]}?" if near else ""
-                raise SettingsError(f"{name} is not a setting of this version{hint}")
+                raise SettingsError(f"unknown setting {name}{hint}")
 
     # --- rules between settings ---
 
@@ -153,24 +153,24 @@ class _Reader:
         not."""
         for group in ("catalog", "order"):
             if len(self.values[group]) not in GROUP_SIZES:
-                raise self._refused(group, "1, 3 or 5 addresses, so that there is a majority")
+                raise self._refused(group, "1, 3 or 5 addresses")
         if self.values["cache_mode"] != "server":
             self.values["cache"] = ()
         role = self.values["role"]
         if role in CONNECTED_TO and self.values["replica"] >= len(self.values[role]):
             last = len(self.values[role]) - 1
-            raise self._refused("replica", f"0 to {last}, an id in {SETTINGS[role].variable}")
+            raise self._refused("replica", f"0 to {last}, an ID in {SETTINGS[role].variable}")
 
     def _check_ports(self) -> None:
         """Public, internal and health port are three ports that exist."""
         internal, health = self.values["internal_offset"], self.values["health_offset"]
         if internal == health:
-            raise self._refused("health_offset", f"another than {internal}, the internal")
+            raise self._refused("health_offset", f"any offset but {internal}, the internal one")
         highest = LAST_PORT - max(internal, health)
         if self.values["port"] > highest:
             raise SettingsError(
                 f"{SETTINGS['port'].variable} is {self.values['port']}; allowed: at most {highest},"
-                " so that the internal and the health port fit above it"
+                " so that the internal and health ports fit above it"
             )
 
     def _check_times(self) -> None:
@@ -185,7 +185,7 @@ class _Reader:
     def _check_stores(self) -> None:
         """A restock adds pieces; the store that is to fail exists."""
         if self.values.get("restock_below", 0) > (level := self.values.get("restock_level", 0)):
-            raise self._refused("restock_below", f"at most {level}, the level of a restock")
+            raise self._refused("restock_below", f"at most {level}, the restock level")
         failing, orders = self.values.get("fail_store"), len(self.values["order"])
         if failing and failing[0] >= orders:
             raise self._refused("fail_store", f"order-0 to order-{orders - 1}")
@@ -194,7 +194,7 @@ class _Reader:
         """Without a secret, only loopback may listen. TLS has all of its files, or none."""
         host = self.values["host"]
         if not self.values["secrets"] and host not in LOOPBACK:
-            raise self._refused("secrets", f"a file with a secret, because the host is {host}")
+            raise self._refused("secrets", f"a secret file, which is required to listen on {host}")
         files = ("tls_cert_file", "tls_key_file", "tls_ca_file")
         missing = [name for name in files if not self.values[name]]
         if 0 < len(missing) < len(files):

@@ -1,0 +1,37 @@
+"""Command-line options that stand for settings."""
+
+from __future__ import annotations
+
+import argparse
+from functools import partial
+from typing import Any
+
+from emporium.ops.config.setting_kinds import FLAG, Setting
+
+
+def option_of(setting: Setting[Any]) -> str:
+    """`--cache-mode` for EMPORIUM_CACHE_MODE."""
+    return "--" + setting.name.lower().replace("_", "-")
+
+
+def checked(setting: Setting[Any], text: str) -> str:
+    """Return `text` if the setting allows it. Raises ArgumentTypeError."""
+    try:
+        setting.kind.parse(text)
+    except (ValueError, KeyError, OSError):
+        raise argparse.ArgumentTypeError(f"{text!r} must be {setting.kind.allowed}") from None
+    return text
+
+
+def add_setting(parser: argparse.ArgumentParser, setting: Setting[Any], *aliases: str) -> None:
+    """Add an option that stores its text under the setting's variable name."""
+    bare: dict[str, Any] = {"nargs": "?", "const": "true"} if setting.kind is FLAG else {}
+    parser.add_argument(
+        *aliases,
+        option_of(setting),
+        **bare,
+        dest=setting.variable,
+        type=partial(checked, setting),
+        metavar=setting.kind.metavar,
+        help=f"{setting.meaning} (default: {setting.shown_default})".replace("%", "%%"),
+    )
