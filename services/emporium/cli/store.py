@@ -103,7 +103,8 @@ def _register_up(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--config",
         metavar="FILE",
-        help="file with one `role,ip:port` line per process; overrides --catalog, --order and"
+        help="file with one `role,ip:port` line per process, on loopback only; overrides"
+        " --catalog, --order and"
         " --frontend (default: ports from 8000)",
     )
     parser.add_argument(

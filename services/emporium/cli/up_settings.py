@@ -29,7 +29,8 @@ def add_setting_options(parser: argparse.ArgumentParser) -> None:
     group = parser.add_argument_group(
         "remembered options",
         "If one of these is omitted, its environment variable applies (EMPORIUM_CURRENCY for"
-        " --currency, and so on), then its value from the last run, then the default.",
+        " --currency, and so on), then its value from the last run, then the default. An empty"
+        " option value resets it.",
     )
     for field in _OPTIONS:
         setting = SETTINGS[field]

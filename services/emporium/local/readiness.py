@@ -73,7 +73,7 @@ def fetches(status: dict[str, Any] | None) -> str:
     doesn't."""
     found = status or {}
     missing = found.get("missing_rows", 0)
-    return str(found.get("starting") or (f"{missing:,} rows left to copy" if missing else ""))
+    return str(found.get("starting") or (f"fetching {missing:,} more rows" if missing else ""))
 
 
 @dataclass(frozen=True, slots=True)
@@ -191,7 +191,7 @@ def wait_until_serves(
             deadline = time.monotonic() + seconds
             if time.monotonic() - reported >= REPORT_S:
                 reported = time.monotonic()
-                report(f"{name}: {how_far}")
+                report(f"{name} is {how_far}")
         elif time.monotonic() > deadline:
             raise LocalError(
                 f"{name} is running but not ready after {seconds:g} s: "

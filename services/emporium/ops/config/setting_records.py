@@ -405,8 +405,8 @@ class OrderSettings(ReplicaSettings):
     order_acknowledge: str = _setting(
         choice("sold", "recorded"),
         "sold",
-        "confirm a purchase once the catalog has committed it (sold), or once the order group has"
-        " too (recorded)",
+        "confirm a purchase once it is sold by the catalog, or once it is also recorded by the"
+        " order group",
         default_text="sold; always recorded in raft mode",
     )
 
