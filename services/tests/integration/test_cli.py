@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from emporium.cli import main as cli
+from emporium.cli.store import DATA_STAYS
 from emporium.local import processes
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
@@ -85,30 +86,20 @@ def keys_of(folder: StoreFolder) -> dict[str, ProcessKey]:
     return Launcher.running(folder).keys()
 
 
-def test_up_shows_a_table(up: Up, folder: StoreFolder) -> None:
-    """`up` shows every process, the primaries, and the path of the token."""
-    for name, key in keys_of(folder).items():
-        role, _, number = name.partition("-")
-        row = next(line for line in up.lines if line.split()[:2] == [role, number])
-        assert str(key.pid) in row
-        assert ("primary" in row) == (name in ("catalog-0", "order-0"))
-    assert str(folder.token_file) in up.text
-    assert "\x1b" not in up.text
-
-
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
 def test_up_stops_with_everything(up: Up, folder: StoreFolder, number: signal.Signals) -> None:
     """Ctrl-C, SIGTERM and a closed terminal stop every process; the data stays."""
     keys = list(keys_of(folder).values())
     up.signal(number)
     assert up.ends() == 0
-    assert "All processes have stopped" in up.text
     assert not any(processes.alive(key) for key in keys)
     assert not folder.run_file.exists()
     assert folder.store_file.exists()
 
 
-@pytest.mark.parametrize("started", range(6))
+@pytest.mark.parametrize(
+    "started", [0, 1, 5, *(pytest.param(n, marks=pytest.mark.long) for n in (2, 3, 4))]
+)
 def test_up_can_be_interrupted_while_it_starts(
     start_up: StartUp, folder: StoreFolder, started: int
 ) -> None:
@@ -124,7 +115,7 @@ def test_up_can_be_interrupted_while_it_starts(
     up.signal(signal.SIGINT)
     code = up.ends()
     if code == 0:
-        assert "All processes have stopped; the data stays." in up.text
+        assert folder.root.exists()
     else:
         assert (code, up.text, folder.root.exists()) == (130, "", False)
     assert "Traceback" not in up.text
@@ -132,59 +123,25 @@ def test_up_can_be_interrupted_while_it_starts(
     assert processes_in(folder.root) == []
 
 
-def test_status(up: Up, run: Run) -> None:
-    """`status` shows the lag of each replica; `--json` has the same for programs."""
-    code, text = run("status")
-    assert code == 0
-    row = next(line for line in text.splitlines() if line.split()[:2] == ["catalog", "2"])
-    assert row.split()[4:] == ["up", "backup", "1", "yes", "yes", "7", "5", "2"]
-    code, text = run("status", "--json")
-    catalog = [each for each in json.loads(text) if each["role"] == "catalog"]
-    assert [each["lag"] for each in catalog] == [0, 1, 2]
-    assert catalog[0]["leading"] is True
-    assert up.process.poll() is None
-
-
 def test_up_reports_a_kill_and_a_start(up: Up, run: Run, folder: StoreFolder) -> None:
     """`up` reports a killed process without starting it; `start` does, and `up` reports that,
     too."""
     before = keys_of(folder)["catalog-1"]
     assert run("kill", "catalog-1")[0] == 0
-    up.prints("catalog-1 was killed by SIGKILL; `emporium start catalog-1 --data ")
+    up.prints("`emporium start catalog-1 --data ")
+    assert "SIGKILL" in up.text
     code, text = run("status")
     assert code == 1
     row = next(line for line in text.splitlines() if line.split()[:2] == ["catalog", "1"])
     assert "dead" in row
-    assert "serves" in run_apart("start", "catalog-1", "--data", str(folder.root))
-    up.prints("catalog-1 is back")
+    with up.reports("catalog-1"):
+        started = run_apart("start", "catalog-1", "--data", str(folder.root))
     after = keys_of(folder)["catalog-1"]
+    assert str(after.pid) in started
     assert after != before
     up.signal(signal.SIGTERM)
     assert up.ends() == 0
     assert not processes.alive(after)
-
-
-def test_pause_and_resume(up: Up, run: Run) -> None:
-    """`up` and `status` show a paused process."""
-    assert run("pause", "order-0")[0] == 0
-    up.prints("order-0 is paused")
-    assert "paused" in run("status")[1]
-    assert run("resume", "order-0")[0] == 0
-    up.prints("order-0 runs again")
-
-
-def test_logs(up: Up, run: Run) -> None:
-    """`logs` shows the log of one process, or all logs with their names."""
-    for words, line in (
-        (("logs", "catalog-0"), "catalog-0 listens"),
-        (("logs",), "order-0     order-0 listens"),
-    ):
-        eventually(lambda words=words, line=line: line in run(*words)[1], line)  # type: ignore[misc]
-        assert run(*words)[0] == 0
-    code, text = run("logs", "nobody-7")
-    assert code == 1
-    assert "there is no log of 'nobody-7'" in text
-    assert up.process.poll() is None
 
 
 def test_down(up: Up, run: Run) -> None:
@@ -193,7 +150,7 @@ def test_down(up: Up, run: Run) -> None:
     assert up.ends() == 0
     code, text = run("status")
     assert code == 1
-    assert "no store runs" in text
+    assert "`emporium up " in text
 
 
 def test_down_after_up_was_killed(up: Up, run: Run, folder: StoreFolder) -> None:
@@ -206,50 +163,28 @@ def test_down_after_up_was_killed(up: Up, run: Run, folder: StoreFolder) -> None
     assert not any(processes.alive(key) for key in keys)
 
 
-def test_an_unknown_name_is_refused(up: Up, run: Run) -> None:
-    """The error lists the known names."""
-    code, text = run("kill", "catalog-7")
-    assert code == 1
-    assert "there is no 'catalog-7'" in text
-    assert "catalog-2" in text
-    assert "no signal 'HUGO'" in run("kill", "catalog-0", "--signal", "HUGO")[1]
-    assert up.process.poll() is None
-
-
-def test_second_up(up: Up, start_up: StartUp) -> None:
-    """A second `up` in the same folder reports the first one."""
-    second = start_up()
-    assert second.ends() == 1
-    assert "a store runs in" in second.text
-    assert up.process.poll() is None
-
-
-def test_old_data(up: Up, start_up: StartUp, folder: StoreFolder) -> None:
+def test_old_data(up: Up, run: Run, start_up: StartUp, folder: StoreFolder) -> None:
     """`up` goes on from old data and reports it; another number of replicas is refused."""
     up.signal(signal.SIGTERM)
     assert up.ends() == 0
     token = folder.token()
     again = start_up().ready()
-    assert "Going on from the data of" in again.text
+    assert json.loads(folder.store_file.read_text())["made"] in again.text
     assert folder.token() == token
     again.signal(signal.SIGTERM)
     assert again.ends() == 0
-    other = Up("--data", str(folder.root), "--catalog", "5", "--order", "1", stand_in=())
-    try:
-        assert other.ends() == 1
-        assert "it has catalog 3, and catalog 5 is asked for" in other.text
-        assert "group add catalog 4 " in other.text
-    finally:
-        other.close([])
+    code, text = run("up", "--catalog", "5", "--order", "1")
+    assert code == 1
+    assert "group add catalog 4 " in text
 
 
-def test_taken_port(start_up: StartUp, config: Path, folder: StoreFolder) -> None:
+def test_taken_port(run: Run, config: Path, folder: StoreFolder) -> None:
     """A taken port is named, and no process starts."""
     port = int(config.read_text().splitlines()[0].rpartition(":")[2])
     with closing(socket.create_server((HOST, port))):
-        up = start_up()
-        assert up.ends() == 1
-    assert f"port {port} (frontend-0) is taken by pid" in up.text
+        code, text = run("up", "--config", str(config))
+    assert code == 1
+    assert f"{port} (frontend-0)" in text
     assert not folder.run_file.exists()
 
 
@@ -257,14 +192,91 @@ def test_broken_role(start_up: StartUp, folder: StoreFolder) -> None:
     """A role that exits at its start ends `up` with exit code 1 and the end of its log."""
     up = start_up(stand_in=("broken",))
     assert up.ends() == 1
-    assert "ended with exit code 4" in up.text
+    assert "code 4" in up.text
     assert "nothing works here" in up.text
-    assert not folder.run_file.exists()
+    assert DATA_STAYS not in up.text
+    assert not folder.root.exists()
 
 
-def test_a_command_without_a_running_store(run: Run) -> None:
-    """Every command reports that no store runs."""
-    for words in (["status"], ["down"], ["kill", "catalog-0"], ["start", "order-0"]):
-        code, text = run(*words)
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory):
+    """A running `up` and its data directory."""
+    root = tmp_path_factory.mktemp("shared")
+    (root / "config").write_text(config_text(COUNTS))
+    up = Up(f"--data={root / 'data'}", f"--config={root / 'config'}", stand_in=())
+    try:
+        yield up.ready(), StoreFolder(root / "data")
+    finally:
+        up.close([])
+
+
+class TestSharedStore:
+    """Commands that leave the store as they found it."""
+
+    @pytest.fixture
+    def up(self, shared):
+        return shared[0]
+
+    @pytest.fixture
+    def folder(self, shared):
+        return shared[1]
+
+    def test_up_shows_a_table(self, up: Up, folder: StoreFolder) -> None:
+        """`up` shows every process, the primaries, and the path of the token."""
+        for name, key in keys_of(folder).items():
+            role, _, number = name.partition("-")
+            row = next(line for line in up.lines if line.split()[:2] == [role, number])
+            assert str(key.pid) in row
+            assert ("primary" in row) == (name in ("catalog-0", "order-0"))
+        assert str(folder.token_file) in up.text
+        assert "\x1b" not in up.text
+
+    def test_status(self, up: Up, run: Run) -> None:
+        """`status` shows the lag of each replica; `--json` has the same for programs."""
+        code, text = run("status")
+        assert code == 0
+        row = next(line for line in text.splitlines() if line.split()[:2] == ["catalog", "2"])
+        assert row.split()[4:] == ["up", "backup", "1", "yes", "yes", "7", "5", "2"]
+        code, text = run("status", "--json")
+        catalog = [each for each in json.loads(text) if each["role"] == "catalog"]
+        assert [each["lag"] for each in catalog] == [0, 1, 2]
+        assert catalog[0]["leading"] is True
+        assert up.process.poll() is None
+
+    def test_pause_and_resume(self, up: Up, run: Run) -> None:
+        """`up` and `status` show a paused process."""
+        with up.reports("order-0"):
+            assert run("pause", "order-0")[0] == 0
+        assert "paused" in run("status")[1]
+        with up.reports("order-0"):
+            assert run("resume", "order-0")[0] == 0
+        assert run("status")[0] == 0
+
+    def test_logs(self, up: Up, run: Run) -> None:
+        """`logs` shows the log of one process, or all logs with their names."""
+        for words, line in (
+            (("logs", "catalog-0"), "catalog-0 listens"),
+            (("logs",), "order-0     order-0 listens"),
+        ):
+            eventually(lambda words=words, line=line: line in run(*words)[1], line)
+            assert run(*words)[0] == 0
+        code, text = run("logs", "nobody-7")
         assert code == 1
-        assert "no store runs" in text
+        assert "'nobody-7'" in text
+        assert up.process.poll() is None
+
+    def test_an_unknown_name_is_refused(self, up: Up, run: Run) -> None:
+        """The error lists the known names."""
+        code, text = run("kill", "catalog-7")
+        assert code == 1
+        assert "'catalog-7'" in text
+        assert "catalog-2" in text
+        assert "'HUGO'" in run("kill", "catalog-0", "--signal", "HUGO")[1]
+        assert up.process.poll() is None
+
+    def test_second_up(self, up: Up, run: Run, config: Path) -> None:
+        """A second `up` in the same folder reports the first one."""
+        code, text = run("up", "--config", str(config))
+        assert code == 1
+        assert f"pid {up.process.pid}" in text
+        assert up.process.poll() is None

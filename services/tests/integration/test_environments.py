@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import signal
 import socket
@@ -12,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import requests
 
+from emporium.cli.main import main
 from emporium.local import ports
 from emporium.local.layout import default_endpoints, port_offsets
 from emporium.local.readiness import get_json
@@ -125,16 +127,9 @@ def test_up_survives_a_hangup_under_nohup(start_up):
     assert up.ends() == 0
 
 
-def test_services_survive_a_hangup_under_nohup(by_hand):
-    """A shell signals the whole process group, including gunicorn's worker."""
-    url = by_hand.start(through=("nohup",))
-    by_hand.signal(signal.SIGHUP)
-    assert buy(url) == 201
-    assert not by_hand.ended()
-
-
-def test_empty_variables_count_as_unset(by_hand, monkeypatch, request):
-    """Compose files and CI systems pass unset variables as empty ones."""
+def test_services_tolerate_nohup_and_empty_variables(by_hand, monkeypatch, request):
+    """A shell hangs up the whole process group, including gunicorn's worker. Compose files and CI
+    systems pass unset variables as empty ones."""
     collector = Collector()
     request.addfinalizer(collector.close)
     monkeypatch.setenv("OTEL_EXPORTER_OTLP_ENDPOINT", collector.url)
@@ -142,21 +137,25 @@ def test_empty_variables_count_as_unset(by_hand, monkeypatch, request):
     for name in ("TRACES_ENDPOINT", "TIMEOUT", "COMPRESSION"):
         monkeypatch.setenv(f"OTEL_EXPORTER_OTLP_{name}", "")
     monkeypatch.setenv("WEB_CONCURRENCY", "")
-    assert buy(by_hand.start()) == 201
+    url = by_hand.start(through=("nohup",))
+    by_hand.signal(signal.SIGHUP)
+    assert buy(url) == 201
+    assert not by_hand.ended()
     eventually(lambda: collector.spans, "spans arrive")
 
 
 @needs_ipv6
-def test_up_and_its_commands_work_on_ipv6(start_up):
+def test_up_and_its_commands_work_on_ipv6(start_up, capsys):
     """The printed URL has brackets."""
     up, url, data = start_up(host="[::1]")
     assert url in up.text
     assert buy(url) == 201
-    status = run_apart("status", data)
+    assert main(["status", data]) == 0
+    status = capsys.readouterr().out
     assert "[::1]:" in status
     assert "primary" in status
-    run_apart("client", "--frontends", url.removeprefix("http://"), "--iterations=2")
-    run_apart("verify", data)
+    assert main(["client", "--frontends", url.removeprefix("http://"), "--iterations=2"]) == 0
+    assert main(["verify", data]) == 0
 
 
 @needs_ipv6
@@ -165,7 +164,10 @@ def test_services_listen_on_their_listed_ipv6_address(by_hand):
     assert buy(by_hand.start("::1", cache_mode="server", order=["--host=[::1]"])) == 201
 
 
-@pytest.mark.parametrize("cache_mode", ["server", "frontend", "off"])
+@pytest.mark.parametrize(
+    "cache_mode",
+    ["server", *(pytest.param(m, marks=pytest.mark.long) for m in ("frontend", "off"))],
+)
 def test_a_store_delay_may_exceed_every_timeout(by_hand, cache_mode):
     """Only the replicas are given the delay."""
     short = ["--request-timeout-ms=2000"]
@@ -180,13 +182,15 @@ def test_a_store_delay_may_exceed_every_timeout(by_hand, cache_mode):
 
 
 @pytest.mark.slow
-@pytest.mark.long
-def test_commands_wait_for_a_slow_store(start_up):
+@pytest.mark.acceptance
+def test_commands_wait_for_a_slow_store(start_up, tmp_path):
     """The delay exceeds a client's usual timeout for one attempt."""
     _, url, data = start_up("--store-delay-ms=6500", "--cache=off")
     with ThreadPoolExecutor() as pool:
         restock = pool.submit(run_apart, "restock", "1", "5", data)
-        assert "noticed: no" in run_apart("client", "--frontends", url, "--iterations=1", "--p=0")
+        report = tmp_path / "report.json"
+        run_apart("client", "--frontends", url, "--iterations=1", "--p=0", f"--json={report}")
+        assert json.loads(report.read_text())["noticed"] == {}
         restock.result()
 
 

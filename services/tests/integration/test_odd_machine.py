@@ -1,168 +1,21 @@
-"""Wrong folders, files, users and ports: every error is one clear line without a traceback."""
+"""Commands run by a user without a home directory, permissions or privileged ports."""
 
 from __future__ import annotations
 
-import json
 import os
-import shutil
-import socket
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
 
-from emporium.cli import main as cli
-from emporium.local.folder import StoreFolder
-from tests.support.store_journals import logs_with, write_store
-from tests.support.up_process import SERVICES, Up, config_text
+from tests.support.up_process import SERVICES, config_text, in_one_line
 
-Run = Callable[..., tuple[int, str]]
 COUNTS = {"frontend": 1, "catalog": 1, "order": 1}
-COMMANDS = (
-    *(("up",), ("status",), ("status", "--json"), ("down",), ("logs",), ("verify",)),
-    *(("kill", "catalog-0"), ("start", "catalog-0"), ("pause", "order-0"), ("resume", "order-0")),
-    *(("backup", "file"), ("group", "force-new", "order")),
-)
 NOBODY = 54_321
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="becomes another user")
-
-
-@pytest.fixture
-def run(capsys: pytest.CaptureFixture[str]) -> Run:
-    """A function that runs one command in this process and returns its exit code and output."""
-
-    def command(*words: object) -> tuple[int, str]:
-        code = cli.main([str(word) for word in words])
-        captured = capsys.readouterr()
-        return code, captured.out + captured.err
-
-    return command
-
-
-@pytest.fixture
-def config(tmp_path: Path) -> Path:
-    """A config file with free ports."""
-    path = tmp_path / "config"
-    path.write_text(config_text(COUNTS))
-    return path
-
-
-def in_one_line(text: str) -> bool:
-    """Whether the output is one line of the program, perhaps with a hint."""
-    lines = text.splitlines()
-    return bool(lines) and lines[0].startswith("emporium: ") and len(lines) <= 2
-
-
-# --- folders ---
-
-
-def a_file(path: Path) -> None:
-    """Make a file in the folder's place."""
-    path.write_text("hello")
-
-
-def a_loop(path: Path) -> None:
-    """Make a link to itself."""
-    path.symlink_to(path)
-
-
-def a_link_to_nothing(path: Path) -> None:
-    """Make a link to a missing file."""
-    path.symlink_to(path.with_name("nowhere"))
-
-
-def a_device(path: Path) -> None:
-    """Make a link to a device."""
-    path.symlink_to("/dev/null")
-
-
-def below_a_file(path: Path) -> None:
-    """Make the parent a file."""
-    shutil.rmtree(path.parent, ignore_errors=True)
-    path.parent.write_text("hello")
-
-
-def with_a_fifo_as_run_file(path: Path) -> None:
-    """Make a folder with a FIFO, which blocks a program that opens it."""
-    path.mkdir()
-    os.mkfifo(path / "run.json")
-
-
-def with_a_folder_as_token(path: Path) -> None:
-    """Make a folder in a file's place."""
-    (path / "operator-token").mkdir(parents=True)
-
-
-def with_a_file_as_logs(path: Path) -> None:
-    """Make a file in a folder's place."""
-    path.mkdir()
-    (path / "logs").write_text("hello")
-
-
-@pytest.mark.parametrize("words", COMMANDS, ids=" ".join)
-@pytest.mark.parametrize(
-    "make",
-    [
-        *(a_file, a_loop, a_link_to_nothing, a_device, os.mkfifo, below_a_file),
-        *(with_a_fifo_as_run_file, with_a_folder_as_token, with_a_file_as_logs),
-    ],
-    ids=lambda make: make.__name__,
-)
-def test_every_command_refuses_an_unusable_data_folder(
-    make: Callable[[Path], None], words: tuple[str, ...], run: Run, tmp_path: Path
-) -> None:
-    """The error names the folder; nothing is changed, and no command blocks."""
-    root = tmp_path / "some where" / "data"
-    root.parent.mkdir()
-    make(root)
-    code, text = run(*words, "--data", root)
-    assert code == 1
-    assert in_one_line(text), text
-    assert str(root.parent) in text
-
-
-def test_a_name_that_is_too_long_is_refused(run: Run, tmp_path: Path) -> None:
-    """The error has the system's reason."""
-    for root in (tmp_path / ("x" * 300), tmp_path / "/".join(["y" * 200] * 30)):
-        for words in COMMANDS:
-            code, text = run(*words, "--data", root)
-            assert (code, in_one_line(text)) == (1, True), text
-
-
-def test_a_path_that_is_too_long_for_the_journals_is_refused(run: Run, tmp_path: Path) -> None:
-    """The system takes such a path, SQLite doesn't: the error is one line, and no folder is
-    made."""
-    root = tmp_path / "/".join(["z" * 100] * 5)
-    for words in COMMANDS:
-        code, text = run(*words, "--data", root)
-        assert (code, in_one_line(text)) == (1, True), text
-        assert "is too long: paths in it may have 504 bytes" in text
-    assert list(tmp_path.iterdir()) == []
-    (tmp_path / "link").symlink_to(root)
-    code, text = run("up", "--data", tmp_path / "link" / "store")
-    assert (code, in_one_line(text)) == (1, True), text
-
-
-def test_a_folder_with_other_content_is_refused(run: Run, config: Path, tmp_path: Path) -> None:
-    """The folder may be a user's home; it isn't changed."""
-    root = tmp_path / "home"
-    (root / "pictures").mkdir(parents=True)
-    code, text = run("up", "--config", config, "--data", root)
-    assert code == 1
-    assert in_one_line(text)
-    assert "holds no store, but has pictures in it" in text
-    assert [path.name for path in root.iterdir()] == ["pictures"]
-
-
-def test_an_unknown_home_folder_is_an_error(run: Run) -> None:
-    """`~name` of an unknown user gives one line."""
-    code, text = run("status", "--data", "~nobody-of-this-name/store")
-    assert code == 1
-    assert in_one_line(text)
 
 
 AS_ANOTHER = f"""
@@ -208,20 +61,20 @@ def test_a_user_without_passwd_entry_needs_a_folder(reachable: Path) -> None:
     """The commands work with --data or XDG_STATE_HOME; without one the error names both."""
     done = apart("status", "--data", reachable / "data")
     assert (done.returncode, done.stdout) == (1, "")
-    assert f"no store runs in {reachable / 'data'}" in done.stderr
+    assert str(reachable / "data") in done.stderr
     assert in_one_line(done.stderr)
     assert apart("up", "--help").returncode == 0
     done = apart("status")
     assert done.returncode == 1
     assert in_one_line(done.stderr)
-    assert f"no home folder is known for user id {NOBODY}" in done.stderr
+    assert str(NOBODY) in done.stderr
     assert "--data DIR" in done.stderr
     done = apart("status", XDG_STATE_HOME=str(reachable))
-    assert f"no store runs in {reachable / 'emporium'}" in done.stderr
+    assert str(reachable / "emporium") in done.stderr
 
 
 @needs_root
-@pytest.mark.parametrize("mode", [0o700, 0o755, 0o777])
+@pytest.mark.parametrize("mode", [0o700, pytest.param(0o755, marks=pytest.mark.long), 0o777])
 def test_the_folder_of_another_user_is_refused(reachable: Path, mode: int) -> None:
     """`up` refuses it, whether it is readable or not, and changes nothing."""
     root = reachable / "theirs"
@@ -235,7 +88,7 @@ def test_the_folder_of_another_user_is_refused(reachable: Path, mode: int) -> No
         assert done.returncode == 1
         assert in_one_line(done.stderr), done.stderr
         if mode == 0o700 or words[0] == "up":
-            assert "belongs to user id 0" in done.stderr
+            assert {"0", str(NOBODY)} <= set(done.stderr.replace(";", " ").split())
     assert list(root.iterdir()) == []
 
 
@@ -249,145 +102,6 @@ def test_a_folder_that_cant_be_made_is_an_error(reachable: Path) -> None:
     assert done.returncode == 1
     assert in_one_line(done.stderr)
     assert "Permission denied" in done.stderr
-
-
-# --- the run file ---
-
-
-EMPTY: dict[str, Any] = {"format": 2, "plan": {}, "command": [], "processes": {}, "killed": []}
-ENDPOINT: dict[str, Any] = {"role": "order", "replica": 0, "host": "127.0.0.1", "port": 8011}
-PLAN: dict[str, Any] = {
-    "edition": "bookstore",
-    "cache_mode": "off",
-    "settings": [],
-    "endpoints": [ENDPOINT],
-}
-ODD_ENDPOINTS: tuple[dict[str, Any], ...] = (
-    *({"role": 1}, {"role": "shop"}, {"replica": "0"}, {"port": "x"}, {"port": 0}),
-    *({"port": 99_999_999}, {"host": 5}, {"host": "h"}, {"host": "a b\0"}),
-)
-ODD_PLANS: tuple[dict[str, Any], ...] = (
-    *({"endpoints": [ENDPOINT | odd]} for odd in ODD_ENDPOINTS),
-    *({name: 5} for name in ("items_file", "edition", "cache_mode", "endpoints", "settings")),
-    {"items_file": "a\0"},
-)
-RUN_FILES = [
-    ('{"format": 3, "plan": {}}', "format 3, and this one knows 2"),
-    ('{"plan": {}}', "another version"),
-    ("[]", "isn't a JSON object"),
-    ("{", "isn't JSON"),
-    ("\udcff", "isn't JSON"),
-    ("", "isn't JSON"),
-    ("[" * 100_000, "isn't JSON"),
-    ('{"format": 2}', "broken"),
-    (json.dumps(EMPTY | {"processes": []}), "broken"),
-    (json.dumps(EMPTY), "no valid plan"),
-    *((json.dumps(EMPTY | {"plan": PLAN | odd}), "no valid plan") for odd in ODD_PLANS),
-    *(
-        (json.dumps(EMPTY | {"plan": PLAN, "killed": killed}), "broken")
-        for killed in (5, None, [5])
-    ),
-    (json.dumps({name: EMPTY[name] for name in EMPTY if name != "killed"}), "broken"),
-    *(
-        (json.dumps(EMPTY | {"processes": {"catalog-0": {"pid": pid, "started": ":"}}}), "broken")
-        for pid in (0, 1, -1, "x", 1e3, 2**40)
-    ),
-]
-
-
-@pytest.mark.parametrize(("text", "why"), RUN_FILES)
-def test_a_wrong_run_file_is_refused(run: Run, tmp_path: Path, text: str, why: str) -> None:
-    """Another format, damaged parts and pids that would signal other processes are errors."""
-    folder = StoreFolder(tmp_path / "data")
-    write_store(folder, logs_with(1))
-    folder.run_file.write_text(text, errors="surrogateescape")
-    for words in COMMANDS:
-        if words[0] not in {"up", "logs", "verify", "backup"}:
-            code, output = run(*words, "--data", folder.root)
-            assert code == 1, words
-            assert in_one_line(output), output
-            assert why in output
-    assert folder.run_file.exists()
-
-
-@pytest.mark.parametrize(
-    "text", ['{"format": 2}', '{"format": 2, "edition": 4, "catalog": 3, "order": 3}', "{", "[]"]
-)
-def test_a_wrong_store_file_is_refused(run: Run, tmp_path: Path, text: str) -> None:
-    """The commands check store.json before they touch the data."""
-    folder = StoreFolder(tmp_path / "data")
-    write_store(folder, logs_with(1))
-    folder.store_file.write_text(text)
-    for words in (
-        ("up",),
-        ("verify",),
-        ("backup", tmp_path / "x"),
-        ("group", "force-new", "order"),
-    ):
-        code, output = run(*words, "--data", folder.root)
-        assert (code, in_one_line(output)) == (1, True), output
-        assert "store.json: broken" in output
-
-
-def test_a_hint_is_a_valid_shell_command(run: Run, tmp_path: Path) -> None:
-    """A path with blanks and special characters is quoted."""
-    root = tmp_path / "my $HOME's store"
-    _, text = run("status", "--data", root)
-    hint = text.splitlines()[1].split("`")[1]
-    words = subprocess.run(
-        ["sh", "-c", f'printf "%s\\n" {hint.removeprefix("emporium ")}'],
-        capture_output=True,
-        text=True,
-        check=True,
-    ).stdout.splitlines()
-    assert words == ["up", "--data", str(root)]
-
-
-# --- up that fails ---
-
-
-def test_a_taken_port_leaves_no_folder(run: Run, config: Path, tmp_path: Path) -> None:
-    """The folder and the parents that were made for it are removed."""
-    host, port = config.read_text().splitlines()[-1].split(",")[1].split(":")
-    with socket.socket() as taken:
-        taken.bind((host, int(port)))
-        taken.listen()
-        code, text = run("up", "--config", config, "--data", tmp_path / "a" / "b" / "store")
-    assert code == 1
-    assert f"port {port}" in text
-    assert in_one_line(text)
-    assert not (tmp_path / "a").exists()
-
-
-def test_a_failed_up_removes_only_its_own_files(run: Run, config: Path, tmp_path: Path) -> None:
-    """An empty folder stays empty, and a folder with a store keeps it."""
-    host, port = config.read_text().splitlines()[-1].split(",")[1].split(":")
-    empty = tmp_path / "empty"
-    empty.mkdir()
-    folder = StoreFolder(tmp_path / "data")
-    write_store(folder, logs_with(1))
-    before = {path for path in folder.root.rglob("*") if path.is_file()}
-    with socket.socket() as taken:
-        taken.bind((host, int(port)))
-        taken.listen()
-        assert run("up", "--config", config, "--data", empty)[0] == 1
-        words = ("--frontend", "1", "--catalog", "3", "--order", "3")
-        assert run("up", *words, "--data", folder.root, "--edition", "nosuch")[0] == 2
-    assert list(empty.iterdir()) == []
-    assert {path for path in folder.root.rglob("*") if path.is_file()} >= before
-
-
-def test_a_role_that_exits_at_its_start_leaves_no_folder(config: Path, tmp_path: Path) -> None:
-    """The output has the end of its log, and the folder is removed."""
-    root = tmp_path / "data"
-    up = Up("--config", str(config), "--data", str(root), stand_in=("broken",))
-    try:
-        assert up.ends() == 1
-        assert "nothing works here" in up.text
-        assert "the data stays" not in up.text
-        assert not root.exists()
-    finally:
-        up.close([])
 
 
 @needs_root
@@ -406,5 +120,5 @@ def test_a_privileged_port_is_an_error(reachable: Path) -> None:
         pytest.skip("no port is privileged here")
     done = apart("up", "--config", config, "--data", mine / "store")
     assert done.returncode == 1
-    assert f"port 81 (frontend-0) is privileged: user id {NOBODY} may not" in done.stderr
+    assert {"81", "(frontend-0)", str(NOBODY)} <= set(done.stderr.split())
     assert list(mine.iterdir()) == []

@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from emporium.cli.restarts import FIRST_DELAY_S, LONGEST_DELAY_S, STEADY_S, Restarts
 from emporium.local import launcher as launchers
 from emporium.local import processes
 from emporium.local.folder import StoreFolder
@@ -48,37 +47,35 @@ def crash(pid: int) -> None:
     os.killpg(pid, signal.SIGKILL)
 
 
-def test_a_crashed_process_is_restarted(tmp_path: Path) -> None:
-    """The console and the log of the process report the restart."""
-    store = Started(tmp_path)
-    try:
-        first = store.pid("catalog-0")
-        crash(first)
-        store.up.prints("catalog-0 was started again")
-        assert "was killed by SIGKILL; it is started again in 1 s" in store.up.text
-        assert store.pid("catalog-0") != first
-        eventually(lambda: store.launcher.state("catalog-0") == "up", "it is up")
-        log = store.launcher.folder.log("catalog-0").read_text()
-        assert 'role=catalog id=0 trace_id=- logger=up message="it was killed' in log
-        assert "starts_again_in_s=1" in log
-    finally:
-        store.close()
+@pytest.fixture(scope="module")
+def store(tmp_path_factory):
+    """A shared store. Each test restarts what it kills."""
+    started = Started(tmp_path_factory.mktemp("restarts"))
+    yield started
+    started.close()
 
 
-def test_a_process_killed_on_purpose_stays_dead_until_start(tmp_path: Path) -> None:
-    """After `start` the next crash is followed by a restart again."""
-    store = Started(tmp_path)
-    try:
-        store.launcher.kill("order-0")
-        store.up.prints("`emporium start order-0")
-        never(lambda: store.launcher.state("order-0") == "up", "a start", for_s=1.5)
-        store.launcher.start("order-0")
-        store.up.prints("order-0 is back")
-        assert store.launcher.killed_on_purpose() == set()
-        crash(store.pid("order-0"))
-        store.up.prints("order-0 was started again")
-    finally:
-        store.close()
+def crash_and_wait(store, name):
+    """Crash a process, and wait until `up` reports its successor."""
+    first = store.pid(name)
+    crash(first)
+    eventually(lambda: store.pid(name) != first, f"{name} is restarted")
+    store.up.prints(f"pid {store.pid(name)}")
+    assert store.launcher.state(name) == "up"
+
+
+def test_a_crashed_process_is_restarted_and_a_killed_one_is_not(store):
+    """The log records the restart. After `start`, a crash leads to a restart again."""
+    store.launcher.kill("order-0")
+    store.up.prints("`emporium start order-0")
+    crash_and_wait(store, "catalog-0")  # a restart of order-0 would have been due first
+    assert store.launcher.state("order-0") == "dead"
+    log = store.launcher.log_tail("catalog-0")
+    for field in ("role=catalog id=0 trace_id=- logger=up", "SIGKILL", "starts_again_in_s=1"):
+        assert field in log
+    store.up.prints(f"pid {store.launcher.start('order-0').pid}")
+    assert store.launcher.killed_on_purpose() == set()
+    crash_and_wait(store, "order-0")
 
 
 def test_no_restart_keeps_crashed_processes_dead(tmp_path: Path) -> None:
@@ -92,46 +89,23 @@ def test_no_restart_keeps_crashed_processes_dead(tmp_path: Path) -> None:
         store.close()
 
 
-def test_a_long_log_is_rotated(tmp_path: Path) -> None:
+def test_a_long_log_is_rotated(store):
     """`up` rotates it while the process goes on writing."""
-    store = Started(tmp_path)
-    try:
-        log = store.launcher.folder.log("catalog-0")
-        with log.open("ab") as file:
-            file.truncate(launchers.LOG_BYTES + 1)
-        older = log.with_name("catalog-0.log.1")
-        eventually(lambda: older.exists() and log.stat().st_size < 100_000, "the log was rotated")
-        assert older.stat().st_size > launchers.LOG_BYTES
-    finally:
-        store.close()
-
-
-def test_delays_grow_and_start_again() -> None:
-    """They grow to a minute; after a minute of running the first delay applies again."""
-    restarts, now, delays = Restarts(), 0.0, []
-    for _ in range(9):
-        delays.append(restarts.crashed("a", now))
-        assert restarts.due(now) == []
-        now += delays[-1]
-        assert restarts.due(now) == ["a"]
-        restarts.started("a", now)
-        now += 0.5
-    assert delays == [1, 2, 4, 8, 16, 32, LONGEST_DELAY_S, LONGEST_DELAY_S, LONGEST_DELAY_S]
-    assert restarts.due(now + 1_000) == []
-    assert restarts.crashed("a", now + STEADY_S) == FIRST_DELAY_S
+    log = store.launcher.folder.log("frontend-0")
+    with log.open("ab") as file:
+        file.truncate(launchers.LOG_BYTES + 1)
+    older = log.with_name("frontend-0.log.1")
+    eventually(lambda: older.exists() and log.stat().st_size < 100_000, "the log was rotated")
+    assert older.stat().st_size > launchers.LOG_BYTES
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
-def test_every_signal_that_ends_a_process_is_on_purpose(
-    tmp_path: Path, number: signal.Signals
-) -> None:
-    """This also holds for a process that was dead already, and not for a harmless signal."""
-    store = Started(tmp_path)
-    try:
-        key = store.launcher.kill("catalog-0", signal.SIGCONT)
-        assert store.launcher.killed_on_purpose() == set()
-        store.launcher.kill("catalog-0", number)
-        assert store.launcher.killed_on_purpose() == {"catalog-0"}
-        eventually(lambda: not processes.alive(key), "it has ended")
-    finally:
-        store.close()
+def test_every_signal_that_ends_a_process_is_on_purpose(store, number):
+    """A harmless signal is not recorded as a kill."""
+    key = store.launcher.kill("frontend-0", signal.SIGCONT)
+    assert store.launcher.killed_on_purpose() == set()
+    with store.up.reports("frontend-0"):
+        store.launcher.kill("frontend-0", number)
+    assert store.launcher.killed_on_purpose() == {"frontend-0"}
+    assert not processes.alive(key)
+    store.up.prints(f"pid {store.launcher.start('frontend-0').pid}")

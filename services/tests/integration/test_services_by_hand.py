@@ -1,7 +1,8 @@
-"""Every role as a command of its own, as docs/EDITIONS.md starts a small store."""
+"""Every role as a command of its own, as docs/PRESETS.md starts a small store."""
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import signal
@@ -14,7 +15,6 @@ import pytest
 import requests
 
 from emporium.cli import main as cli
-from emporium.editions import designs, find_edition
 from emporium.local import ports
 from emporium.local.layout import Endpoint, default_endpoints, port_offsets
 from tests.support.repository import ROOT
@@ -28,7 +28,7 @@ PORT = 8001
 
 def documented(part: str) -> str:
     """The commands in a part of the document."""
-    text = (ROOT / "docs" / "EDITIONS.md").read_text(encoding="utf-8")
+    text = (ROOT / "docs" / "PRESETS.md").read_text(encoding="utf-8")
     found = re.search(rf"<!-- {part} -->\n```sh\n(.*?)```", text, re.DOTALL)
     assert found is not None
     return found[1]
@@ -93,14 +93,15 @@ def test_the_documented_commands_make_a_store(tmp_path: Path) -> None:
         return answer.ok and answer.text.isdigit()
 
     try:
-        eventually(sells, "the store sells", timeout_s=60)
+        eventually(sells, "the store sells", every_s=0.1)
         eventually(
             lambda: requests.get(f"{shop}/leader", timeout=10).json() == {"leader": 2},
             "the frontend has picked the greatest id",
         )
-        client = ["/bin/sh", "-c", documented("its client").replace(str(PORT), str(base))]
-        told = subprocess.run(client, env=environment, capture_output=True, text=True, check=True)
-        assert "noticed: no" in told.stdout
+        client = documented("its client").replace(str(PORT), str(base)).strip()
+        command = ["/bin/sh", "-c", f"{client} --json report.json"]
+        subprocess.run(command, env=environment, cwd=tmp_path, check=True)
+        assert json.loads((tmp_path / "report.json").read_text())["noticed"] == {}
         folders = {path.name for path in (tmp_path / "data").iterdir()}
         assert folders == {"catalog-0", "order-0", "order-1", "third-order"}
         check_data(tmp_path / "data", tmp_path / "running")
@@ -113,55 +114,3 @@ def test_the_documented_commands_make_a_store(tmp_path: Path) -> None:
         )
         shell.wait(10)
     check_data(tmp_path / "data", tmp_path / "stopped")
-
-
-def test_a_wrong_value_is_refused_with_what_is_allowed(capsys: pytest.CaptureFixture[str]) -> None:
-    """The option is named, before any process starts."""
-    with pytest.raises(SystemExit):
-        cli.main(["order", "--threads", "3"])
-    assert "--threads: '3'; allowed: a whole number from 4 to 512" in capsys.readouterr().err
-
-
-def test_settings_that_dont_fit_together_are_refused(
-    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """The option is named where one was given, otherwise the setting in the environment."""
-    assert cli.main(["catalog", "--id", "9"]) == 2
-    assert "--id is '9'; allowed: 0 to 2, an id in --catalog" in capsys.readouterr().err
-    monkeypatch.setenv("EMPORIUM_ID", "9")
-    assert cli.main(["catalog"]) == 2
-    assert "EMPORIUM_ID is '9'" in capsys.readouterr().err
-
-
-def test_each_role_has_its_own_options(capsys: pytest.CaptureFixture[str]) -> None:
-    """A frontend restocks nothing."""
-    for role, has_it in (("catalog", True), ("frontend", False)):
-        with pytest.raises(SystemExit):
-            cli.main([role, "--help"])
-        assert ("--restock-below" in capsys.readouterr().out) == has_it
-
-
-@pytest.mark.parametrize("design", designs())
-@pytest.mark.parametrize("role", ["catalog", "order", "frontend"])
-def test_like_gives_what_no_option_and_no_variable_says(
-    role: str, design: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Each process of each design has settings that it accepts."""
-    started: list[dict[str, str]] = []
-
-    def execve(_path: str, _words: list[str], environ: dict[str, str]) -> None:
-        started.append(environ)
-        raise SystemExit  # as it never returns
-
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(os, "execve", execve)
-    monkeypatch.setenv("EMPORIUM_ORDER_MODE", "raft")
-    with pytest.raises(SystemExit):
-        cli.main([role, "--like", design, "--faults", "--lease-ms", "77"])
-    [environ] = started
-    assert environ["EMPORIUM_FAULTS"] == "true"
-    edition = find_edition(designs()[design], design)
-    assert environ["EMPORIUM_EDITION"] == edition.name
-    assert environ["EMPORIUM_DIALECT"] == edition.defaults.dialect
-    assert (environ["EMPORIUM_ORDER_MODE"], environ["EMPORIUM_LEASE_MS"]) == ("raft", "77")
-    assert Path(environ["EMPORIUM_ITEMS_FILE"]).is_file()

@@ -13,15 +13,13 @@ import signal
 import sys
 import threading
 import time
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
+from socketserver import StreamRequestHandler, ThreadingTCPServer
 from types import FrameType
-from typing import Any
 
 ROLE, ID = os.environ["EMPORIUM_ROLE"], int(os.environ["EMPORIUM_ID"])
 
 
-def _answer(path: str) -> Any:
+def _answer(path: str) -> object:
     if path == "/status":
         return {
             "role": ROLE,
@@ -41,28 +39,32 @@ def _answer(path: str) -> Any:
     return {"items": [{"item": "1"}]}
 
 
-class _Handler(BaseHTTPRequestHandler):
-    def do_GET(self) -> None:
-        body = json.dumps(_answer(self.path)).encode()
-        self.send_response(200)
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
+class _Handler(StreamRequestHandler):
+    """Minimal HTTP: importing http.server would take most of this program's time."""
 
-    def log_message(self, *_arguments: object) -> None:
-        pass
+    def handle(self) -> None:
+        request = self.rfile.readline().decode().split()
+        while self.rfile.readline().strip():
+            pass
+        if request:
+            body = json.dumps(_answer(request[1])).encode()
+            self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+
+
+class _Server(ThreadingTCPServer):
+    allow_reuse_address = daemon_threads = True
 
 
 def _work() -> None:
     host, port = os.environ["EMPORIUM_HOST"], int(os.environ["EMPORIUM_PORT"])
     data = os.environ.get("EMPORIUM_DATA_DIR")
     if data:
-        (Path(data) / "journal").touch()
-    for offset in (0, 1000, 2000):
-        server = ThreadingHTTPServer((host, port + offset), _Handler)
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+        os.close(os.open(f"{data}/journal", os.O_CREAT, 0o600))
+    servers = [_Server((host, port + offset), _Handler) for offset in (0, 1000, 2000)]
     sys.stdout.write(f"{ROLE}-{ID} listens\n")
     sys.stdout.flush()
+    for server in servers:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
     while True:
         time.sleep(0.5)
 

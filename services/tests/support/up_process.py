@@ -27,7 +27,7 @@ WITH_STAND_IN = f"""
 import sys
 from emporium.cli import main as cli
 from emporium.local import launcher
-launcher.SERVE = (sys.executable, {str(STAND_IN)!r}, *{{words!r}})
+launcher.SERVE = (sys.executable, "-S", {str(STAND_IN)!r}, *{{words!r}})
 sys.exit(cli.main())
 """
 
@@ -52,6 +52,12 @@ def run_apart(*words: str, timeout_s: float = READY_S, code: int = 0) -> str:
     )
     assert done.returncode == code, done.stdout + done.stderr
     return done.stderr if code else done.stdout
+
+
+def in_one_line(text: str) -> bool:
+    """Whether the output is one error line, perhaps with a hint."""
+    lines = text.splitlines()
+    return bool(lines) and lines[0].startswith("emporium: ") and len(lines) <= 2
 
 
 def processes_in(folder: Path) -> list[int]:
@@ -101,6 +107,13 @@ class Up:
             lambda: words in self.text or not self._reader.is_alive(), words, timeout_s=timeout_s
         )
         assert words in self.text, self.text
+
+    @contextlib.contextmanager
+    def reports(self, name: str):
+        """After the block, wait for a new line about the process `name`."""
+        known = len(self.lines)
+        yield
+        eventually(lambda: any(name in line for line in self.lines[known:]), f"a line on {name}")
 
     def ready(self) -> Up:
         """Wait until the store answers."""

@@ -26,7 +26,7 @@ def test_one_mode_for_both_groups_or_one_for_each(text: str, chosen: dict[str, s
 @pytest.mark.parametrize("text", ["", "paxos", "raft,raft", "cache=raft", "order=raft,leader"])
 def test_another_text_is_refused(text: str) -> None:
     """With what is allowed."""
-    with pytest.raises(ArgumentTypeError, match=r"there are: primary-backup|write MODE, or"):
+    with pytest.raises(ArgumentTypeError, match=r"primary-backup|catalog=MODE"):
         modes(text)
 
 

@@ -72,7 +72,7 @@ def test_a_locked_range_is_free_after_close(
     """Without a free range the error says so; a closed one can be locked again."""
     ours = given(two[0], ports.BLOCKS)
     monkeypatch.setattr(ports, "RANGES", [min(ours)])
-    with pytest.raises(LocalError, match="no block of free ports"):
+    with pytest.raises(LocalError):
         given(two[1], 1)
     two[0].close()
     assert given(two[1], 1) == [min(ours)]

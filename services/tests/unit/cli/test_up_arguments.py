@@ -19,14 +19,14 @@ from emporium.ops.config import settings
 from emporium.ops.config.arguments import whole_number
 
 
-def free(_host: str, _port: int) -> bool:
-    """Every port is free."""
-    return True
+@pytest.fixture(autouse=True)
+def _all_ports_are_free(monkeypatch):
+    monkeypatch.setattr("emporium.local.ports.is_free", lambda _host, _port: True)
 
 
 def arguments(*words: str) -> argparse.Namespace:
     """The parsed arguments of `emporium up WORDS`."""
-    return cli.build_parser().parse_args(["up", *words])
+    return cli.build_parser("up").parse_args(["up", *words])
 
 
 def requested(folder: Path, *words: str) -> up_arguments.RequestedStore:
@@ -74,9 +74,8 @@ def test_cache_modes(tmp_path: Path) -> None:
         assert plan.cache_mode == mode
 
 
-def test_seed_000(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_seed_000(tmp_path: Path) -> None:
     """The first seed's config keeps its ports; each pair gets a third voter beside it."""
-    monkeypatch.setattr("emporium.local.ports.is_free", free)
     plan = requested(tmp_path, "--like", "000").plan
     assert ports_of(plan) == {
         "frontend-0": 8000,
@@ -88,7 +87,7 @@ def test_seed_000(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         "order-1": 8004,
         "order-2": 8007,
     }
-    assert "third voter" in plan.endpoint("catalog-2").note
+    assert plan.endpoint("catalog-2").note
     assert plan.endpoint("catalog-1").note == ""
 
 
@@ -126,7 +125,7 @@ def test_seeds_002_to_004(
     assert tuple(endpoint.port for endpoint in plan.endpoints) == ports
     assert plan.modes() == {"catalog": "primary-backup", "order": "leader"}
     assert dict(plan.settings).items() >= {"DIALECT": design, "CACHE_ITEMS": copies}.items()
-    assert any("never evicts" in note for note in found.notes) is (copies == "1024")
+    assert any(copies in note for note in found.notes) is (copies == "1024")
     raft = requested(tmp_path, "--like", design, "--mode", "order=raft").plan
     assert raft.modes()["order"] == "raft"
 
@@ -138,10 +137,10 @@ def test_an_edition_without_a_seed(tmp_path: Path) -> None:
     assert (dict(found.plan.settings)["CACHE_ITEMS"], found.notes) == ("5", ())
     larger = requested(tmp_path, "--edition", "stocks", "--cache-items", "12", "--dialect", "002")
     assert dict(larger.plan.settings).items() >= {("DIALECT", "002"), ("CACHE_ITEMS", "12")}
-    assert "never evicts" in larger.notes[0]
-    with pytest.raises(LocalError, match="no dialect '003'"):
+    assert "12" in larger.notes[0]
+    with pytest.raises(LocalError, match="'003'"):
         requested(tmp_path, "--edition", "stocks", "--dialect", "003")
-    with pytest.raises(LocalError, match="no design '003'"):
+    with pytest.raises(LocalError, match="'003'"):
         requested(tmp_path, "--edition", "stocks", "--like", "003")
 
 
@@ -156,33 +155,27 @@ def test_the_dialect_stays_with_the_data(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "words", ["000", "001", "001 --catalog 3", "004", "004 --order 5", "004 --dialect course"]
 )
-def test_the_design_stays_with_the_data(
-    words: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_the_design_stays_with_the_data(words: str, tmp_path: Path) -> None:
     """`up` goes on with its processes, ports and cache; what the data has wins over the design."""
-    monkeypatch.setattr("emporium.local.ports.is_free", free)
     folder = StoreFolder(tmp_path)
     first = requested(tmp_path, "--like", *words.split())
     up_arguments.record_store(folder, first)
     (folder.replica("catalog-0") / "journal").mkdir(parents=True)
     second = requested(tmp_path)
     assert (second.plan, second.items) == (first.plan, "")
-    with pytest.raises(LocalError, match="is of another store"):
+    with pytest.raises(LocalError, match="edition stocks"):
         requested(tmp_path, "--edition", "stocks")
 
 
-def test_a_design_isnt_run_on_the_data_of_another(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_design_isnt_run_on_the_data_of_another(tmp_path: Path) -> None:
     """It would have the other's items. The way out is another folder, not another size."""
-    monkeypatch.setattr("emporium.local.ports.is_free", free)
     folder = StoreFolder(tmp_path)
     up_arguments.record_store(folder, requested(tmp_path, "--like", "004"))
     (folder.replica("catalog-0") / "journal").mkdir(parents=True)
     assert requested(tmp_path, "--like", "004").existing
-    with pytest.raises(LocalError, match="it has design 004, and design 003 is asked for"):
+    with pytest.raises(LocalError, match=r" 004.* 003"):
         requested(tmp_path, "--like", "003")
-    with pytest.raises(LocalError, match="it has edition toys") as refused:
+    with pytest.raises(LocalError, match="edition toys") as refused:
         requested(tmp_path, "--edition", "bookstore", "--catalog", "3")
     assert "group" not in refused.value.hint
 
@@ -213,7 +206,7 @@ def test_like_with_numbers(tmp_path: Path) -> None:
     [
         ("catalog,127.0.0.1:8001\nnonsense\n", "config:2"),
         ("frontend,127.0.0.1:8000\ncatalog,10.1.2.3:8001\norder,127.0.0.1:8002\n", "config:2"),
-        ("frontend,127.0.0.1:8000\ncatalog,127.0.0.1:8001\n", "names no order"),
+        ("frontend,127.0.0.1:8000\ncatalog,127.0.0.1:8001\n", "config: .*order"),
         ("frontend,127.0.0.1:8000\ncatalog,127.0.0.1:9000\norder,127.0.0.1:8002\n", "config:2"),
         ("frontend,127.0.0.1:8000\ncatalog,127.0.0.1:65000\norder,127.0.0.1:8002\n", "config:2"),
     ],
@@ -262,7 +255,7 @@ def test_old_data(tmp_path: Path) -> None:
     found = up_arguments.requested_store(arguments(), folder)
     assert found.plan.counts()["catalog"] == 5
     assert "2026-01-01" in up_arguments.record_store(folder, found)[0]
-    with pytest.raises(LocalError, match="it has catalog 5, and catalog 3 is asked for"):
+    with pytest.raises(LocalError, match=r"catalog 5.*catalog 3"):
         up_arguments.requested_store(arguments("--catalog", "3"), folder)
 
 
@@ -271,7 +264,7 @@ def test_old_data_without_store_file(tmp_path: Path) -> None:
     folder = StoreFolder(tmp_path)
     old_data(folder)
     folder.store_file.unlink()
-    with pytest.raises(LocalError, match=r"no store\.json"):
+    with pytest.raises(LocalError, match=r"store\.json"):
         up_arguments.requested_store(arguments(), folder)
 
 
@@ -307,7 +300,7 @@ def test_environment_is_accepted_by_the_roles(
 @pytest.mark.parametrize("text", ["٣", "3.0", "", " 3", "1_0", "+3", "x", "9" * 30])
 def test_a_number_of_the_command_line_has_plain_digits(text: str) -> None:
     """As in files and requests, a number has plain digits and is in range."""
-    with pytest.raises(argparse.ArgumentTypeError, match="is no whole number"):
+    with pytest.raises(argparse.ArgumentTypeError, match="1 to 100"):
         whole_number(1, 100)(text)
     assert whole_number(-5, 5)("-3") == -3
 

@@ -1,0 +1,52 @@
+"""What the supervisor reports, and when it restarts a process."""
+
+from __future__ import annotations
+
+import io
+from pathlib import Path
+
+import pytest
+
+from emporium.cli.console import Console
+from emporium.cli.restarts import FIRST_DELAY_S, LONGEST_DELAY_S, STEADY_S, Restarts
+from emporium.cli.supervisor import Supervisor
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.layout import Plan, default_endpoints
+
+COUNTS = {"frontend": 1, "catalog": 3, "order": 1}
+
+
+@pytest.mark.parametrize(
+    ("mode", "name"), [("primary-backup", "primary"), ("leader", "leader"), ("raft", "leader")]
+)
+def test_a_new_leader_is_called_as_its_mode_does(
+    mode: str, name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Only primary-backup has a primary."""
+    plan = Plan("bookstore", "off", default_endpoints(COUNTS), settings=(("CATALOG_MODE", mode),))
+    console = Console(io.StringIO(), colour=False)
+    supervisor = Supervisor(Launcher(StoreFolder(tmp_path), plan), console)
+    monkeypatch.setattr(supervisor.launcher, "read_plan", lambda: None)
+    monkeypatch.setattr(supervisor.launcher, "state", lambda _name: "up")
+    for epoch in (1, 2):
+        status = {"epoch": epoch, "leading": True}
+        monkeypatch.setattr("emporium.cli.supervisor.status_of", lambda _of, now=status: now)
+        supervisor.check(primaries=True)
+    assert isinstance(console.stream, io.StringIO)
+    assert {"catalog-2", name} <= set(console.stream.getvalue().splitlines()[0].split())
+
+
+def test_delays_grow_and_start_again() -> None:
+    """They grow to a minute; after a minute of running the first delay applies again."""
+    restarts, now, delays = Restarts(), 0.0, []
+    for _ in range(9):
+        delays.append(restarts.crashed("a", now))
+        assert restarts.due(now) == []
+        now += delays[-1]
+        assert restarts.due(now) == ["a"]
+        restarts.started("a", now)
+        now += 0.5
+    assert delays == [1, 2, 4, 8, 16, 32, LONGEST_DELAY_S, LONGEST_DELAY_S, LONGEST_DELAY_S]
+    assert restarts.due(now + 1_000) == []
+    assert restarts.crashed("a", now + STEADY_S) == FIRST_DELAY_S
