@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cache
+from unittest.mock import patch
 
 import pytest
 from flask.testing import FlaskClient
 
 from emporium.contracts.edition import COURSE
 from emporium.editions import find_edition
+from emporium.frontend.api import openapi
 from emporium.frontend.api.live import Live
 from emporium.frontend.api.response_cache import ResponseCache
 from emporium.frontend.app import create_app
@@ -58,6 +61,12 @@ class Frontend:
     writer: Writer
     checks: Checks
     clock: ManualClock  # of the history and the checks
+
+
+@cache
+def _document(edition, dialect):
+    """Building the OpenAPI document takes longer than most tests."""
+    return openapi.document(find_edition(edition, dialect=dialect))
 
 
 def make_frontend(
@@ -112,7 +121,9 @@ def make_frontend(
     clock.advance(HEARING_MS)
     live = Live(parts)
     live.gather()
-    app = create_app(parts)
+    document = _document(edition, dialect)
+    with patch.object(openapi, "document", lambda _: document):
+        app = create_app(parts)
     app.config["EDITION"] = edition
     if dialect == COURSE:  # the others have no document
         app.test_client_class = CheckedClient

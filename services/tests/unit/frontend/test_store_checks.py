@@ -80,7 +80,7 @@ def test_a_ledger_that_is_read_anew_has_lost_nothing_meanwhile(
     shop.clock.advance(LATE_MS + 1)
     before = shop.checks.verdict
     monkeypatch.setattr("emporium.frontend.monitor.checks.MOST_PAGES", 2)
-    monkeypatch.setattr("tests.support.fakes.PAGE_ORDERS", 20)
+    monkeypatch.setattr("tests.support.fake_store.PAGE_ORDERS", 20)
     shop.store.sales[:] = [replace(sale, chain="other") for sale in shop.store.sales]
     with pytest.raises(NotServing):
         shop.checks.check()

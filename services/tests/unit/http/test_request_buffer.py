@@ -7,8 +7,6 @@ import random
 from http import HTTPStatus
 
 import pytest
-from hypothesis import given, settings
-from hypothesis import strategies as st
 
 from emporium.http import malformed
 from emporium.http.request_buffer import HEAD_BYTES, BufferState, RequestBuffer, RequestRefused
@@ -137,25 +135,22 @@ def test_old_and_wordless_clients() -> None:
 # --- two parsers ---
 
 
-@settings(max_examples=1_500)
-@given(st.integers(0, 2**63))
-def test_the_end_of_a_request_is_never_disputed(seed: int) -> None:
+def test_the_end_of_a_request_is_never_disputed() -> None:
     """What we take, gunicorn's parser would have ended at the same byte, with the same body."""
-    data = framing(random.Random(seed))
-    ours = gathered(data)
-    if ours is not None:
-        assert ours == parsed(data), data
+    for seed in range(1_500):
+        data = framing(random.Random(seed))
+        ours = gathered(data)
+        if ours is not None:
+            assert ours == parsed(data), data
 
 
-@settings(max_examples=500)
-@given(st.integers(0, 2**63))
-def test_pieces_change_nothing(seed: int) -> None:
+def test_pieces_change_nothing() -> None:
     """However the network cuts it."""
-    chance = random.Random(seed)
-    data = framing(chance)
-    cuts = [chance.randrange(len(data)) for _ in range(chance.randrange(8))]
-    for pieces in (cuts, list(range(len(data)))):
-        assert gathered(data, pieces) == gathered(data), data
+    for chance in map(random.Random, range(500)):
+        data = framing(chance)
+        cuts = [chance.randrange(len(data)) for _ in range(chance.randrange(8))]
+        for pieces in (cuts, list(range(len(data)))):
+            assert gathered(data, pieces) == gathered(data), data
 
 
 # --- work ---
