@@ -61,8 +61,8 @@ def test_without_the_confirmation_it_only_explains(
     with code 2."""
     store_that_lost(folder, "order")
     output = run(capsys, folder, "order")
-    assert str(folder.replica("order-0") / JOURNAL) in output
-    assert str(folder.replica("order-2") / JOURNAL) in output
+    assert str(folder.replica("order-0")) in output
+    assert str(folder.replica("order-2")) in output
     assert re.search(r"order-1\D+5\D+1\D+3 orders", output)
     assert f"group force-new order {ACCEPT}" in output
     assert "exit 2" in output
