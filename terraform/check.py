@@ -141,7 +141,7 @@ def check_program() -> None:
 
 def check_short_chain() -> None:
     """Create and destroy environments on mock AWS, including interrupted runs."""
-    _pytest(*WITH_STAND_IN, "-n", str(WORKERS), "--dist", "worksteal", "-m", "not long")
+    _pytest(*WITH_STAND_IN, "-n", "3", "--dist", "worksteal", "-m", "not long")
 
 
 def check_chain() -> None:

@@ -119,18 +119,26 @@ def test_all_targets_in_their_order(checkout: Checkout, stand_in: StandIn) -> No
     checkout.run("down", "--yes")  # idempotent
 
 
+def test_the_whole_run_rejects_an_existing_environment(
+    checkout: Checkout, stand_in: StandIn
+) -> None:
+    """aws-all would destroy its data."""
+    checkout.name = "existing"
+    bucket = f"{checkout.name}-state-123456789012-us-east-1"
+    stand_in.ask("s3api", "create-bucket", "--bucket", bucket)
+    output = checkout.run("all", "--yes", code=1)
+    assert "make aws-down" in output
+    assert "terraform -chdir" not in output
+    stand_in.ask("s3api", "delete-bucket", "--bucket", bucket)
+
+
+@pytest.mark.long
 def test_the_whole_run_removes_its_environment_after_a_failure(
     checkout: Checkout, stand_in: StandIn
 ) -> None:
     """aws-all creates, pushes and deploys; a scenario fails; the logs are here, and nothing else is
-    left. A second environment of that name is refused, for its data would be lost."""
+    left."""
     checkout.name = "whole-run"
-    bucket = f"{checkout.name}-state-123456789012-us-east-1"
-    stand_in.ask("s3api", "create-bucket", "--bucket", bucket)
-    output = checkout.run("all", "--yes", code=1)
-    assert "terraform -chdir" not in output
-    stand_in.ask("s3api", "delete-bucket", "--bucket", bucket)
-
     checkout.extra["DOUBLE_FAILS"] = "1"
     output = checkout.run("all", "--yes", code=1)
     steps = ("terraform apply", "skopeo copy", "helm upgrade", "get events", "terraform destroy")
@@ -227,6 +235,7 @@ def plant_orphans(checkout: Checkout, stand_in: StandIn) -> None:
 
     ours = f"Name=tag:emporium:environment,Values={checkout.name}"
     vpc = stand_in.ask("ec2", "describe-vpcs", "--filters", ours)["Vpcs"][0]["VpcId"]
+    make("create-vpc", "vpc", "--cidr-block", "10.99.0.0/16")
     where = ("--vpc-id", vpc)
     made = make("create-subnet", "subnet", *where, "--cidr-block", "10.20.200.0/24")
     subnet = made["Subnet"]["SubnetId"]
@@ -263,6 +272,7 @@ def plant_orphans(checkout: Checkout, stand_in: StandIn) -> None:
     stand_in.ask("kms", "create-key", "--tags", of_the_state)
 
 
+@pytest.mark.long
 def test_a_killed_apply_can_be_removed(checkout: Checkout, stand_in: StandIn) -> None:
     """Resources created since Terraform last wrote its state are in none; their tag finds them."""
     checkout.name = "killed"

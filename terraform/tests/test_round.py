@@ -9,6 +9,8 @@ import os
 import subprocess
 from pathlib import Path
 
+import pytest
+
 from conftest import StandIn, copy
 
 EVERYTHING = """\
@@ -24,6 +26,7 @@ tags                     = { cost-centre = "lessons" }
 """
 
 
+@pytest.mark.long
 def test_every_option_can_be_applied_and_destroyed(
     tmp_path: Path, stand_in: StandIn, terraform_settings: dict[str, str]
 ) -> None:
