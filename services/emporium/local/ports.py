@@ -10,7 +10,6 @@ import socket
 import threading
 from collections import deque
 from collections.abc import Iterable
-from typing import Any
 
 import psutil
 
@@ -128,14 +127,11 @@ def owner(port: int) -> str:
 
 
 def _owner_pid(port: int) -> int | None:
-    def listens(connection: Any) -> bool:
-        return bool(connection.status == psutil.CONN_LISTEN and connection.laddr.port == port)
-
-    with contextlib.suppress(psutil.Error, OSError):
-        return next((c.pid for c in psutil.net_connections("tcp") if c.pid and listens(c)), None)
-    # On macOS only root may list all connections, but users may inspect their own processes.
+    """The lowest pid that listens. psutil's system-wide list needs root on macOS, and attributes a
+    shared socket to a worker instead of its master."""
     for process in psutil.process_iter():
         with contextlib.suppress(psutil.Error, OSError):
-            if any(map(listens, process.net_connections("tcp"))):
-                return process.pid
+            for each in process.net_connections("tcp"):
+                if each.status == psutil.CONN_LISTEN and each.laddr.port == port:
+                    return process.pid
     return None

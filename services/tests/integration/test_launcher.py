@@ -312,6 +312,15 @@ def test_a_taken_port(make: Make) -> None:
     assert launcher.children == {}
 
 
+def test_a_shared_port_is_attributed_to_the_lowest_pid():
+    """That is normally a server's master, which is the process that a user has to stop."""
+    with (
+        socket.create_server((HOST, 0)) as server,
+        subprocess.Popen(["cat"], stdin=subprocess.PIPE, pass_fds=[server.fileno()]) as worker,
+    ):
+        assert ports.owner(server.getsockname()[1]).split()[1] == str(min(os.getpid(), worker.pid))
+
+
 def test_one_store_per_folder(launcher: Launcher) -> None:
     """A second store in the same folder is refused."""
     with pytest.raises(LocalError, match=f"pid {os.getpid()}"):
