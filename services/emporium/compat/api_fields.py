@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Any
 
-from emporium.contracts.limits import ITEM_ID, LINEARIZABLE
+from emporium.contracts.limits import LINEARIZABLE
 from emporium.frontend.api import fields
-from emporium.http import web
-
-ITEM_PATTERN: Final = f"^{ITEM_ID.pattern}$"
-REQUEST_ID_PATTERN: Final = f"^{web.ID_FORM.pattern}$"
 
 
 def topic(value: object) -> str:

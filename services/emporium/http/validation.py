@@ -31,13 +31,13 @@ _fields: Final = cache(msgspec.structs.fields)
 
 
 def string(pattern: str, rule: str) -> Meta:
-    """The constraint that a whole string matches `pattern`, which has no top-level `|`.
+    """The constraint that a string matches `pattern`, a JSON Schema pattern of the form `^...$`.
     `rule` follows the field name in the error message."""
     # Python's `$` accepts a trailing newline and JSON Schema's does not. JSON Schema cannot exclude
     # lone surrogates without excluding pairs.
     return Meta(
         pattern=rf"\A(?![\s\S]*[\ud800-\udfff])(?:{pattern})\Z",
-        extra_json_schema={PORTABLE_PATTERN: f"^{pattern}$"},
+        extra_json_schema={PORTABLE_PATTERN: pattern},
         extra={"rule": rule},
     )
 

@@ -18,7 +18,7 @@ from emporium.contracts.limits import (
     PRICE_LIMIT,
     QUANTITY_LIMIT,
 )
-from emporium.contracts.text import NO_TEXT, RULE
+from emporium.contracts.text import PATTERN, RULE
 from emporium.frontend.monitor.controls import GROUPS, OF_PROCESSES, OF_STREAMS
 from emporium.http import web
 from emporium.http.validation import Parameter, string
@@ -36,20 +36,22 @@ default settings."""
 MOST_SCENARIOS: Final = 99
 READING_MS: Final = 4_000
 LONGEST_READING_MS: Final = 60_000
+ITEM_PATTERN: Final = f"^{ITEM_ID.pattern}$"
+REQUEST_ID_PATTERN: Final = f"^{web.ID_FORM.pattern}$"
 _ITEM_RULE: Final = (
     "must be 1 to 64 characters from A-Z a-z 0-9 . _ -, starting with a letter or digit"
 )
 
-ItemId = Annotated[str, string(ITEM_ID.pattern, _ITEM_RULE), Meta(title="ItemId")]
+ItemId = Annotated[str, string(ITEM_PATTERN, _ITEM_RULE), Meta(title="ItemId")]
 TopicName = Annotated[
     str,
-    string(f"[^{NO_TEXT}]*", f"must be 1 to {LONGEST_TOPIC} characters, {RULE}"),
+    string(PATTERN, f"must be 1 to {LONGEST_TOPIC} characters, {RULE}"),
     Meta(title="TopicName", min_length=1, max_length=LONGEST_TOPIC),
 ]
-Key = Annotated[str, string(web.ID_FORM.pattern, web.ID_RULE)]
+Key = Annotated[str, string(REQUEST_ID_PATTERN, web.ID_RULE)]
 ProcessName = Annotated[
     str,
-    string("(frontend|cache|catalog|order)-[0-9]{1,4}", "must be a process name such as order-2"),
+    string("^(frontend|cache|catalog|order)-[0-9]{1,4}$", "must be a process name such as order-2"),
 ]
 ReplicaId = Annotated[int, Meta(ge=0, le=max(GROUP_SIZES) - 1)]
 Action = Literal[OF_PROCESSES + OF_STREAMS]  # type: ignore[valid-type]
