@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import socket
 from collections.abc import Iterator
 from pathlib import Path
@@ -11,11 +12,12 @@ from werkzeug import Request, Response
 
 from emporium import Client, Recorded
 from emporium.admin import smoke
-from emporium.client.addresses import direct_request, is_local
-from emporium.ops.config import arguments
+from emporium.client.addresses import direct_request, frontends, is_local
 from tests.support.frontend import OPERATOR, TOKEN, Frontend
 from tests.support.gateway import Step, forward, gateway
 from tests.support.repository import package_modules
+
+IMPORT = re.compile(r"(import|from) (requests|urllib)")
 
 
 @pytest.fixture(params=["http_proxy", "all_proxy"])
@@ -83,7 +85,8 @@ def test_no_module_sends_requests_with_the_default_environment() -> None:
     """Use `addresses.direct_request` or `Client`."""
     verbs = ("get", "head", "post", "put", "patch", "delete", "request", "Session")
     names = {"urllib.request.urlopen", *(f"requests.{verb}" for verb in verbs)}
-    users = {each.name for each in package_modules() for call in each.calls() if call.name in names}
+    importers = [each for each in package_modules() if IMPORT.search(each.path.read_text("utf-8"))]
+    users = {each.name for each in importers for call in each.calls() if call.name in names}
     assert users == {"emporium.client.addresses", "emporium.client.http_session"}
 
 
@@ -97,7 +100,7 @@ def test_a_store_under_a_sub_path(shop: Frontend, host: str) -> None:
             pytest.skip("this machine has no IPv6 loopback")
     with (
         gateway(forward(shop, "/shop"), host=host) as address,
-        Client(arguments.frontends(f"{address}/shop/")) as client,
+        Client(frontends(f"{address}/shop/")) as client,
     ):
         assert isinstance(client.purchase(client.buy("1").request_id), Recorded)
 

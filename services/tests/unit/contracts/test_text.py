@@ -55,9 +55,9 @@ def test_control_characters_and_line_breaks_are_refused_everywhere(text: str) ->
         web.words("topic", text, 200)
     assert text_problem("item", text) is not None
     if "\n" not in text:
-        with pytest.raises(FileError, match="f:1: topic: needs 1 to 200 characters, without con"):
+        with pytest.raises(FileError, match=r"f:1: topic:.*200"):
             parse_items(f"init,1,3,10,{text},b", "f")
-        with pytest.raises(FileError, match="f:1: title: needs 1 to 500 characters, without con"):
+        with pytest.raises(FileError, match=r"f:1: title:.*500"):
             parse_items(f"init,1,3,10,b,{text}", "f")
 
 

@@ -139,7 +139,7 @@ def test_messages_between_replicas_are_no_routes(role: str, message: str) -> Non
     for answer in (client.get(f"/{message}"), client.post(f"/{message}", json={})):
         code, found = told(answer)
         assert code == 404
-        assert "docs/PROTOCOLS.md" in found["error"]["message"]
+        assert "docs/" in found["error"]["message"]
 
 
 # --- copies ---

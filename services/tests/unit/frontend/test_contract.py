@@ -66,7 +66,8 @@ def ask(
     """A request of this operation as it should be, but for what is given."""
     edition = client.application.config["EDITION"]
     (method, path) = next(rest for name, *rest in operations(edition) if name == wanted)
-    headers = {"Idempotency-Key": KEY} | (OPERATOR if operator else {}) | named.pop("headers", {})
+    key = {} if wanted == "changeItem" else {"Idempotency-Key": KEY}  # KEY belongs to order 1
+    headers = key | (OPERATOR if operator else {}) | named.pop("headers", {})
     if wanted in BODIES:
         named = {"json": BODIES[wanted]} | named
     query = "&".join(filter(None, (QUERIES.get(wanted, ""), query)))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import socket
 from collections.abc import Iterator
 
@@ -74,7 +75,7 @@ def test_all_that_waits_to_be_taken_is_bounded(
     ours, client = socket.socketpair()
     with client:
         other = ClientSocket(ours)
-        with pytest.raises(OSError, match="too much"):
+        with pytest.raises(OSError, match=f"Errno {errno.ENOBUFS}"):
             other.sendall(ANSWER)
         client_socket.close()
         other.sendall(ANSWER)

@@ -220,8 +220,9 @@ def test_gathering_costs_as_much_per_byte_whatever_the_length(
     """Four times the bytes are at most some four times the work."""
     assert callable(request_of)
     small, large = request_of(10_000), request_of(40_000)
-    assert work(large, piece) <= 1.2 * work(small, piece) * len(large) / len(small)
-    assert work(large, piece) <= 12 * len(large)
+    touched = work(large, piece)
+    assert touched <= 1.2 * work(small, piece) * len(large) / len(small)
+    assert touched <= 12 * len(large)
 
 
 class Taken:
