@@ -10,8 +10,6 @@ import statistics
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from emporium.lab.downtime import longest_gap as longest_gap  # noqa: PLC0414
-
 
 @dataclass(frozen=True, slots=True)
 class Spread:

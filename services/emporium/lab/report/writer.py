@@ -53,7 +53,7 @@ def _plain(text: Text) -> str:
 def _visible(blocks: Iterable[Block]) -> Iterable[Block]:
     for block in blocks:
         match block:
-            case Bullets([]) | Checklist([]) | DataTable(_, []) | Preformatted(""):
+            case Paragraph("") | Bullets([]) | Checklist([]) | DataTable(_, []) | Preformatted(""):
                 continue
         yield block
 
