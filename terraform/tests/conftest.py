@@ -98,6 +98,8 @@ def helper(module: str, *words: str) -> Iterator[str]:
     process = subprocess.Popen(
         [cached.programs(cached.STAND_IN) / "python", "-m", module, *words],
         cwd=Path(__file__).parent,
+        # The packages are installed uncompiled, so bytecode has to be cached on first import.
+        env={**os.environ, "PYTHONDONTWRITEBYTECODE": ""},
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,
@@ -234,6 +236,9 @@ def copy(folder: Path) -> Path:
         else:
             target.parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(source, target)
+    # A killed run never releases its lock, so waiting the usual minute for it shows nothing.
+    with (root / "terraform/emporium_aws/terraform.py").open("a", encoding="utf-8") as module:
+        module.write('LOCK_WAIT = "1s"\n')
     return root
 
 
