@@ -345,8 +345,7 @@ def settings_of(arguments: Sequence[str]) -> tuple[str, Settings]:
     add(
         "--args",
         default="",
-        help="Arguments for the scenario job, as one string"
-        f" (default: {' '.join(e2e.SCENARIOS)}).",
+        help=f"Arguments for the scenario job, as one string (default: {' '.join(e2e.SCENARIOS)}).",
     )
     add(
         "--unlock",
