@@ -178,13 +178,14 @@ def test_killed_in_the_middle_of_writes_nothing_acknowledged_is_lost(tmp_path: P
     assert len(writer.acknowledged) >= 160
 
 
-def test_check_beside_a_running_process_doesnt_disturb_it(tmp_path: Path) -> None:
-    """Thirty checks while a process writes: each whole, and the process goes on."""
+@pytest.mark.parametrize("checks", [8, pytest.param(30, marks=pytest.mark.long)])
+def test_check_beside_a_running_process_doesnt_disturb_it(tmp_path: Path, checks: int) -> None:
+    """Repeated checks while a process writes: each whole, and the process goes on."""
     writer = Writer(tmp_path / "data")
     with writer.running() as process:
         writer.read(process, until=10)
         counters = []
-        for _ in range(30):
+        for _ in range(checks):
             report = verify_journal(tmp_path / "data")
             assert report.whole, report.problems
             counters.append(report.counter)
