@@ -41,9 +41,7 @@ def register(commands: Commands) -> None:
     """Add the parsers."""
     verify = commands.add_parser("verify", help="check journals and compare replicas")
     add_data(verify)
-    verify.add_argument(
-        "--all", action="store_true", help="also check every stored sale and order (default: off)"
-    )
+    verify.add_argument("--all", action="store_true", help="also check every stored sale and order")
     verify.add_argument(
         "--html", metavar="FILE", help="also write an HTML report to FILE (default: none)"
     )

@@ -19,9 +19,18 @@ def register(commands: Commands) -> None:
     """Add the parsers."""
     group = commands.add_parser("pods", help="copy data to or from a store on Kubernetes")
     actions = group.add_subparsers(title="actions", metavar="ACTION", dest="action", required=True)
-    pull = actions.add_parser("pull", help="copy all replicas' journals to a new directory")
+    pull = actions.add_parser(
+        "pull",
+        help="copy all replicas' journals to a new directory",
+        description="Copy all replicas' journals to a new directory while the store runs.",
+    )
     pull.set_defaults(run=run_pull)
-    place = actions.add_parser("place", help="write restored or recovered data to the volumes")
+    place = actions.add_parser(
+        "place",
+        help="write restored or recovered data to the volumes",
+        description="Stop the affected groups, write the result of `restore` or"
+        " `group force-new` to their volumes, and restart them.",
+    )
     place.add_argument(
         ACCEPT,
         dest="accepted",
@@ -29,7 +38,11 @@ def register(commands: Commands) -> None:
         help="stop the affected groups and replace their data (default: only print the plan)",
     )
     place.set_defaults(run=run_place)
-    fetch = actions.add_parser("fetch", help="download the latest scheduled backup")
+    fetch = actions.add_parser(
+        "fetch",
+        help="download the latest scheduled backup",
+        description="Download the latest backup from the CronJob's volume and verify it.",
+    )
     fetch.add_argument("file", metavar="FILE", type=Path, help="output file; it must not exist")
     fetch.set_defaults(run=run_fetch)
     for parser in (pull, place):

@@ -13,11 +13,18 @@ from pathlib import Path
 
 import pytest
 
+from emporium.cli.main import main
 from emporium.local.folder import StoreFolder
-from tests.integration.test_odd_machine import Run, a_device, a_loop, in_one_line, reachable, run
 from tests.support.store_journals import logs_with, write_store
+from tests.support.up_process import in_one_line
 
-__all__ = ["reachable", "run"]
+Run = Callable[..., tuple[int, str]]
+
+
+@pytest.fixture
+def run(capsys):
+    """Run a command in this process and return its exit code and output."""
+    return lambda *words: (main([*map(str, words)]), "".join(capsys.readouterr()))
 
 
 # --- backup and restore ---
@@ -41,8 +48,8 @@ def a_socket(path: Path) -> None:
     ("make", "kind"),
     [
         (lambda path: path.symlink_to(path.with_name("target")), "link"),
-        (a_loop, "link"),
-        (a_device, "link"),
+        (lambda path: path.symlink_to(path), "link"),
+        (lambda path: path.symlink_to(os.devnull), "link"),
         (os.mkfifo, "FIFO"),
         (Path.mkdir, "directory"),
         (a_socket, "socket"),
