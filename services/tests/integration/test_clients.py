@@ -32,6 +32,14 @@ MALFORMED = {
 }
 
 
+@pytest.fixture(scope="module")
+def replica(tmp_path_factory):
+    """A stub role for the tests that do not change its state."""
+    with served(tmp_path_factory.mktemp("role"), "catalog", SCRIPT_NAME="/nope") as role:
+        role.worker()
+        yield role
+
+
 @contextmanager
 def clients(
     replica: Served, count: int, said: bytes, buffer: int = 0
@@ -99,15 +107,13 @@ def test_an_answer_that_is_not_taken_in_time_ends_its_connection(tmp_path: Path)
 
 
 @pytest.mark.parametrize("said", MALFORMED.values(), ids=MALFORMED)
-def test_what_is_malformed_is_refused_and_holds_nothing(tmp_path: Path, said: bytes) -> None:
+def test_what_is_malformed_is_refused_and_holds_nothing(replica: Served, said: bytes) -> None:
     """Neither a thread nor the poller, though the client stays; and it surely did nothing."""
-    with served(tmp_path, "catalog") as replica:
-        replica.worker()
-        with clients(replica, 20, said) as bad:
-            assert are_answered(replica, 3)
-            for connection in bad:
-                status, document, ended = answer_on(connection)
-                assert (status, document["definite"], ended) == (400, True, True)
+    with clients(replica, 20, said) as bad:
+        assert are_answered(replica, 3)
+        for connection in bad:
+            status, document, ended = answer_on(connection)
+            assert (status, document["definite"], ended) == (400, True, True)
 
 
 def test_an_excessive_body_is_refused_before_it_is_sent(tmp_path: Path) -> None:
@@ -125,36 +131,31 @@ def test_an_excessive_body_is_refused_before_it_is_sent(tmp_path: Path) -> None:
                 assert (status, document["definite"], ended) == (413, True, True)
 
 
-def test_tiny_chunks_are_a_body_like_any_other(tmp_path: Path) -> None:
+def test_tiny_chunks_are_a_body_like_any_other(replica: Served) -> None:
     """Up to the limit of a body."""
-    with served(tmp_path, "catalog") as replica:
-        replica.worker()
-        chunks = b"1\r\nx\r\n" * 65_536 + b"0\r\n\r\n"
-        with clients(replica, 1, POST + b"Transfer-Encoding: chunked\r\n\r\n" + chunks) as (tiny,):
-            response = http.client.HTTPResponse(tiny)
-            response.begin()
-            assert response.read() == b"x" * 65_536
+    chunks = b"1\r\nx\r\n" * 65_536 + b"0\r\n\r\n"
+    with clients(replica, 1, POST + b"Transfer-Encoding: chunked\r\n\r\n" + chunks) as (tiny,):
+        response = http.client.HTTPResponse(tiny)
+        response.begin()
+        assert response.read() == b"x" * 65_536
 
 
-def test_headers_of_forwarders_change_nothing(tmp_path: Path) -> None:
-    """Not even from loopback."""
+def test_headers_of_forwarders_change_nothing(replica: Served) -> None:
+    """Not even from loopback; nor does SCRIPT_NAME in the fixture's environment."""
     names = ("SCRIPT_NAME", "Script-Name", "PATH_INFO", "X-Forwarded-Proto", "X-Forwarded-Ssl")
-    with served(tmp_path, "catalog", SCRIPT_NAME="/nope") as replica:
-        pid = replica.worker()
-        for name in names:
-            with closing(replica.connect()) as good:
-                good.request("GET", "/pid", headers={name: "/nope"})
-                answer = good.getresponse()
-                assert (answer.status, answer.read()) == (200, str(pid).encode())
+    pid = replica.worker()
+    for name in names:
+        with closing(replica.connect()) as good:
+            good.request("GET", "/pid", headers={name: "/nope"})
+            answer = good.getresponse()
+            assert (answer.status, answer.read()) == (200, str(pid).encode())
 
 
-def test_what_fails_outside_of_the_application_is_not_definite(tmp_path: Path) -> None:
+def test_what_fails_outside_of_the_application_is_not_definite(replica: Served) -> None:
     """It may have done something; the connection ends."""
-    with served(tmp_path, "catalog") as replica:
-        replica.worker()
-        with clients(replica, 1, b"GET /fail HTTP/1.1\r\nHost: a\r\n\r\n") as (bad,):
-            status, document, ended = answer_on(bad)
-            assert (status, document["definite"], ended) == (500, False, True)
+    with clients(replica, 1, b"GET /fail HTTP/1.1\r\nHost: a\r\n\r\n") as (bad,):
+        status, document, ended = answer_on(bad)
+        assert (status, document["definite"], ended) == (500, False, True)
 
 
 def ask_for_place(replica: Served) -> int:

@@ -93,7 +93,7 @@ def test_a_store_sells_by_an_edition_of_two_files(garden: str) -> None:
         assert rose.json() == {"plant": "Rose", "left": 3}
         weed = requests.get(f"{url}/plants/weed", timeout=10)
         assert (weed.status_code, weed.json()) == (404, {"sorry": "no such plant"})
-        assert requests.get(f"{url}/v1/items/weed", timeout=10).json()["title"] == "Not found"
+        assert requests.get(f"{url}/v1/items/weed", timeout=10).json()["status"] == 404
         assert requests.get(f"{url}/v1/cluster", timeout=10).json()["edition"] == "garden"
         document = requests.get(f"{url}/v1/openapi.json", timeout=10).json()
         answers = document["paths"]["/plants/{name}"]["get"]["responses"]

@@ -12,8 +12,8 @@ from emporium.lab.cluster.local import LocalCluster
 from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
-from tests.integration.test_layout import requested
 from tests.support.up_process import Up, config_text, run_apart
+from tests.unit.cli.test_up_arguments import requested
 
 EXPORT = """\
 Handle,Title,Type,Option1 Value,Variant Inventory Qty,Variant Price,Image Src
@@ -46,11 +46,11 @@ def test_a_shop_export_sells_through_a_failover_and_exports_again(tmp_path):
     data = ("--data", str(tmp_path / "data"))
     with running(tmp_path, 3) as url, Client(url) as shop:
         shop.buy("kite-red")
-        run_apart("kill", "catalog-leader", *data)
+        assert main(["kill", "catalog-leader", *data]) == 0
         shop.buy("kite-red")
         assert (shop.lookup("kite-red").title, shop.lookup("kite-red").stock) == (TITLE, 1)
-    run_apart("verify", *data)
-    run_apart("export", str(tmp_path / "out"), *data)
+    assert main(["verify", *data]) == 0
+    assert main(["export", str(tmp_path / "out"), *data]) == 0
     items = read_items(tmp_path / "out" / "catalog1" / "catalog.csv")
     assert [(each.item, each.title, each.topic, each.price) for each in items] == [
         ("kite-red", TITLE, "sun, wind", 129_900),

@@ -23,11 +23,11 @@ pytestmark = pytest.mark.local
 
 @contextmanager
 def store_like(design: str, tmp_path: Path) -> Iterator[str]:
-    """The frontend's address of a store like the design, on free ports."""
+    """The frontend's address of a store like the design, with one process for each role."""
     processes = find_edition(designs()[design], design).processes
     roles = [process.role for process in processes]
     config = tmp_path / "config"
-    config.write_text(config_text({role: roles.count(role) for role in roles}))
+    config.write_text(config_text(dict.fromkeys(roles, 1)))
     folder = StoreFolder(tmp_path / "data")
     up = Up("--like", design, "--data", str(folder.root), "--config", str(config))
     try:

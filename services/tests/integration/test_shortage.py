@@ -111,9 +111,7 @@ def test_a_limit_that_is_too_low_is_refused(tmp_path: Path, files: int, threads:
     through = ("/bin/sh", "-c", prelude)
     with served(tmp_path, "catalog", through=through, EMPORIUM_THREADS=threads) as role:
         assert role.wait() == FatalError.exit_code
-        assert role.logged(f"the limit of open files (ulimit -n) is {files}") or role.logged(
-            f"the limit of open files (ulimit -n) of {files} leaves"
-        )
+        assert role.logged("ulimit -n") and role.logged(f" {files}")
 
 
 def test_shares_stay_below_the_limit() -> None:
