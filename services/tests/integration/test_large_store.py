@@ -19,6 +19,7 @@ from emporium.lab.cluster.port import MemberStatus
 from emporium.lab.workload.store import Store
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
+from emporium.net.frames import MAXIMUM_BODY_BYTES
 from tests.support.large_store import ITEM, STOCK, large_backup
 from tests.support.up_process import READY, Up, config_text, run_apart
 from tests.support.waiting import eventually
@@ -76,15 +77,11 @@ def print_duration(what: str, began: float) -> None:
     sys.stderr.write(f"{SALES} sales: {what} after {time.monotonic() - began:.1f} s\n")
 
 
-MANY_ITEMS = 100_000
-
-
-def test_a_shop_of_very_many_items_lists_them_in_pages() -> None:
+@pytest.mark.parametrize("count", [20_000, pytest.param(100_000, marks=pytest.mark.long)])
+def test_a_shop_of_very_many_items_lists_them_in_pages(count) -> None:
     """A topic with more items than fit into one message can be listed, searched and bought from."""
-    items = "".join(
-        f"init,{number},5,10,novels,{'The long title of book ' * 4}{number}\n"
-        for number in range(MANY_ITEMS)
-    )
+    title = "x" * (MAXIMUM_BODY_BYTES // count)
+    items = "".join(f"init,{number},5,10,novels,{title}{number}\n" for number in range(count))
     counts = {"frontend": 1, "catalog": 3, "order": 1}
     with LocalCluster.fresh(counts, items=items) as cluster:
         (address,) = cluster.frontends()
@@ -95,10 +92,10 @@ def test_a_shop_of_very_many_items_lists_them_in_pages() -> None:
             page = store.get(path)
             found += [item["item"] for item in page["items"]]
             path = f"/v1/items?after={page['next']}" if page["next"] else ""
-        assert found == [str(number) for number in range(MANY_ITEMS)]
+        assert found == [str(number) for number in range(count)]
         last = found[-1]
         assert isinstance(store.buy(last), Recorded)
-        assert store.get(f"/v1/items?after={MANY_ITEMS - 2}")["items"][0]["stock"] == 4
+        assert store.get(f"/v1/items?after={count - 2}")["items"][0]["stock"] == 4
         answer = requests.get(f"{address}/search/novels", timeout=10)
         books, link = answer.json()["result"], answer.headers["Link"]
         assert link == f'</v1/items?after={books[-1]["item_number"]}&topic=novels>; rel="next"'
