@@ -7,10 +7,11 @@ shared. Targets are imported on demand, because each image contains only some of
 from __future__ import annotations
 
 import importlib
-import importlib.util
 import sys
 from collections.abc import Sequence
+from functools import partial
 from importlib.machinery import ModuleSpec, PathFinder
+from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any
 
@@ -24,7 +25,7 @@ class AliasFinder:
 
     @staticmethod
     def find_spec(
-        name: str, path: Sequence[str] | None = None, _target: ModuleType | None = None
+        name: str, _path: Sequence[str] | None = None, _target: ModuleType | None = None
     ) -> ModuleSpec | None:
         """The spec of a released path, or None for any other module."""
         if not name.startswith(_PREFIX):
@@ -35,9 +36,9 @@ class AliasFinder:
         if released not in MODULES:
             return None
         first, *others = (_PREFIX + each for each in MODULES[released])
-        found = (
-            PathFinder.find_spec(name, path) if first == name else importlib.util.find_spec(first)
-        )
+        # The global import lock is held here, so importing the target's parents could deadlock.
+        directory = Path(__file__).parents[1].joinpath(*first.split(".")[1:-1])
+        found = PathFinder.find_spec(first, [str(directory)])
         if found is None:
             return None
         loader: Any = _AliasLoader(found, others)
@@ -60,7 +61,10 @@ class _AliasLoader:
         if name == self._name:
             self._loader.exec_module(module)
         else:  # the import system returns whatever is in sys.modules afterwards
-            sys.modules[name] = module = importlib.import_module(self._name)
+            target = importlib.import_module(self._name)
+            # Threads that are waiting for this import already hold the placeholder.
+            vars(module)["__getattr__"] = partial(getattr, target)
+            sys.modules[name] = module = target
         if self._others:
             fallback = vars(module).setdefault("__getattr__", _MovedNames(module))
             fallback.sources += self._others

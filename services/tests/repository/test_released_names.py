@@ -76,3 +76,20 @@ def test_unknown_names_fail_as_usual():
     with pytest.raises(ModuleNotFoundError):
         importlib.import_module("emporium.bench.absent")
     assert not hasattr(importlib.import_module("emporium.client.history"), "absent")
+
+
+CONCURRENT_IMPORTS = """
+import emporium.ops
+from concurrent.futures import ThreadPoolExecutor
+
+def load(_):
+    from emporium.client.store import PurchaseOutcome
+    return PurchaseOutcome
+
+print(len(set(ThreadPoolExecutor(6).map(load, range(6)))))
+"""
+
+
+def test_threads_import_an_alias_concurrently():
+    """Threads that wait for the first import also get the target's names."""
+    assert python("-c", CONCURRENT_IMPORTS) == "1\n"
