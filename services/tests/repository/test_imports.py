@@ -1,6 +1,7 @@
 """Rules about imports and purity that import-linter and ruff cannot express."""
 
 import re
+import sys
 
 import pytest
 
@@ -80,3 +81,9 @@ def test_logic_is_deterministic(name):
         ),
         f"Do not use {name} here:",
     )
+
+
+def test_the_core_needs_only_msgspec():
+    """Any other library could hide I/O from the import rules."""
+    used = {found.top for module in package_modules("replication") for found in module.imports()}
+    assert used - sys.stdlib_module_names == {"emporium", "msgspec"}
