@@ -1,6 +1,6 @@
 """Emporium: an online store whose own services are replicated, with proof.
 
-`emporium.Client` is a client of a running store, in docs/API.md.
+`emporium.Client` is a client of a running store, in docs/CLIENT.md.
 """
 
 from __future__ import annotations

@@ -154,7 +154,7 @@ def check_deletions(runner: Runner, plan: Any) -> None:
 
 
 def _print_cost(runner: Runner, plan: Any) -> None:
-    runner.step("Estimated monthly cost in USD at us-east-1 list prices (see docs/AWS.md)")
+    runner.step("Estimated monthly cost in USD at us-east-1 list prices (see terraform/README.md)")
     runner.say(cost.table(cost.estimate(plan)))
     given = plan.get("variables", {}).get("api_allowed_cidrs", {}).get("value")
     if not given:

@@ -1,7 +1,7 @@
 """What a plan costs per month, and the confirmation.
 
 The prices are list prices of us-east-1 in US dollars, on demand; other regions differ by up to
-half. Traffic, requests and logs cost extra (docs/AWS.md).
+half. Traffic, requests and logs cost extra (terraform/README.md).
 """
 
 from __future__ import annotations
