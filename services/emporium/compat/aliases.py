@@ -117,6 +117,7 @@ MODULES: Final[dict[str, tuple[str, ...]]] = {
     "local.lesson_player": ("lab.lessons.player",),
     "local.load_process": ("lab.workload.load_process",),
     "local.orders_files": ("admin.orders_files",),
+    "local.ports": ("local.ports", "compat.ports"),
     "ops.activity_log": ("ops.telemetry.activity_log",),
     "ops.faults": ("net.faults",),
     "ops.logs": ("ops.telemetry.logs",),
