@@ -1,0 +1,4 @@
+"""Released constants of `bench.failover`, whose polling the fault runner took over."""
+
+CHECK_S = 0.02
+STATUS_S = 0.3
