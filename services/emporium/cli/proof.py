@@ -192,5 +192,5 @@ def conclude(report: Report, path: Path, console: Console) -> int:
     console.line()
     good = sum(result.verdict == PASSED for result in report.results)
     word, style = ("PASSED", "green") if report.passed else ("NOT PASSED", "red")
-    console.line(f"{word}: {good} of {len(report.results)} passed. Report: {path}", style)
+    console.line(f"{word}: {good} of {len(report.results)}. Report: {path}", style)
     return 0 if report.passed else 1
