@@ -83,7 +83,7 @@ def test_a_program_without_a_common_version_is_kept_out(cluster):
     """It is a replica that nobody hears; the others sell, and it comes back as the old program."""
     replaced(cluster, "catalog-2", ALIEN)
     log = cluster.folder.log("catalog-2")
-    ranges = (spoken(), f"{NOW + 1} to {NOW + 2}")
+    ranges = (str(spoken()), f"{NOW + 1} to {NOW + 2}")
     eventually(
         lambda: any(all(each in line for each in ranges) for line in log.read_text().splitlines()),
         "the log names the versions of both sides",

@@ -29,6 +29,8 @@ QUICK = Options(
     settle_s=0.2,
     load=LoadSettings(buyers=3, readers=2, buy_pause_s=0.001, read_pause_s=0.002, deadline_s=5),
 )
+TIMES_OUT = ("kill", fault_injection.SCALE, healing_cluster.ROTATION, healing_cluster.TOKEN)
+"""A scenario waits until `healthy_s` expires if one of these faults is ignored."""
 
 
 def run(bug: str, names: list[str], output: Path, options: Options = QUICK) -> Report:
@@ -348,7 +350,7 @@ class TestKubernetesScenarios:
                 names,
                 output,
                 longest_gap_s=longest_gap_s,
-                healthy_s=1 if ignored in ("kill", fault_injection.SCALE) else QUICK.healthy_s,
+                healthy_s=1 if ignored in TIMES_OUT else QUICK.healthy_s,
             )
 
     def play_on(
