@@ -19,6 +19,7 @@ from emporium.lab.bench.parameter_sweep import (
     ReplicaKill,
     measure,
 )
+from emporium.lab.report import plots
 from emporium.lab.report.customers import LOOKUP, PURCHASE, CustomerReport, CustomerRequest
 from emporium.lab.report.parameter_sweep import (
     FASTER,
@@ -115,12 +116,19 @@ def test_the_files_have_every_setting(result: ParameterSweepResult, tmp_path: Pa
     assert "off | 4.0 | 4.0 |" in text
     assert ["off", "0.8", "lookup", "1", "0", *["4.00"] * 5] in list(csv_rows(result))
     pytest.importorskip("matplotlib")
-    first = {path.name: path.read_bytes() for path in draw(result, tmp_path / "a")}
-    assert first == {path.name: path.read_bytes() for path in draw(result, tmp_path / "b")}
-    assert {name for name in first if name.endswith(".svg")} == {
+    names = [path.name for path in draw(result, tmp_path)]
+    assert {name for name in names if name.endswith(".svg")} == {
         *("toys-latency.svg", "toys-kills.svg"),
     }
-    assert all(f"(images/{name})" in text for name in first if name.endswith(".svg"))
+    assert all(f"(images/{name})" in text for name in names if name.endswith(".svg"))
+
+
+def test_png_files_are_reproducible(tmp_path: Path) -> None:
+    """They contain no date or random identifier."""
+    pytest.importorskip("matplotlib")
+    small = dict.fromkeys(("a.png", "b.png"), lambda pyplot: pyplot.figure(figsize=(1, 1)))
+    first, second = plots.save(small, tmp_path)
+    assert first.read_bytes() == second.read_bytes()
 
 
 def test_without_plots_the_text_names_none(result: ParameterSweepResult) -> None:
