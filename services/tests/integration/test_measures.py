@@ -174,9 +174,16 @@ def test_bench_measures_the_gap_that_a_kill_leaves() -> None:
     assert 0 < injection.gap_s < failover.TAKEOVER_S
 
 
-@pytest.mark.long
-def test_bench_measures_a_store_that_has_sold_a_lot(console: Console, tmp_path: Path) -> None:
+@pytest.mark.acceptance
+@pytest.mark.usefixtures("_small")
+def test_bench_measures_a_store_that_has_sold_a_lot(
+    console: Console, tmp_path: Path, monkeypatch
+) -> None:
     """Enough that a replica without its disk copies the table. What isn't a time must be met."""
+    monkeypatch.setattr(throughput, "QUICK", Effort(1, 0.1))
+    monkeypatch.setattr(throughput, "WARM", 1)
+    monkeypatch.setattr(scale, "BEFORE_S", 0.3)
+    monkeypatch.setattr(scale, "QUICK_BEHIND", 100)
     path = tmp_path / "bench.json"
     words = ["bench", "scale", "--quick", "--sales", "300000", "--json", str(path)]
     words += ["--plots", str(tmp_path)]

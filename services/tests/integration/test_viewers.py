@@ -136,7 +136,7 @@ def test_far_more_viewers_than_threads_see_what_happens(store: Launcher) -> None
     eventually(lambda: (status_of(frontend) or {}).get("viewers") == 0, "nobody looks any more")
 
 
-@pytest.mark.acceptance
+@pytest.mark.long
 def test_a_slow_viewer_is_dropped_and_comes_back(store: Launcher) -> None:
     """Its places are free when it takes nothing any more. When it returns it is told what it has
     missed."""

@@ -56,8 +56,8 @@ PLOT: Final = "scale.svg"
 LABELS: Final = {
     MEMORY: "peak replica memory",
     RESTART: "replica restart time",
-    LATENCY: "purchase latency relative to an empty store",
-    "buys, to an empty store": "throughput relative to an empty store",
+    LATENCY: "purchase latency vs. empty store",
+    "buys, to an empty store": "throughput vs. empty store",
     "disk for a sale and replica": "disk usage per sale and replica",
     "long steps while customers buy, sold store": "steps over 50 ms under load, large store",
     "long steps while customers buy, empty store": "steps over 50 ms under load, empty store",

@@ -56,7 +56,7 @@ def write_sold_store(
         voters = tuple(range(REPLICAS))
         backup = Backup(role, "", sales, 1, "", voters, sales, ledger[1], heads[role], STAMP)
         for number in voters:
-            progress(f"  {role}-{number}")
+            progress(f"  journal of {role}-{number}")
             replica = folder.replica(f"{role}-{number}")
             replica.mkdir(parents=True)
             place(replica, backup, table)
