@@ -1,6 +1,6 @@
 """A restore drill: a backup of the chart's CronJob brings the store back as it was.
 
-docs/KUBERNETES.md, "Backup, restore, loss of a majority", describes it.
+docs/BACKUP.md describes it.
 """
 
 from __future__ import annotations

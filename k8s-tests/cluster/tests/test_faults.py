@@ -121,7 +121,7 @@ def test_a_node_crashes_and_restarts(store: Layout) -> None:
     faults.on_node(store, "restart", node.name)
     assert nodes.is_ready(store, node)
     eventually("DNS is back", lambda: restarts(store, node.name) > before)
-    with pytest.raises(ToolError, match="node-2 runs"):
+    with pytest.raises(ToolError, match="crash node-2"):
         faults.on_node(store, "restart", node.name)
 
 
