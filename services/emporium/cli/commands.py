@@ -7,7 +7,7 @@ import importlib
 import textwrap
 from typing import Any, Final
 
-GROUPS: Final = {
+GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
     "Run a store": {"store": ("up", "status", "down"), "replicas": ("logs",)},
     "Manage items and orders": {
         "shop": ("items", "orders", "restock", "price"),
