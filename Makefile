@@ -11,6 +11,9 @@ PYTEST = $(RUN) -m pytest $(PARALLEL)
 PAGE_TESTS ?= not long
 REGULAR := not long and not acceptance
 
+# Tests start hundreds of processes, each of which would compile the package again.
+unexport PYTHONDONTWRITEBYTECODE
+
 N ?= 50
 SEEDS ?= 200
 WORKERS ?= 3

@@ -213,7 +213,7 @@ LATE_PLANTS = (
         MemoryJournal,
         "open",
         _trusts_the_page_cache,
-        6,
+        22,
         "failing disks",
     ),
     Plant(
@@ -239,7 +239,7 @@ LATE_PLANTS = (
         LeaseHolder,
         "_make_old",
         _minimum_indexes_forgotten,
-        29,
+        38,
         "few minimum indexes",
     ),
     Plant(

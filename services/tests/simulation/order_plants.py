@@ -86,7 +86,7 @@ ORDER_PLANTS = (
         OrderLookups,
         "_reach_ledger",
         _unregistered,
-        11,
+        16,
         "sold",
     ),
 )

@@ -164,8 +164,8 @@ def _whole_log(_original: Any) -> Any:
 
 
 PROTOCOL_PLANTS = (
-    Plant("length-only log sync", "1.4", Election, "_best_log", _length_only, 37, "crashes"),
-    Plant("no no-op", "1.2", Leadership, "_first_entry", _no_noop, 7),
+    Plant("length-only log sync", "1.4", Election, "_best_log", _length_only, 41, "crashes"),
+    Plant("no no-op", "1.2", Leadership, "_first_entry", _no_noop, 14),
     Plant(
         "older-epoch entries counted",
         "1.1",
@@ -188,7 +188,7 @@ PROTOCOL_PLANTS = (
     ),
     Plant("acknowledge after 1", "1.1", Leadership, "_majority_index", _after_one, 10),
     Plant("sync skipped", "1.3", MemoryJournal, "write", _no_sync, 1, "crashes"),
-    Plant("an amnesiac votes at once", "1.6", Voters, "counts", _any_incarnation, 105, "disks"),
+    Plant("an amnesiac votes at once", "1.6", Voters, "counts", _any_incarnation, 113, "disks"),
     Plant(
         "no recount after log sync",
         "1.6",
@@ -199,7 +199,7 @@ PROTOCOL_PLANTS = (
         "five",
         "replaced while campaigning",
     ),
-    Plant("no index check on catch-up", "1.4", Follower, "_fits", always(YES), 1),
+    Plant("no index check on catch-up", "1.4", Follower, "_fits", always(YES), 3),
     Plant(
         "ledger from the maximum",
         "3.2",
@@ -210,11 +210,11 @@ PROTOCOL_PLANTS = (
         "three",
         "answer lost",
     ),
-    Plant("refusal not recorded", "3.1", CatalogState, "_record_refusal", always(None), 74),
+    Plant("refusal not recorded", "3.1", CatalogState, "_record_refusal", always(None), 88),
     Plant("request ids forgotten at fail-over", "3.3", Rows, "find", _forget_ids, 11, "snapshots"),
     Plant("new id per retry", "3.1", OrderService, "_request_id_for_retry", _new_id, 1),
     Plant(
-        "decide when proposing", "1.10", CatalogState, "refusal", _decided_when_proposed, 16, "rush"
+        "decide when proposing", "1.10", CatalogState, "refusal", _decided_when_proposed, 47, "rush"
     ),
     Plant(
         "read or fill before release",
@@ -296,7 +296,7 @@ PROTOCOL_PLANTS = (
         "two holders",
         "transfer, holder cut off",
     ),
-    Plant("accept an old fill", "4.4", LeaseHolder, "_accepts_fill", _session_only, 57, "copies"),
+    Plant("accept an old fill", "4.4", LeaseHolder, "_accepts_fill", _session_only, 83, "copies"),
     Plant(
         "a read joins a round already sent",
         "1.9",
