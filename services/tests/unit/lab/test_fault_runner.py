@@ -28,7 +28,7 @@ def runner():
 @pytest.mark.parametrize("restart_error", [None, FaultInjectionError])
 def test_a_missed_failover_is_reported_after_recovery(runner, restart_error):
     """An error during recovery does not hide the timeout."""
-    runner.cluster.start.side_effect = restart_error
+    runner.cluster.start = Mock(side_effect=restart_error)
     kill = kinds.kill(runner.cluster)
     with pytest.raises(DeadlinePassedError), runner.outage(kill, LEADER) as outage:
         runner.wait_failover(outage)
@@ -37,7 +37,7 @@ def test_a_missed_failover_is_reported_after_recovery(runner, restart_error):
 
 def test_a_partial_injection_is_undone(runner):
     """Only the target that was paused is resumed."""
-    runner.cluster.pause.side_effect = [None, FaultInjectionError]
+    runner.cluster.pause = Mock(side_effect=[None, FaultInjectionError])
     with pytest.raises(FaultInjectionError):
         runner.inject(kinds.pause(runner.cluster), LEADER, FOLLOWER)
     runner.cluster.resume.assert_called_once_with(LEADER.name)
@@ -45,7 +45,7 @@ def test_a_partial_injection_is_undone(runner):
 
 def test_a_failed_recovery_tries_every_target_and_can_be_retried(runner):
     """The retry skips the target that has recovered."""
-    runner.cluster.resume.side_effect = [FaultInjectionError, None, None]
+    runner.cluster.resume = Mock(side_effect=[FaultInjectionError, None, None])
     outage = runner.inject(kinds.pause(runner.cluster), LEADER, FOLLOWER)
     with pytest.raises(FaultInjectionError):
         runner.recover(outage)
