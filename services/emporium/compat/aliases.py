@@ -14,7 +14,7 @@ MODULES: Final[dict[str, tuple[str, ...]]] = {
     "bench.bare_app": ("lab.bench.bare_app",),
     "bench.cost_by_tier": ("lab.bench.cost_by_tier",),
     "bench.evaluation_plots": ("lab.report.evaluation_plots",),
-    "bench.evaluation_report": ("lab.report.evaluation",),
+    "bench.evaluation_report": ("lab.report.evaluation", "compat.reports"),
     "bench.failover": ("lab.bench.failover", "compat.failover"),
     "bench.flame_graphs": ("lab.bench.flame_graphs",),
     "bench.generator": ("lab.workload.generator",),

@@ -12,6 +12,7 @@ from emporium.lab.workload.generator import ManyClients, RequestSequence
 
 __all__ = ["GENERATOR_OF_MANY", "LoadAnswer", "LoadClient", "ManyClients", "main"]
 
+ANSWER_S, PAUSE_S = generator.TIMEOUT_S, generator.RECONNECT_S
 GENERATOR_OF_MANY = "emporium.bench.many_clients"
 
 
@@ -31,12 +32,12 @@ class LoadClient:
         self._address = address
         self._requests = requests
         self._received = b""
-        self.socket = socket.create_connection(address, generator.TIMEOUT_S)
+        self.socket = socket.create_connection(address, ANSWER_S)
 
     def connect(self) -> None:
         """Reconnect after `close`."""
         if self.socket.fileno() < 0:
-            self.socket = socket.create_connection(self._address, generator.TIMEOUT_S)
+            self.socket = socket.create_connection(self._address, ANSWER_S)
 
     def close(self) -> None:
         """Close the connection."""

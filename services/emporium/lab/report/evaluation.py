@@ -51,7 +51,7 @@ TIER_NAMES = {
     ORDER: "order call",
     CATALOG: "catalog call",
 }
-LIMITS = (
+LIMITATIONS = (
     (
         "The load generator shares its cores with the store, so results with many clients also"
         " reflect the machine's capacity. All systems in one column have the same overhead."
@@ -97,7 +97,7 @@ def document(
         section("Cost of cache invalidation", COPIES_PLOT, _invalidation(found, relative)),
         *_bench(bench or {}),
         *map(Included, sections),
-        Section("Limitations", [Bullets(LIMITS)]),
+        Section("Limitations", [Bullets(LIMITATIONS)]),
     ]
     return writer.markdown(Document("Evaluation", blocks))
 
