@@ -23,6 +23,8 @@ from emporium.lab.bench.systems_under_test import machine
 from emporium.lab.checkers.conservation import replicas_equal
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.cluster.port import DeadlinePassedError, wait_until
+from emporium.lab.faults import kinds
+from emporium.lab.faults.runner import FaultRunner
 from emporium.lab.report.customers import CustomerReport
 from emporium.lab.workload import customers
 from emporium.lab.workload.customers import CustomerSettings
@@ -189,21 +191,17 @@ def kill_replicas(
     monotonic clock. Raises DeadlinePassedError and LocalError."""
     chance = random.Random(asked.visits.seed)
     names = [replica.name for replica in cluster.replicas("order")]
+    runner = FaultRunner(cluster, failover.DEADLINES)
+    crash = kinds.per_process(cluster.kill, lambda name: failover.bring_back(cluster, name))
     left: list[str] = []
     for number in range(1, asked.kills + 1):
         failover.wait_healthy(cluster)
         leader = failover.primary(cluster, "order")
         left = left or chance.sample(names, len(names))
         victim = leader if asked.kill == LEADER else left.pop()
-        killed = time.monotonic()
-        cluster.kill(victim)
-        time.sleep(chance.uniform(SHORTEST_S, LONGEST_S))
-        failover.bring_back(cluster, victim)
-        wait_until(
-            lambda: all(replica.healthy for replica in cluster.replicas("order")),
-            failover.HEALTHY_S,
-            f"{victim} is a voter again",
-        )
+        with runner.outage(crash, runner.replica(victim)) as outage:
+            time.sleep(chance.uniform(SHORTEST_S, LONGEST_S))
+        killed = outage.began_s
         kill = ReplicaKill(victim, victim == leader, killed, time.monotonic())
         led = " (leader)" if kill.led else ""
         absent_s = kill.healthy_s - killed

@@ -209,8 +209,9 @@ class FaultRunner:
         unhealthy: list[str] = []
 
         def healthy() -> bool:
-            chosen[:] = [r for r in self.cluster.replicas() if not names or r.name in names]
-            unhealthy[:] = _unhealthy(chosen)
+            replicas = self.cluster.replicas()
+            chosen[:] = [r for r in replicas if not names or r.name in names]
+            unhealthy[:] = _unhealthy(chosen, replicas)
             return not unhealthy
 
         try:
@@ -227,7 +228,8 @@ class FaultRunner:
         def stable() -> bool:
             nonlocal since
             now, replicas = time.monotonic(), self.cluster.replicas()
-            healthy = not _unhealthy(replicas) and sum(r.leading for r in replicas) == len(GROUPS)
+            led = sum(r.leading for r in replicas) == len(GROUPS)
+            healthy = led and not _unhealthy(replicas, replicas)
             since = min(since, now) if healthy else math.inf
             return now - since >= seconds
 
@@ -249,11 +251,11 @@ class FaultRunner:
         return [now[name] for name in names]
 
 
-def _unhealthy(chosen: Sequence[MemberStatus]) -> list[str]:
+def _unhealthy(chosen: Sequence[MemberStatus], replicas: Sequence[MemberStatus]) -> list[str]:
     """The names of processes that aren't healthy, and of groups without a leader."""
     unhealthy = [replica.name for replica in chosen if not replica.healthy]
     for role in GROUPS:
         group = [r for r in chosen if r.role == role]
-        if len(group) > 1 and not any(r.leading for r in group):
+        if len(group) > 1 and not any(r.leading for r in replicas if r.role == role):
             unhealthy.append(f"{role} (no leader)")
     return unhealthy

@@ -51,3 +51,14 @@ def test_a_failed_recovery_tries_every_target_and_can_be_retried(runner):
         runner.recover(outage)
     runner.recover_all()
     assert runner.cluster.resume.mock_calls == [call(r.name) for r in (LEADER, FOLLOWER, LEADER)]
+
+
+def test_two_restarted_followers_need_no_leader_among_them(runner):
+    """The surviving replica may keep leading."""
+    second = replace(FOLLOWER, name="order-2", replica=2)
+    followers = [replace(r, voter=True, caught_up=True, serving=True) for r in (FOLLOWER, second)]
+    runner.cluster.replicas = lambda: [LEADER, *followers]
+    assert runner.start_again("order-1", "order-2") == followers
+    runner.cluster.replicas = lambda: followers
+    with pytest.raises(DeadlinePassedError):
+        runner.start_again("order-1", "order-2")
