@@ -186,8 +186,8 @@ mutants: $(READY) ## Run mutation tests on a package (ROOM=cache SAMPLE=100, or 
 test-page: $(READY) build/page/installed ## Test the web UI in Chromium; screenshots go to output/page/
 	@command -v chromium >/dev/null || command -v chromium-browser >/dev/null || { \
 	  echo "make test-page: needs chromium (Debian: apt-get install chromium)" >&2; exit 1; }
-	@PYTHONPATH=build/page $(RUN) -m pytest -q --timeout 120 -m "$(PAGE_TESTS)" \
-	  services/tests/browser $(ARGS)
+	@PYTHONPATH=build/page $(RUN) -m pytest -q -n 2 --dist loadfile --timeout 120 \
+	  -m "$(PAGE_TESTS)" services/tests/browser $(ARGS)
 
 .PHONY: page-pictures
 page-pictures: $(READY) build/page/installed ## Regenerate the screenshots in the README and docs

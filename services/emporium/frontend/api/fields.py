@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Annotated, Any, Final, Literal
+from typing import Annotated, Any, Final, Literal, TypeAlias
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -54,7 +54,7 @@ ProcessName = Annotated[
     string("^(frontend|cache|catalog|order)-[0-9]{1,4}$", "must be a process name such as order-2"),
 ]
 ReplicaId = Annotated[int, Meta(ge=0, le=max(GROUP_SIZES) - 1)]
-Action = Literal[OF_PROCESSES + OF_STREAMS]  # type: ignore[valid-type]
+Action: TypeAlias = Literal[OF_PROCESSES + OF_STREAMS]  # type: ignore[valid-type]
 
 
 class Purchase(Struct, forbid_unknown_fields=True):

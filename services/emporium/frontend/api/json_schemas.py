@@ -30,7 +30,7 @@ def schema_of(annotation: Any) -> Schema:
 
 
 def _use(schema: Schema, inlined: Mapping[str, Schema]) -> Schema:
-    name = schema.get("$ref") or schema.get("title")
+    name = schema.get("$ref") or schema.get("title", "")
     if name in inlined:
         return _definition(inlined[name], inlined)
     return {"$ref": _PREFIX + name} if name else _definition(schema, inlined)
