@@ -90,7 +90,7 @@ class Inventory:
         for row in rows:
             item = Item(*row)
             if item.item in self._items:
-                raise BrokenInventory(f"item {item.item} is there twice")
+                raise BrokenInventory(f"item {item.item} occurs twice")
             item.place = len(self._items)
             self._items[item.item] = item
             self._all.append(item)

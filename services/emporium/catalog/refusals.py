@@ -91,13 +91,13 @@ class Refusals:
         self.deleted = deleted
         rows = base64.b64decode(text, validate=True)
         if len(rows) % _ROW.size:
-            raise ValueError(f"refusals: {len(rows)} bytes are no whole number of {_ROW.size}")
+            raise ValueError(f"refusals: {len(rows)} bytes are not a multiple of {_ROW.size}")
         for (row,) in _ROW.iter_unpack(rows):
             if row[-1] >= len(REASONS):
                 raise ValueError(f"refusals: there are {len(REASONS)} reasons, not {row[-1]}")
             self._add(row)
         if len(self) * _ROW.size != len(rows):
-            raise ValueError("refusals: a request id stands there twice")
+            raise ValueError("refusals: an idempotency key occurs twice")
 
     def _stamp(self, row: bytes) -> int:
         return int(_RECORD.unpack_from(row, _KEY_BYTES)[0])

@@ -116,7 +116,7 @@ class CatalogState:
                 self.inventory.load(_first_row(item) for item in plain["items"])
                 self.sells_within_stock = plain.get("sells_within_stock", False) is True
         except (ValueError, TypeError, KeyError, LookupError, RuntimeError) as error:
-            raise BadState(f"no data set of a catalog: {error!r}") from error
+            raise BadState(f"invalid catalog data: {error!r}") from error
         return tuple(
             [
                 InitialItem(item.item, item.stock, item.price, item.topic, item.title)
@@ -132,7 +132,9 @@ class CatalogState:
             return Outcome(Malformed("command", str(error)[:200]))
         handler = self._handlers.get(type(record))
         if handler is None:
-            return Outcome(Malformed("command", f"{type(record).__name__} is no catalog command"))
+            return Outcome(
+                Malformed("command", f"{type(record).__name__} is not a catalog command")
+            )
         return handler(index, record)
 
     def head(self) -> str:
@@ -163,7 +165,7 @@ class CatalogState:
         try:
             self._load(load_object(head))
         except (ValueError, TypeError, KeyError, LookupError, RuntimeError) as error:
-            raise BadState(f"no state of a catalog: {error!r}") from error
+            raise BadState(f"invalid catalog state: {error!r}") from error
 
     # --- reads of the service and of the checks ---
 
@@ -397,6 +399,6 @@ def _keys(item: Item) -> tuple[str, ...]:
 def _first_row(item: dict[str, Any]) -> list[Any]:
     stock, price = item["stock"], item["price"]
     if type(stock) is not int or type(price) is not int or price < 0:
-        raise BadState(f"item {item['item']}: price and stock must be whole numbers from 0")
+        raise BadState(f"item {item['item']}: price and stock must be non-negative integers")
     names = [str(item["item"]), str(item["title"]), str(item["topic"])]
     return [*names, price, stock, 0, 0, 0, stock]

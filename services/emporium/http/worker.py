@@ -164,7 +164,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
 
     def _rest(self, error: OSError) -> None:
         """The system has no descriptor or no memory for a connection: accept none for a moment."""
-        _log.warning("no connection is accepted for a moment", extra=logs.fields(error=error))
+        _log.warning("temporarily unable to accept connections", extra=logs.fields(error=error))
         self._resting_until = SYSTEM.now_ms() + descriptors.REST_MS
         self.set_accept_enabled(False)
 
@@ -487,7 +487,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
     def _give_up(self, conn: Connection, *, idle: bool) -> None:
         if not idle and conn.sock.behind:
             REQUEST_LOAD.refuse("slow-reader")
-            _log.info("an answer wasn't taken", extra=logs.fields(of=str(conn.client)))
+            _log.info("client did not read the response", extra=logs.fields(of=str(conn.client)))
         elif not idle and conn in self._coming:
             REQUEST_LOAD.refuse("slow-request")
             _log.info("a request took too long", extra=logs.fields(of=str(conn.client)))

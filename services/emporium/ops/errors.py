@@ -163,7 +163,9 @@ class Misdirected(RequestError):
 
     def __init__(self, hint: int = -1, epoch: int = 0, detail: str = "") -> None:
         """Keep the id of the replica that leads (-1: not known) and its epoch."""
-        super().__init__(detail or (f"replica {hint} leads" if hint >= 0 else "no replica leads"))
+        super().__init__(
+            detail or (f"replica {hint} is the leader" if hint >= 0 else "no leader is known")
+        )
         self.hint = hint
         self.epoch = epoch
 
@@ -256,7 +258,9 @@ class OutcomeUnknown(ServiceError):
 
     def __init__(self, request_id: str, detail: str = "") -> None:
         """Keep the request id, the one way to find the outcome."""
-        super().__init__(detail or f"the outcome of {request_id} isn't known; ask again under it")
+        super().__init__(
+            detail or f"the outcome of {request_id} is unknown; retry with the same key"
+        )
         self.request_id = request_id
 
     def members(self) -> dict[str, str | int]:

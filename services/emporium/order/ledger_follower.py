@@ -136,8 +136,8 @@ class LedgerFollower:
                 self._behind = length
             case LedgerMismatch(length=length):
                 mine = state.watermark
-                reason = f"the catalog's ledger ({length} sales) doesn't hold order {mine}"
-                self._refuse(context, f"{reason}: one of the two groups has lost its past")
+                reason = f"the catalog's ledger ({length} sales) does not contain order {mine}"
+                self._refuse(context, f"{reason}: catalog and order histories have diverged")
             case TakeFenced():
                 self._fenced(context, answer)
             case NotLeader(leader=leader, epoch=epoch) if self._watch.hint(leader, epoch):

@@ -56,7 +56,7 @@ class OrderState:
             else:
                 self._clear("")
         except (ValueError, TypeError, KeyError, LookupError, RuntimeError) as error:
-            raise BadState(f"no data set of the orders: {error!r}") from error
+            raise BadState(f"invalid order data: {error!r}") from error
         return ()
 
     def apply(self, index: int, command: str) -> Outcome:
@@ -66,7 +66,7 @@ class OrderState:
         except (wire.WireError, RecursionError) as error:
             return Outcome(Malformed("command", str(error)[:200]))
         if not isinstance(record, RecordSales):
-            return Outcome(Malformed("command", f"{type(record).__name__} is no order command"))
+            return Outcome(Malformed("command", f"{type(record).__name__} is not an order command"))
         for sale in record.sales:
             if self.orders.sale(sale.number) != sale and not self._record(index, sale):
                 reason = f"order {self.watermark + 1} of the ledger is next, not sale {sale.number}"
@@ -95,7 +95,7 @@ class OrderState:
         try:
             self._load(load_object(head))
         except (ValueError, TypeError, KeyError, LookupError, RuntimeError) as error:
-            raise BadState(f"no state of the orders: {error!r}") from error
+            raise BadState(f"invalid order state: {error!r}") from error
 
     def digest(self) -> str:
         """A hash of the state, equal for equal states, in O(1): the chain covers all orders."""

@@ -20,7 +20,7 @@ KEPT = ("mode", "edition")
 """Settings that a group keeps for ever: a replica with other ones isn't of this group."""
 
 
-OTHER_GROUP = "a backup that is restored begins new groups, also of another mode"
+OTHER_GROUP = "to change the mode, restore a backup with --mode"
 
 
 class OtherGroupError(ValueError):

@@ -98,7 +98,7 @@ def test_an_answer_that_is_not_taken_in_time_ends_its_connection(tmp_path: Path)
     with served(tmp_path, "catalog", STUB_TAKING_MS="300") as replica:
         replica.worker()
         with clients(replica, 1, b"GET /big HTTP/1.1\r\nHost: a\r\n\r\n", 2_048) as (slow,):
-            eventually(lambda: replica.logged("an answer wasn't taken"), "its end")
+            eventually(lambda: replica.logged("client did not read the response"), "its end")
             read = 0
             with contextlib.suppress(ConnectionError):
                 while data := slow.recv(65_536):

@@ -81,7 +81,7 @@ def test_without_any_descriptor_a_process_rests_and_goes_on(tmp_path: Path) -> N
         opened = Path(f"/proc/{pid}/fd")
         eventually(lambda: len(list(opened.iterdir())) == FILES, "all are taken")
         with strangers(role.port, 3, b"GET /pid HTTP/1.1\r\nHost: a\r\n\r\n") as waiting:
-            eventually(lambda: role.logged("no connection is accepted for a moment"), "a line")
+            eventually(lambda: role.logged("temporarily unable to accept connections"), "a line")
             assert role.process.poll() is None
             (tmp_path / "give-back").touch()
             for each in waiting:

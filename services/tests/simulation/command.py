@@ -82,11 +82,15 @@ def _options(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="python -m tests.simulation", description="Simulate the whole store under faults."
     )
-    parser.add_argument("--seeds", type=int, default=1, help="how many (default 1)")
-    parser.add_argument("--seed", type=int, default=1, help="the first one (default 1)")
-    parser.add_argument("--workers", type=int, default=WORKERS, help="processes (default 2)")
-    parser.add_argument("--plants", action="store_true", help="which seed sees which planted bug")
-    parser.add_argument("--plant", metavar="NAME", help="what goes wrong with a planted bug")
+    parser.add_argument("--seeds", type=int, default=1, help="number of seeds (default: 1)")
+    parser.add_argument("--seed", type=int, default=1, help="first seed (default: 1)")
+    parser.add_argument("--workers", type=int, default=WORKERS, help="processes (default: 2)")
+    parser.add_argument(
+        "--plants", action="store_true", help="find a failing seed for each injected bug"
+    )
+    parser.add_argument(
+        "--plant", metavar="NAME", help="trace the failure that an injected bug causes"
+    )
     parser.add_argument("--trace", action="store_true", help="print the first seed's whole trace")
     return parser.parse_args(arguments)
 

@@ -34,7 +34,7 @@ class Tries:
         self._view = view
         self._role = role
         self._in_turn = in_turn
-        self._reason = "no replica leads"
+        self._reason = "no leader is known"
         self._tried: frozenset[int] = frozenset()
         self._hint = errors.Misdirected()
         self._pause_ms = FIRST_PAUSE_MS
@@ -77,4 +77,4 @@ class Tries:
         """Return the error for the client at the deadline. It is true for every try."""
         if self.perhaps_done:
             return errors.OutcomeUnknown(request_id)
-        return errors.NotServing(f"no {self._role} replica could take it: {self._reason}")
+        return errors.NotServing(f"the {self._role} group is unavailable: {self._reason}")

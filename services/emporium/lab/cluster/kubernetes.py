@@ -77,7 +77,7 @@ class PodApi(Protocol):
 
 
 class KubernetesCluster(HttpCluster):
-    """Adapter of `client.cluster.Cluster`. `store` is the prefix of its pods' names."""
+    """Adapter of `port.Cluster`. `store` is the prefix of its pods' names."""
 
     def __init__(
         self,

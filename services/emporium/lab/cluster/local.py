@@ -53,7 +53,7 @@ def temporary_plan(
 
 
 class LocalCluster(HttpCluster):
-    """Adapter of `client.cluster.Cluster`. Its names are those of the table that `up` prints."""
+    """Adapter of `port.Cluster`. Its names are those of the table that `up` prints."""
 
     def __init__(self, launcher: Launcher) -> None:
         """Wrap a store that has been started."""

@@ -185,7 +185,7 @@ class LessonPlayer:
         ]
         faults = {name: checks[name] for name in ("lost", "double", "oversold")}
         good = not any(faults.values()) and audit["good"]
-        counts = ", ".join(f"{count} {name}" for name, count in faults.items())
+        counts = "{lost} lost, {double} duplicate, {oversold} oversold".format_map(faults)
         downtime = f"longest write downtime {max(gaps)} ms" if gaps else "no write downtime"
         return f"{counts}; {downtime}", good
 

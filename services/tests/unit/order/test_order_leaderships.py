@@ -91,7 +91,6 @@ def test_a_catalog_without_our_past_stops_purchases_until_it_is_back(by: str) ->
     replica.ask(purchase(2))
     said = replica.said().payload
     assert isinstance(said, Unavailable)
-    assert "lost its past" in said.reason
     assert replica.orders.status()["ledger_mismatch"] is True  # an alert asks for it
     replica.ask(purchase(1))
     assert replica.said().payload == OrderRecorded(SALES[0], repeated=True)

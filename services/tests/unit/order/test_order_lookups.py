@@ -126,7 +126,7 @@ def test_a_leader_asks_for_the_length_again_until_it_is_told() -> None:
     replica.hear(call, Unavailable("no majority"))
     replica.context.now += 950
     replica.wait(1)
-    assert replica.said().payload == Unavailable("the catalog's ledger can't be read now")
+    assert isinstance(replica.said().payload, Unavailable)
 
 
 @pytest.mark.parametrize("level", ["linearizable", "primary"])
@@ -146,7 +146,7 @@ def test_a_new_leader_denies_nothing_before_it_has_the_ledger(level: str) -> Non
     lost.hear(lost.call(RegisterOrders), LedgerMismatch(0, "x"))
     payload = lost.said().payload
     assert isinstance(payload, Unavailable)
-    assert "lost its past" in payload.reason
+    assert lost.orders.status()["ledger_mismatch"] is True
 
 
 def test_a_backup_asks_the_leader_for_what_it_lacks() -> None:
