@@ -118,7 +118,8 @@ check: $(READY) ## Check lint, formatting, types, dead code, imports and links
 	echo "== mypy"; $(BIN)/mypy || failed="$$failed types"; \
 	echo "== vulture"; $(BIN)/vulture || failed="$$failed dead-code"; \
 	echo "== import-linter"; $(BIN)/lint-imports --no-cache --no-logo || failed="$$failed imports"; \
-	echo "== repository"; $(PYTEST) -q services/tests/repository || failed="$$failed repository"; \
+	echo "== repository"; $(PYTEST) -q -m "$(REGULAR)" services/tests/repository \
+	  || failed="$$failed repository"; \
 	if [ -n "$$failed" ]; then echo "make check: failed:$$failed"; exit 1; fi; \
 	echo "make check: passed"
 
@@ -149,7 +150,7 @@ test-full: ## Run everything in CI, plus all long repetitions
 	@.ci/run --full
 
 LOWEST_TESTS := unit/frontend unit/client unit/http integration/test_traces.py \
-  integration/test_serve.py integration/test_ports.py unit/net/test_frames.py \
+  integration/test_serve.py unit/local unit/net/test_frames.py \
   unit/replication/test_wire.py unit/ops/test_metrics.py unit/lab/test_parameter_sweep.py
 
 # Old releases use deprecated names of their own dependencies, so those warnings are no errors here.

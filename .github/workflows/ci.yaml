@@ -22,6 +22,8 @@ jobs:
       - uses: hashicorp/setup-terraform@v3
         with: {terraform_wrapper: false}
       - run: .ci/run
+      - run: make chart-check-full terraform-check-full test-long
+        if: startsWith(github.ref, 'refs/tags/v')
   publish:
     if: startsWith(github.ref, 'refs/tags/v')
     needs: test

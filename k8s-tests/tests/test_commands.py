@@ -85,8 +85,9 @@ def order_pods(store: Shop) -> set[str]:
 
 def test_the_readme_does_what_it_says(terminal: Terminal, store: Shop, steps: Steps) -> None:
     """Its shop sells after each deletion, the named replica takes over, and `helm test` passes."""
-    section = (ROOT / "README.md").read_text("utf-8").partition("\n## On Kubernetes\n")[2]
-    _push, install, watch = [text for _, text in blocks(section.partition("\n## ")[0])]
+    found = [text for _, text in blocks((ROOT / "README.md").read_text("utf-8"))]
+    install = next(text for text in found if text.startswith("helm install"))
+    watch = next(text for text in found if "port-forward" in text)
     forward, delete_primary, delete_role, test = watch.splitlines()
     page = forward.partition("# ")[2]
     primary, successor = re.findall(r"catalog-(\d)", delete_primary)

@@ -40,8 +40,6 @@ def edition(request: pytest.FixtureRequest, settings: Settings) -> str:
     """An edition besides the chart's default."""
     if settings.names:
         pytest.skip("NAMES selects scenarios only")
-    if request.param == "stocks" and not settings.full and settings.mode != mode_of("stocks"):
-        pytest.skip("e2e-full only: repeats the toys test in another edition and mode")
     return str(request.param)
 
 

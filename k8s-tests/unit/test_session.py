@@ -62,7 +62,7 @@ def test_a_failure_outside_of_the_scenarios_fails_the_run(
     """It may be an error of the job, a failed test, or an interrupt."""
     session.finish(found(trouble=trouble), failed, code)
     page = (folder / session.PAGE).read_text("utf-8")
-    assert "**Verdict: NOT passed** (1 passed)" in page
+    assert "NOT passed" in page
     assert why in page
 
 

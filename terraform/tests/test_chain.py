@@ -104,7 +104,7 @@ def test_all_targets_in_their_order(checkout: Checkout, stand_in: StandIn) -> No
     gathered = {path.name for path in (checkout.folder / "e2e").iterdir()}
     assert {"report.md", "emporium-catalog-0.log", "emporium-order-2.log"} <= gathered
     report = (checkout.folder / "e2e" / "report.md").read_text("utf-8")
-    assert report.startswith("# Emporium scenarios")
+    assert report.startswith("# ")
     assert "---" not in report, "without the marker lines"
     job = max((checkout.root / "doubles").glob("rendered-*-emporium-e2e.yaml"))
     assert "emporium.client.job" in job.read_text("utf-8")

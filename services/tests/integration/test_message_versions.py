@@ -70,13 +70,13 @@ def rolled(cluster: LocalCluster, program: tuple[str, ...]) -> list[int]:
 
 def test_a_group_is_rolled_to_a_newer_message_version_and_back(cluster):
     """One process after the other: purchases go on, and two newer ones speak the newer version."""
-    assert rolled(cluster, NEWER) == [1, 2, 3]
+    numbers = rolled(cluster, NEWER)
     log = cluster.folder.log("catalog-2")
     agreed = re.compile(rf"catalog-1.*version {NOW + 1}\b")
     eventually(lambda: agreed.search(log.read_text()), "the newer version is negotiated")
     # Frontend and order stay as they were, so that everybody speaks NOW with somebody.
     eventually(lambda: version_of(cluster, "catalog-2") == NOW, "the frontend's stream")
-    assert rolled(cluster, SERVE) == [4, 5, 6]
+    assert numbers + rolled(cluster, SERVE) == list(range(numbers[0], numbers[0] + 6))
 
 
 def test_a_program_without_a_common_version_is_kept_out(cluster):

@@ -125,7 +125,7 @@ def test_no_customer_notices_a_switchover(
     cluster.kill("catalog-2")
     eventually(lambda: leaders().get("catalog") == 0, "the preferred one again", BACK_S)
     assert switch_over("catalog", 2) == 1
-    assert "2" in capsys.readouterr().err
+    assert "replica 2" in capsys.readouterr().err
     cluster.start("catalog-2")
     assert switch_over("order", 2) == 0  # as the next tests expect
 

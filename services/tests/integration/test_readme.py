@@ -18,10 +18,12 @@ def terminal(tmp_path):
 
 
 def test_the_readme_does_what_it_says(terminal: Terminal) -> None:
-    """Its commands, up to those that need Docker. They print what it shows, with any numbers."""
-    text = (ROOT / "README.md").read_text("utf-8").partition("\n## With Docker\n")[0]
+    """Its commands, except those for containers. They print what it shows, with any numbers."""
+    text = (ROOT / "README.md").read_text("utf-8")
     printed = ""
     for commands, seen in steps(text):
+        if re.search(r"(?m)^(docker|kind|helm|kubectl) ", commands):
+            continue
         if commands.startswith("make up"):
             terminal.up(commands)
         else:

@@ -1,4 +1,4 @@
-"""`X-Forwarded-Prefix` puts a proxy's sub-path into links; `tests/page` uses a real nginx."""
+"""`X-Forwarded-Prefix` puts a proxy's sub-path into links; `tests/browser` uses a real nginx."""
 
 from __future__ import annotations
 

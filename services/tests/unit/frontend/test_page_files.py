@@ -1,4 +1,4 @@
-"""The page and its files as the frontend serves them; `tests/page` runs them in a browser."""
+"""The page and its files as the frontend serves them; `tests/browser` runs them in a browser."""
 
 from __future__ import annotations
 
