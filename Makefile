@@ -151,7 +151,7 @@ test-full: ## Run everything in CI, plus all long repetitions
 
 LOWEST_TESTS := unit/frontend unit/client unit/http integration/test_traces.py \
   integration/test_serve.py unit/local unit/net/test_frames.py \
-  unit/replication/test_wire.py unit/ops/test_metrics.py unit/lab/test_parameter_sweep.py
+  unit/replication/test_wire*.py unit/ops/test_metrics.py unit/lab/test_parameter_sweep.py
 
 # Old releases use deprecated names of their own dependencies, so those warnings are no errors here.
 .PHONY: test-lowest
