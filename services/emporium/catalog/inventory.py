@@ -2,18 +2,21 @@
 
 Invariant, checked at every change of an item (PROTOCOL 3.6):
 stock = initial + restocked + sold_back - bought >= 0
+0 <= held <= bought: `bought` counts the units of held and confirmed orders.
 """
 
 from __future__ import annotations
 
 import hashlib
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right, insort
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import islice
 from typing import Any
 
-from emporium.contracts.catalog_requests import ItemView
+from emporium.contracts.catalog_requests import ItemDetails, ItemView
+from emporium.contracts.events import ItemState
+from emporium.contracts.shop_requests import ItemEdit
 from emporium.ledger.json_text import dump
 from emporium.replication import unsupported
 
@@ -23,6 +26,7 @@ MOST_RESTOCKED = 256
 """By one entry: it invalidates copies of each. The next automatic restock takes the others."""
 _BYTES_AROUND = 120  # per item in addition to its texts, whose characters may be escaped
 _ITEM_FIELDS = 9  # see `Item.row`
+_DEFAULT_DETAILS = (0, True, 0)  # held, on_sale, limit_per_customer
 _DIGEST_BYTES = 16
 _MODULUS = 1 << (8 * _DIGEST_BYTES)
 
@@ -57,9 +61,13 @@ class Item:
     stock: int
     hash: int = 0
     place: int = 0  # position in the data set
+    held: int = 0
+    on_sale: bool = True
+    limit_per_customer: int = 0
 
     def row(self) -> list[Any]:
-        """The item for a snapshot."""
+        """The item for a snapshot. Default details are omitted, as they are below level 3."""
+        details = (self.held, self.on_sale, self.limit_per_customer)
         return [
             self.item,
             self.title,
@@ -70,7 +78,13 @@ class Item:
             self.sold_back,
             self.bought,
             self.stock,
+            *(() if details == _DEFAULT_DETAILS else details),
         ]
+
+    def state(self) -> ItemState:
+        """The item for an event."""
+        details = (self.held, self.on_sale, self.limit_per_customer)
+        return ItemState(self.item, self.title, self.topic, self.price, self.stock, *details)
 
 
 class Inventory:
@@ -90,8 +104,12 @@ class Inventory:
         """Load the rows of a snapshot. Raises BrokenInventory for an impossible or repeated
         item, and Unsupported."""
         for row in rows:
-            unsupported.check_fields("an item", row, _ITEM_FIELDS)
-            item = Item(*row)
+            item = Item(*row[:_ITEM_FIELDS])
+            match row[_ITEM_FIELDS:]:
+                case [int(), bool(), int()] as details:
+                    item.held, item.on_sale, item.limit_per_customer = details
+                case _:
+                    unsupported.check_fields("an item", row, _ITEM_FIELDS)
             if item.item in self._items:
                 raise BrokenInventory(f"item {item.item} occurs twice")
             item.place = len(self._items)
@@ -99,6 +117,38 @@ class Inventory:
             self._all.append(item)
             self._topics.setdefault(item.topic, []).append(item)
             self._changed(item)
+
+    def create(self, new: ItemState) -> Item:
+        """Add an item at the end. Raises BrokenInventory if its id exists."""
+        counts = (new.stock, 0, 0, 0, new.stock)
+        details = (0, new.on_sale, new.limit_per_customer)
+        self.load([[new.item, new.title, new.topic, new.price, *counts, *details]])
+        return self._all[-1]
+
+    def edit(self, item: Item, edit: ItemEdit) -> None:
+        """Apply the values that `edit` sets."""
+        if edit.topic is not None and edit.topic != item.topic:
+            former = self._topics[item.topic]
+            del former[bisect_left(former, item.place, key=lambda each: each.place)]
+            if not former:
+                del self._topics[item.topic]
+            insort(self._topics.setdefault(edit.topic, []), item, key=lambda each: each.place)
+        for name in ("title", "topic", "on_sale", "limit_per_customer"):
+            if (value := getattr(edit, name)) is not None:
+                setattr(item, name, value)
+        self.change(
+            item, edit.price, edit.restock if edit.stock is None else edit.stock - item.stock
+        )
+
+    def allocate(self, item: Item, bought: int, held: int) -> None:
+        """Move `bought` units from the stock to orders, or back if negative, and add `held` to the
+        units on hold."""
+        item.held += held
+        self.buy(item, bought)
+
+    def __getitem__(self, item: str) -> Item:
+        """An item that is known to exist."""
+        return self._items[item]
 
     def get(self, item: str) -> Item | None:
         """The item, or None."""
@@ -133,8 +183,9 @@ class Inventory:
         return found, ""
 
     def below(self, stock: int) -> list[Item]:
-        """The first items, up to `MOST_RESTOCKED`, that have fewer than `stock` pieces."""
-        return list(islice((item for item in self._all if item.stock < stock), MOST_RESTOCKED))
+        """The first items, up to `MOST_RESTOCKED`, on sale with fewer than `stock` unsold units."""
+        low = (item for item in self._all if item.stock + item.held < stock and item.on_sale)
+        return list(islice(low, MOST_RESTOCKED))
 
     def buy(self, item: Item, quantity: int) -> None:
         """Take `quantity` pieces out of the stock. Raises BrokenInventory when there are fewer."""
@@ -168,13 +219,19 @@ class Inventory:
 
     def _changed(self, item: Item) -> None:
         expected = item.initial + item.restocked + item.sold_back - item.bought
-        if item.stock != expected or item.stock < 0:
+        if item.stock != expected or item.stock < 0 or not 0 <= item.held <= item.bought:
             raise BrokenInventory(
                 f"item {item.item}: stock {item.stock}, by its history {expected}"
             )
         new = text_hash(dump(item.row()))
         self.digest = add_hash(self.digest, new - item.hash)
         item.hash = new
+
+
+def details_of(item: Item | ItemState, commit_index: int) -> ItemDetails:
+    """The item as a reader sees it at `commit_index`, from feature level 3 on."""
+    basics = (item.item, item.title, item.topic, item.price, item.stock, commit_index)
+    return ItemDetails(*basics, item.held, item.on_sale, item.limit_per_customer)
 
 
 def view_of(item: Item, commit_index: int) -> ItemView:

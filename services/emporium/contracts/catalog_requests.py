@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from emporium.contracts.events import Line, OrderStatus
 from emporium.replication.wire import Int64, Record
 
 BUY, SELL = "buy", "sell"
@@ -24,6 +25,15 @@ class ItemView(Record, frozen=True):
     commit_index: Int64
 
 
+class ItemDetails(ItemView, frozen=True):
+    """An item from feature level 3 on. `stock` excludes the `held` units, and `limit_per_customer`
+    is 0 without a limit."""
+
+    held: Int64 = 0
+    on_sale: bool = True
+    limit_per_customer: Int64 = 0
+
+
 class Sale(Record, frozen=True):
     """A committed take of stock: one line of the ledger. `number` starts at 1 and has no gap.
     `chain` is the hash of the ledger up to this sale (PROTOCOL 3.4)."""
@@ -36,6 +46,18 @@ class Sale(Record, frozen=True):
     price: Int64  # of one piece, in cents
     stamp: Int64  # when it was committed, ms since 1970, by the leader that stamped it
     chain: str
+
+
+class Order(Sale, frozen=True):
+    """An order with all its lines and its state. The fields of `Sale` describe its first line.
+    `cart` is true if it was placed by PlaceOrder, whose key must stay secret. `expires_at` is 0
+    unless it began as a hold."""
+
+    lines: tuple[Line, ...]
+    customer: str
+    state: OrderStatus
+    expires_at: Int64
+    cart: bool
 
 
 # --- requests, each with its answers ---
@@ -151,7 +173,7 @@ class QueryItem(Record, frozen=True):
 class ItemFound(Record, frozen=True):
     """The item; `traded` are the pieces of it that customers have bought and sold so far."""
 
-    view: ItemView
+    view: ItemView | ItemDetails
     traded: Int64 = 0
 
 
@@ -178,7 +200,7 @@ class ItemList(Record, frozen=True):
     page; empty in the last one."""
 
     topic: str
-    items: tuple[ItemView, ...]
+    items: tuple[ItemView | ItemDetails, ...]
     commit_index: Int64
     next: str = ""
 
@@ -209,7 +231,7 @@ class ForwardChange(Record, frozen=True):
 class ItemChanged(Record, frozen=True):
     """The item after the change."""
 
-    view: ItemView
+    view: ItemView | ItemDetails
 
 
 class FindOutcome(Record, frozen=True):

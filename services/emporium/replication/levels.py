@@ -31,6 +31,7 @@ class Formats:
 FORMATS: Final = {
     1: Formats(journal=7, backup=3, messages=3),
     2: Formats(journal=8, backup=4, messages=4),
+    3: Formats(journal=9, backup=5, messages=5),
 }
 BASE: Final = min(FORMATS)
 NEWEST: Final = max(FORMATS)
