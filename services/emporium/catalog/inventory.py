@@ -8,12 +8,13 @@ stock = initial + restocked + sold_back - bought >= 0
 from __future__ import annotations
 
 import hashlib
-from bisect import bisect_left, bisect_right, insort
-from collections.abc import Iterable, Sequence
+from bisect import bisect_left, insort
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice
 from typing import Any
 
+from emporium.catalog.search import SearchIndex
 from emporium.contracts.catalog_requests import ItemDetails, ItemView
 from emporium.contracts.events import ItemState
 from emporium.contracts.shop_requests import ItemEdit
@@ -95,6 +96,7 @@ class Inventory:
         self._items: dict[str, Item] = {}
         self._all: list[Item] = []
         self._topics: dict[str, list[Item]] = {}
+        self._index = SearchIndex()
 
     def __len__(self) -> int:
         """The number of items."""
@@ -116,6 +118,7 @@ class Inventory:
             self._items[item.item] = item
             self._all.append(item)
             self._topics.setdefault(item.topic, []).append(item)
+            self._index.put(item.place, item.item, item.title, item.topic)
             self._changed(item)
 
     def create(self, new: ItemState) -> Item:
@@ -136,6 +139,8 @@ class Inventory:
         for name in ("title", "topic", "on_sale", "limit_per_customer"):
             if (value := getattr(edit, name)) is not None:
                 setattr(item, name, value)
+        if edit.title is not None or edit.topic is not None:
+            self._index.put(item.place, item.item, item.title, item.topic)
         self.change(
             item, edit.price, edit.restock if edit.stock is None else edit.stock - item.stock
         )
@@ -163,24 +168,43 @@ class Inventory:
         return self._topics.get(topic, ()) if topic else self._all
 
     def page(self, topic: str, after: str, limit: int) -> tuple[list[Item], str] | None:
-        """A page of a topic that follows item `after`, and `ItemList.next`; None when `after` isn't
-        in the topic. A page has at least one item if any is left, and fits into one message."""
-        items, first = self.topic(topic), 0
-        if after:
-            last = self._items.get(after)
-            if last is None or topic not in ("", last.topic):
-                return None
-            first = bisect_right(items, last.place, key=lambda item: item.place)
-        found: list[Item] = []
-        room = LIST_BYTES
-        for place in range(first, len(items)):
-            item = items[place]
-            texts = item.item + item.title + item.topic
-            room -= _BYTES_AROUND + 2 * len(texts.encode("utf-8", "surrogatepass"))
-            if found and (room < 0 or len(found) == limit):
-                return found, found[-1].item
-            found.append(item)
-        return found, ""
+        """A page of a topic that follows item `after`, and `ItemList.next`; None if `after` is
+        unknown. It may have left the topic since. A page has at least one item if any is left, and
+        fits into one message."""
+        start = self._place_after(after)
+        if start is None:
+            return None
+        items = self.topic(topic)
+        first = bisect_left(items, start, key=lambda item: item.place)
+        return _page_of((items[place] for place in range(first, len(items))), limit)
+
+    def search(
+        self, text: str, topic: str, after: str, limit: int
+    ) -> tuple[list[Item], str] | None:
+        """Like `page`, for the items whose id, title or topic contain every word of `text`,
+        ignoring case. A query that exceeds its work limit gets a short page and a cursor."""
+        start = self._place_after(after)
+        if start is None or not text.strip() or not self.topic(topic):
+            return self.page(topic, after, limit)
+        scanned = start
+
+        def matches() -> Iterator[Item]:
+            nonlocal scanned
+            for places, end in self._index.scan(text, topic, start):
+                scanned = end
+                items = (self._all[place] for place in places)
+                yield from (item for item in items if topic in ("", item.topic))
+
+        found, cursor = _page_of(matches(), limit)
+        if not cursor and scanned < len(self._all):
+            cursor = self._all[scanned - 1].item
+        return found, cursor
+
+    def _place_after(self, after: str) -> int | None:
+        if not after:
+            return 0
+        last = self._items.get(after)
+        return None if last is None else last.place + 1
 
     def below(self, stock: int) -> list[Item]:
         """The first items, up to `MOST_RESTOCKED`, on sale with fewer than `stock` unsold units."""
@@ -226,6 +250,18 @@ class Inventory:
         new = text_hash(dump(item.row()))
         self.digest = add_hash(self.digest, new - item.hash)
         item.hash = new
+
+
+def _page_of(items: Iterable[Item], limit: int) -> tuple[list[Item], str]:
+    found: list[Item] = []
+    room = LIST_BYTES
+    for item in items:
+        texts = item.item + item.title + item.topic
+        room -= _BYTES_AROUND + 2 * len(texts.encode("utf-8", "surrogatepass"))
+        if found and (room < 0 or len(found) == limit):
+            return found, found[-1].item
+        found.append(item)
+    return found, ""
 
 
 def details_of(item: Item | ItemState, commit_index: int) -> ItemDetails:

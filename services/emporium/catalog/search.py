@@ -1,0 +1,86 @@
+"""Substring search over the ids, titles and topics of all items.
+
+The normalized text is kept in blocks with one line per item, so that `str` methods do the scanning.
+A block that lacks one of the words is skipped without being split.
+"""
+
+from __future__ import annotations
+
+import unicodedata
+from collections.abc import Iterator
+from typing import Final
+
+BLOCK_ITEMS: Final = 256
+MAX_WORK: Final = 30_000_000
+"""The bytes that one query may scan: several passes over 100,000 typical items."""
+_LINE_WORK: Final = 16  # the overhead of testing one line, in bytes
+
+
+class SearchIndex:
+    """The searchable text of each item, by its position in the catalog."""
+
+    def __init__(self) -> None:
+        self._blocks: list[str] = []
+        self._count = 0
+
+    def put(self, place: int, item: str, title: str, topic: str) -> None:
+        """Replace the text at `place`, or append it if that is the next position."""
+        line = _normalized(f"{item} {title}\t{topic}\t")
+        block, offset = divmod(place, BLOCK_ITEMS)
+        if place < self._count:
+            lines = self._blocks[block].split("\n", offset + 1)
+            lines[offset] = line
+            self._blocks[block] = "\n".join(lines)
+            return
+        self._count += 1
+        if offset:
+            self._blocks[block] += "\n" + line
+        else:
+            self._blocks.append(line)
+
+    def scan(self, text: str, topic: str, first: int) -> Iterator[tuple[list[int], int]]:
+        """Yield, block by block, the positions from `first` on that match, and the position after
+        the block. The topic is compared ignoring case. Stops early after `MAX_WORK`."""
+        words = sorted(dict.fromkeys(map(_normalized, text.split())), key=len, reverse=True)
+        if topic:
+            words.append(_normalized(f"\t{topic}\t"))
+        work = 0
+        for block in range(first // BLOCK_ITEMS, len(self._blocks)):
+            start = block * BLOCK_ITEMS
+            offsets, cost = _matches(self._blocks[block], words)
+            yield [start + each for each in offsets if start + each >= first], start + BLOCK_ITEMS
+            work += cost
+            if work > MAX_WORK:
+                return
+
+
+def _matches(block: str, words: list[str]) -> tuple[list[int], int]:
+    """The numbers of the lines that contain all words, and the work done. A word that rules out the
+    block moves to the front of `words`, because it will probably rule out the next block too."""
+    work = 0
+    for position, word in enumerate(words):
+        found = block.find(word)
+        if found < 0:
+            words.insert(0, words.pop(position))
+            return [], work + len(block)
+        work += found + 8 * _LINE_WORK
+    lines = left = block.split("\n")
+    line_work = _LINE_WORK + len(block) // len(lines)
+    for position, word in enumerate(words):
+        work += len(left) * line_work
+        left = [line for line in left if word in line]
+        if not left:
+            words.insert(0, words.pop(position))
+            return [], work
+    matched = set(left)
+    work += 4 * len(lines) * line_work
+    return [offset for offset, line in enumerate(lines) if line in matched], work
+
+
+def _normalized(text: str) -> str:
+    """Case-folded UTF-8 with one character per byte: a single emoji would otherwise quadruple the
+    memory of its block."""
+    text = text.casefold().replace("\n", " ")
+    if text.isascii():
+        return text
+    return unicodedata.normalize("NFC", text).encode("utf-8", "surrogatepass").decode("latin-1")
