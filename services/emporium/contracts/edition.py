@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from flask import Blueprint
 
 OPENAPI: Final = "openapi.yaml"
+SHOP: Final = "shop"
+"""The edition for real sales. Its access settings have restrictive defaults."""
 COURSE: Final = "course"
 """The dialect that every edition has: its routes as docs/EDITIONS.md shows them."""
 

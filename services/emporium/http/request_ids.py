@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 from flask import request
 
-from emporium.http import web
+from emporium.http import access, web
 from emporium.http.web import KEY_HEADER
 from emporium.ops import errors
 from emporium.ops.random_ids import new_request_id
@@ -35,4 +35,4 @@ def may_read(limits: web.Limits, shown: str, own: str) -> bool:
     number alone unless orders are private, else with that id or as an operator."""
     if shown:
         return hmac.compare_digest(shown.encode(), own.encode())
-    return not limits.orders_private or web.is_operator(limits)
+    return not limits.orders_private or access.has(limits, access.READ)

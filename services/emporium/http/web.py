@@ -8,15 +8,13 @@ A route takes at most: 3,072 bytes of query, `max_body_bytes` of body, 16 parame
 
 from __future__ import annotations
 
-import hmac
 import json
 import math
 import re
 import urllib.parse
 from collections import Counter
 from collections.abc import Mapping
-from dataclasses import dataclass, field
-from functools import lru_cache, partial
+from functools import lru_cache
 from typing import Any, Final, Protocol
 
 from flask import Response, request
@@ -26,8 +24,10 @@ from werkzeug.exceptions import (
     UnsupportedMediaType,
 )
 
+from emporium.contracts.edition import SHOP
 from emporium.contracts.text import RULE, is_text
-from emporium.http import cross_site, documents, request_queue
+from emporium.http import access, cross_site, documents, request_queue
+from emporium.http.limits import Limits as Limits  # noqa: PLC0414 (a public name of this module)
 from emporium.http.rates import PurchaseRate
 from emporium.ops import errors
 from emporium.ops.config.settings import CommonSettings
@@ -53,19 +53,6 @@ class Counted(Protocol):
         """Count an answered request."""
 
 
-@dataclass(frozen=True, slots=True)
-class Limits:
-    """The limits of an app's requests. `faults` opens the operators' routes to everybody."""
-
-    max_body_bytes: int = 65_536
-    operator_token: str = ""
-    faults: bool = False
-    purchases: PurchaseRate = field(default_factory=partial(PurchaseRate, 0))
-    hosts: frozenset[str] | None = None  # its names, besides this machine's own; None: any
-    orders_private: bool = False  # an order is read with its request id, or by an operator
-    request_timeout_ms: int = 5_000
-
-
 def limits_of(settings: CommonSettings) -> Limits:
     """The limits in the settings."""
     return Limits(
@@ -76,6 +63,11 @@ def limits_of(settings: CommonSettings) -> Limits:
         own_names(settings),
         settings.orders_private,
         settings.request_timeout_ms,
+        sell_token="".join(settings.sell_tokens),
+        read_token="".join(settings.read_tokens),
+        ordering_needs_token=settings.ordering_needs_token,
+        keys_private=settings.edition == SHOP,
+        controls=settings.faults or settings.edition != SHOP,
     )
 
 
@@ -339,15 +331,9 @@ def choice(field: str, value: object, allowed: tuple[str, ...]) -> str:
 
 def is_operator(limits: Limits) -> bool:
     """Whether the caller has shown the operators' token, or needs none."""
-    if limits.faults:
-        return True
-    scheme, _, token = request.headers.get("Authorization", "").partition(" ")
-    if scheme.lower() != "bearer" or not limits.operator_token:
-        return False
-    return hmac.compare_digest(token.strip().encode(), limits.operator_token.encode())
+    return access.has(limits, access.OPERATOR)
 
 
 def require_operator(limits: Limits) -> None:
     """Raises Unauthorized for a caller who is no operator."""
-    if not is_operator(limits):
-        raise errors.Unauthorized("this route requires the operator token as a bearer token")
+    access.require(limits, access.OPERATOR)

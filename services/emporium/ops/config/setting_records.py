@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import MISSING, dataclass, field, fields, replace
 from typing import Any, Final, TypeVar, cast
 
+from emporium.contracts.edition import SHOP
 from emporium.contracts.revision import with_store_delay
 from emporium.ops.config.setting_kinds import (
     ADDRESSES,
@@ -81,6 +82,17 @@ def _addresses(role: str, count: int) -> tuple[Address, ...]:
     )
 
 
+def _on_in_shop(meaning: str, *, optional: bool = False) -> bool:
+    return _setting(
+        FLAG,
+        "false",
+        meaning,
+        lambda values: values["edition"] == SHOP,
+        optional=optional,
+        default_text="true in the shop edition, otherwise false",
+    )
+
+
 def settings_of(record: type) -> dict[str, Setting[object]]:
     """The settings of a record by field."""
     found = {}
@@ -141,7 +153,9 @@ class CommonSettings:
         TEXT, "", "directory for the activity log", default_text="standard output"
     )
     edition: str = _setting(
-        MODULE, "bookstore", "shop edition: bookstore, stocks, toys or a package on the Python path"
+        MODULE,
+        "bookstore",
+        "edition: shop, bookstore, stocks, toys or a package on the Python path",
     )
     dialect: str = _setting(WORD, "course", "response format of the edition's own routes")
     mode: str = _setting(choice(*MODES), "primary-backup", "leader election mode of both groups")
@@ -208,8 +222,25 @@ class CommonSettings:
         name="OPERATOR_TOKEN_FILE",
         secret=True,
     )
-    orders_private: bool = _setting(
-        FLAG, "false", "require an order's idempotency key or the operator token to read it"
+    sell_tokens: tuple[str, ...] = _setting(
+        secret_lines(1),
+        "",
+        "file with the bearer token that places, confirms, cancels and reads orders",
+        name="SELL_TOKEN_FILE",
+        secret=True,
+        optional=True,
+    )
+    read_tokens: tuple[str, ...] = _setting(
+        secret_lines(1),
+        "",
+        "file with the bearer token that reads orders and the event feed",
+        name="READ_TOKEN_FILE",
+        secret=True,
+        optional=True,
+    )
+    orders_private: bool = _on_in_shop("require an order's idempotency key or a token to read it")
+    ordering_needs_token: bool = _on_in_shop(
+        "require the sell or operator token to place an order", optional=True
     )
     log_level: str = _setting(
         choice("debug", "info", "warning", "error"), "info", "minimum level of log messages"

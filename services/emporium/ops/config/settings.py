@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import difflib
 from collections.abc import Mapping
+from itertools import combinations
 from typing import Any
 
 from emporium.ops.config.setting_kinds import (
@@ -112,6 +113,7 @@ class _Reader:
         self._check_ports()
         self._check_times()
         self._check_secrets()
+        self._check_tokens()
         self._check_stores()
         return record(**self.values)
 
@@ -189,6 +191,13 @@ class _Reader:
         failing, orders = self.values.get("fail_store"), len(self.values["order"])
         if failing and failing[0] >= orders:
             raise self._refused("fail_store", f"order-0 to order-{orders - 1}")
+
+    def _check_tokens(self) -> None:
+        """Equal tokens would give the holder of the lower rank the higher rank's access."""
+        for higher, lower in combinations(("operator_tokens", "sell_tokens", "read_tokens"), 2):
+            if self.values[lower] and self.values[lower] == self.values[higher]:
+                other = SETTINGS[higher].variable
+                raise self._refused(lower, f"a token that differs from the token in {other}")
 
     def _check_secrets(self) -> None:
         """Without a secret, only loopback may listen. TLS has all of its files, or none."""
