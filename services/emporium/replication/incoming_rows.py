@@ -19,7 +19,7 @@ from itertools import count, islice, repeat
 from typing import Final
 
 from emporium.replication.effects import Persist
-from emporium.replication.rows import INDEXED, Row, Rows, key_hash
+from emporium.replication.rows import INDEXED, Row, Rows, index_entries
 
 BATCH_ROWS: Final = 100_000
 """So many rows are collected: some 40 MB."""
@@ -44,7 +44,7 @@ class IncomingRows:
     def take(self, texts: Sequence[str]) -> None:
         """Take the next rows. Raises ValueError, and takes none, if they don't follow."""
         keys = self._rows.keys_of(self.text, texts)
-        self._pages.append(sorted(zip(map(key_hash, keys), count(self.last + 1), strict=False)))
+        self._pages.append(sorted(index_entries(enumerate(keys, self.last + 1))))
         self._texts += texts
         self.last, self.text = self.last + len(texts), texts[-1]
 

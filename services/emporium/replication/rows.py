@@ -15,7 +15,8 @@ same reason a replica that fetches the state writes rows long before their head 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Sequence
+from bisect import bisect_right
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain, repeat
 from typing import Final, NamedTuple, Protocol
 
@@ -41,8 +42,39 @@ def key_hash(key: str) -> int:
         return hashed
 
 
+def secondary_hash(key: str) -> int:
+    """The index value of a secondary key. It differs from that of the same text as a primary key,
+    so that no idempotency key makes `Rows.find` read all rows of a secondary key."""
+    return key_hash(f"{key}\n")
+
+
+def index_entries(keys: Iterable[tuple[int, str]]) -> list[tuple[int, int]]:
+    """The (hash, row number) entries of the index for these (row number, `Row.key`) pairs."""
+    entries = []
+    for number, key in keys:
+        if "\n" in key:
+            primary, *secondary = key.split("\n")
+            entries.append((key_hash(primary), number))
+            entries += [(secondary_hash(each), number) for each in dict.fromkeys(secondary)]
+        elif key != INDEXED:
+            entries.append((key_hash(key), number))
+    return entries
+
+
+def limit_size(texts: Iterable[str], max_characters: int) -> list[str]:
+    """The longest prefix of `texts` within `max_characters`, but at least one text."""
+    page: list[str] = []
+    for text in texts:
+        max_characters -= len(text)
+        if max_characters < 0 and page:
+            break
+        page.append(text)
+    return page
+
+
 class Row(NamedTuple):
-    """One row. `key` is that by which it is found; no two rows of a state have the same."""
+    """One row. `key` holds one key per line: the primary key, which is unique within a state, then
+    any secondary keys, which rows may share."""
 
     number: int  # from 1, without a gap
     key: str
@@ -62,8 +94,12 @@ class RowTable(Protocol):
     def find(self, key: str) -> Sequence[tuple[int, str]]:
         """(number, text) of the rows with this key, and perhaps of a few others."""
 
-    def after(self, number: int, count: int) -> Sequence[str]:
-        """The texts of at most `count` rows after row `number`."""
+    def matching(self, key: str, after: int, last: int, *, newest_first: bool) -> Iterable[int]:
+        """The numbers above `after` and up to `last` that the index lists for a secondary key."""
+
+    def after(self, number: int, count: int, max_characters: int | None = None) -> Sequence[str]:
+        """The texts of at most `count` rows after row `number`. It stops after the row that exceeds
+        `max_characters`."""
 
 
 class NoTable:
@@ -79,7 +115,11 @@ class NoTable:
         """Nothing."""
         return ()
 
-    def after(self, number: int, count: int) -> Sequence[str]:  # noqa: ARG002
+    def matching(self, key: str, after: int, last: int, *, newest_first: bool) -> Iterable[int]:  # noqa: ARG002
+        """Nothing."""
+        return ()
+
+    def after(self, number: int, count: int, max_characters: int | None = None) -> Sequence[str]:  # noqa: ARG002
         """Nothing."""
         return ()
 
@@ -106,6 +146,7 @@ class Rows:
         self.length = self._taken = self._on_disk = length
         self._recent: dict[int, Row] = {}
         self._numbers: dict[str, int] = {}
+        self._secondary: dict[str, list[int]] = {}  # ascending numbers of recent rows, by key
         self._absent: set[str] = set()  # keys that no row on the disk has
 
     # --- reading ---
@@ -135,15 +176,32 @@ class Rows:
             self._absent.add(key)
         return found
 
-    def after(self, number: int, last: int, count: int) -> list[str]:
-        """The texts of at most `count` rows after row `number`, up to row `last`."""
+    def matching(self, key: str, *, after: int = 0, newest_first: bool = False) -> Iterator[str]:
+        """The texts of the rows above `after` with this secondary key, and perhaps of a few others.
+        They are read on demand; rows appended after the call are not included."""
+        recent = self._secondary.get(key, [])
+        recent = recent[bisect_right(recent, after) :]
+        stored: Iterable[int] = ()
+        if max(after, 0) < self._on_disk:
+            stored = self.table.matching(key, after, self._on_disk, newest_first=newest_first)
+        numbers = chain(reversed(recent), stored) if newest_first else chain(stored, recent)
+        return map(self.text, numbers)
+
+    def after(
+        self, number: int, last: int, count: int, max_characters: int | None = None
+    ) -> list[str]:
+        """The texts of at most `count` rows after row `number`, up to row `last`. Together they
+        have at most `max_characters`, unless there is only one."""
         first, last = max(number, 0) + 1, min(max(number, 0) + count, last, self.length)
         stored = min(last, self._on_disk) - first + 1
-        texts = list(self.table.after(first - 1, stored)) if stored > 0 else []
-        if stored > 0 and len(texts) != stored:
-            raise LookupError(f"rows are missing after row {first - 1}")
+        texts = self.table.after(first - 1, stored, max_characters) if stored > 0 else []
+        if len(texts) < stored:
+            if not texts or max_characters is None or sum(map(len, texts)) <= max_characters:
+                raise LookupError(f"rows are missing after row {first - 1}")
+            return limit_size(texts, max_characters)
         recent = range(max(first, self._on_disk + 1), last + 1)
-        return texts + [self._recent[each].text for each in recent]
+        found = chain(texts, (self._recent[each].text for each in recent))
+        return list(found) if max_characters is None else limit_size(found, max_characters)
 
     # --- from the state to the disk ---
 
@@ -151,7 +209,10 @@ class Rows:
         """Add the next row."""
         self.length += 1
         self._recent[self.length] = Row(self.length, key, text)
-        self._numbers[key] = self.length
+        primary, *secondary = key.split("\n")
+        self._numbers[primary] = self.length
+        for each in set(secondary):
+            self._secondary.setdefault(each, []).append(self.length)
 
     @property
     def on_disk(self) -> int:
@@ -179,7 +240,11 @@ class Rows:
         if self._taken == self._on_disk or self.table.last < self._taken:
             return
         for number in range(self._on_disk + 1, self._taken + 1):
-            key = self._recent.pop(number).key
+            key, *secondary = self._recent.pop(number).key.split("\n")
+            for each in set(secondary):
+                del self._secondary[each][0]
+                if not self._secondary[each]:
+                    del self._secondary[each]
             del self._numbers[key]
             self._absent.discard(key)
         self._on_disk = self._taken

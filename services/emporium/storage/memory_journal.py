@@ -13,9 +13,11 @@ folder, and open it again after a crash. What can go wrong with it:
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import accumulate
 
 from msgspec import structs
 
@@ -23,7 +25,7 @@ from emporium.ops.errors import Corrupt, DiskFull, JournalError
 from emporium.replication.effects import Durable, Persist, VotedFor
 from emporium.replication.log import chain_hash
 from emporium.replication.messages import Entry, Snapshot
-from emporium.replication.rows import INDEXED, Row, key_hash
+from emporium.replication.rows import Row, index_entries, key_hash, secondary_hash
 from emporium.storage.data_folder import AMNESIAC, FRESH, INTACT, Opened
 from emporium.storage.journal_rows import check_follows, with_sections
 
@@ -76,7 +78,7 @@ class _Contents:
         if persist.truncate_from is not None:
             self._truncate(persist.truncate_from, replaced=persist.snapshot is not None)
         self.rows |= {row.number: row for row in persist.rows}
-        new = [(key_hash(row.key), row.number) for row in persist.rows if row.key != INDEXED]
+        new = index_entries((row.number, row.key) for row in persist.rows)
         for hashed, number in (*persist.keys, *new):
             self.keys[hashed] = self.keys.get(hashed, frozenset()) | {number}
         if persist.snapshot is not None:
@@ -163,10 +165,19 @@ class _Rows:
         numbers = sorted(self._keys.get(key_hash(key), ()))
         return [(number, self._rows[number].text) for number in numbers if number in self._rows]
 
-    def after(self, number: int, count: int) -> Sequence[str]:
-        """The texts of at most `count` rows after row `number`."""
+    def matching(self, key: str, after: int, last: int, *, newest_first: bool) -> Sequence[int]:
+        """The numbers above `after` and up to `last` that the index lists for a secondary key."""
+        numbers = self._keys.get(secondary_hash(key), ())
+        return sorted((each for each in numbers if after < each <= last), reverse=newest_first)
+
+    def after(self, number: int, count: int, max_characters: int | None = None) -> Sequence[str]:
+        """The texts of at most `count` rows after row `number`. It stops after the row that exceeds
+        `max_characters`."""
         numbers = range(number + 1, number + 1 + count)
-        return [self._rows[each].text for each in numbers if each in self._rows]
+        texts = [self._rows[each].text for each in numbers if each in self._rows]
+        if max_characters is None:
+            return texts
+        return texts[: bisect_right(list(accumulate(map(len, texts))), max_characters) + 1]
 
 
 class MemoryJournal:

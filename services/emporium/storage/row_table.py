@@ -30,7 +30,14 @@ from typing import Any, Final
 from zlib import crc32
 
 from emporium.ops.errors import Corrupt, JournalError
-from emporium.replication.rows import INDEXED, PAGE_ROWS, KeysOf, Row, key_hash
+from emporium.replication.rows import (
+    PAGE_ROWS,
+    KeysOf,
+    Row,
+    index_entries,
+    key_hash,
+    secondary_hash,
+)
 from emporium.storage.journal_failures import is_corruption, unavailable
 from emporium.storage.sqlite_access import connect_read_only, retry_busy
 
@@ -57,6 +64,16 @@ _FIND = f"""
 SELECT * FROM ({_KEY} < :hash ORDER BY hash DESC LIMIT 1) UNION ALL {_KEY} = :hash
 UNION ALL SELECT * FROM ({_KEY} > :hash ORDER BY hash LIMIT 1)
 """  # noqa: S608
+_ENTRY = f"SELECT number, hash = :hash, checksum = {_KEY_CHECKSUM} FROM row_keys"  # noqa: S608
+_AROUND = f"""
+SELECT * FROM (
+    {_ENTRY} WHERE (hash, number) <= (:hash, :number) ORDER BY hash DESC, number DESC LIMIT :below
+) UNION ALL SELECT * FROM (
+    {_ENTRY} WHERE (hash, number) > (:hash, :number) ORDER BY hash, number LIMIT :above
+)
+"""  # noqa: S608
+"""The index entries on both sides of a position, whatever their hash."""
+_FIRST_MATCHES: Final = 3
 _AFTER = "SELECT number, text, checksum FROM rows WHERE number > ? ORDER BY number LIMIT ?"
 
 
@@ -77,7 +94,7 @@ def put_rows(
 ) -> int:
     """Write keys into the index, and rows with the keys that it lacks, within the transaction that
     is open. Returns about how many pages have changed."""
-    new = [(key_hash(row.key), row.number) for row in rows if row.key != INDEXED]
+    new = index_entries((row.number, row.key) for row in rows)
     _put(connection, "row_keys", [(h, n, (h + n) % _PRIME) for h, n in chain(keys, new)])
     _put(connection, "rows", [(row[0], row[2], row_checksum(row[0], row[2])) for row in rows])
     return len(new) + len(keys) // _KEYS_A_PAGE + len(rows) // _ROWS_A_PAGE + 1
@@ -101,6 +118,20 @@ def _checked(found: Iterable[tuple[int, str, int]], after: int) -> list[str]:
             raise Corrupt(f"checksum mismatch in row {number}")
         texts.append(text)
     return texts
+
+
+def _fetch(cursor: sqlite3.Cursor, max_characters: int | None) -> list[Any]:
+    """All results, or those of `_AFTER` up to the first that exceeds `max_characters`."""
+    if max_characters is None:
+        return cursor.fetchall()
+    found = []
+    with contextlib.closing(cursor):
+        for row in cursor:
+            found.append(row)
+            max_characters -= len(str(row[1]))
+            if max_characters < 0:
+                break
+    return found
 
 
 class SqliteRows:
@@ -133,21 +164,46 @@ class SqliteRows:
                 found.append((number, text))
         return found
 
-    def after(self, number: int, count: int) -> Sequence[str]:
-        """The texts of at most `count` rows after row `number`."""
-        found = self._read(_AFTER, (number, count))
+    def matching(self, key: str, after: int, last: int, *, newest_first: bool) -> Iterator[int]:
+        """The numbers above `after` and up to `last` that the index lists for a secondary key. They
+        are read in growing pages, and no statement stays open between two pages."""
+        hashed, count = secondary_hash(key), _FIRST_MATCHES
+        while after < last:
+            start, below, above = (last, count, 1) if newest_first else (after, 1, count)
+            values = {"hash": hashed, "number": start, "below": below, "above": above}
+            entries = self._read(_AROUND, values)
+            if not all(intact for _, _, intact in entries):
+                raise self._failed(Corrupt("checksum mismatch in the row index"))
+            numbers = [number for number, wanted, _ in entries if wanted and after < number <= last]
+            yield from sorted(numbers, reverse=newest_first)
+            if len(numbers) < count:
+                return
+            after, last = (after, min(numbers) - 1) if newest_first else (max(numbers), last)
+            count = min(4 * count, PAGE_ROWS)
+
+    def after(self, number: int, count: int, max_characters: int | None = None) -> Sequence[str]:
+        """The texts of at most `count` rows after row `number`. It stops after the row that exceeds
+        `max_characters`."""
+        found = self._read(_AFTER, (number, count), max_characters)
         try:
             return _checked(found, number)
         except Corrupt as error:
             raise self._failed(error) from error
 
-    def _read(self, query: str, values: tuple[int, ...] | dict[str, int]) -> list[Any]:
+    def _read(
+        self,
+        query: str,
+        values: tuple[int, ...] | dict[str, int],
+        max_characters: int | None = None,
+    ) -> list[Any]:
         """The first read begins a transaction, which the next write ends: the locks for each read
         would take three times as long as the read."""
         try:
             if not self._connection.in_transaction:
                 self._connection.execute("BEGIN")
-            return retry_busy(lambda: self._connection.execute(query, values).fetchall())
+            return retry_busy(
+                lambda: _fetch(self._connection.execute(query, values), max_characters)
+            )
         except sqlite3.Error as error:
             raise self._failed(error) from error
 
@@ -175,10 +231,16 @@ class RowsOfFile:
         with self._reader() as rows:
             return rows.find(key)
 
-    def after(self, number: int, count: int) -> Sequence[str]:
-        """The texts of at most `count` rows after row `number`."""
+    def matching(self, key: str, after: int, last: int, *, newest_first: bool) -> Iterator[int]:
+        """The numbers above `after` and up to `last` that the index lists for a secondary key."""
         with self._reader() as rows:
-            return rows.after(number, count)
+            yield from rows.matching(key, after, last, newest_first=newest_first)
+
+    def after(self, number: int, count: int, max_characters: int | None = None) -> Sequence[str]:
+        """The texts of at most `count` rows after row `number`. It stops after the row that exceeds
+        `max_characters`."""
+        with self._reader() as rows:
+            return rows.after(number, count, max_characters)
 
     @cached_property
     def _connection(self) -> sqlite3.Connection:

@@ -35,7 +35,7 @@ class Table:
         """By key."""
         return [(number, text) for number, found, text in self.rows.values() if found == key]
 
-    def after(self, number: int, count: int) -> list[str]:
+    def after(self, number: int, count: int, _max_characters=None) -> list[str]:
         """A page."""
         numbers = range(number + 1, number + count + 1)
         return [self.rows[each].text for each in numbers if each in self.rows]

@@ -1,0 +1,100 @@
+"""Secondary keys and pages limited by size, on SQLite and on the memory journal."""
+
+import contextlib
+import sqlite3
+
+import pytest
+
+from emporium.ops.errors import Corrupt
+from emporium.replication.effects import Persist
+from emporium.replication.incoming_rows import IncomingRows
+from emporium.replication.rows import Row, Rows
+from emporium.storage.journal import Journal
+from emporium.storage.memory_journal import MemoryJournal
+from emporium.storage.row_table import SqliteRows, make_tables, put_rows
+
+TEXTS = [f"{number:04}" for number in range(1, 101)]
+
+
+def key_of(text):
+    return f"key {text}\nall\nall\nrest {int(text) % 3}"
+
+
+def keys_of(_previous, texts):
+    return [key_of(text) for text in texts]
+
+
+@pytest.fixture(params=["sqlite", "memory"])
+def rows(request, tmp_path):
+    """Rows 1 to 40 were fetched, 41 to 80 written, and the rest are in memory."""
+    journal = Journal(tmp_path) if request.param == "sqlite" else MemoryJournal(lambda: "one")
+    journal.open()
+    rows = Rows(journal.table, keys_of)
+    incoming = IncomingRows(rows, 0)
+    incoming.take(TEXTS[:40])
+    while incoming.waiting:
+        incoming.write(persist := Persist())
+        journal.write(persist)
+    rows.resume(40)
+    for text in TEXTS[40:]:
+        rows.append(key_of(text), text)
+        if rows.length == 80:
+            journal.write(Persist(rows=rows.take()))
+    rows.persisted()
+    yield rows
+    journal.close()
+
+
+@pytest.fixture
+def connection():
+    with contextlib.closing(sqlite3.connect(":memory:", isolation_level=None)) as connection:
+        make_tables(connection)
+        put_rows(connection, [], [Row(int(text), key_of(text), text) for text in TEXTS])
+        yield connection
+
+
+def matching(connection, after=0, last=100, *, newest_first):
+    table = SqliteRows(connection, lambda error: Corrupt(str(error)))
+    return table.matching("all", after, last, newest_first=newest_first)
+
+
+def test_matching_rows_come_in_order_from_any_position(rows):
+    for after in range(102):
+        thirds = [text for text in TEXTS[after:] if int(text) % 3 == 1]
+        for key, expected in (("all", TEXTS[after:]), ("rest 1", thirds), ("none", [])):
+            assert list(rows.matching(key, after=after)) == expected
+            assert list(rows.matching(key, after=after, newest_first=True)) == expected[::-1]
+
+
+def test_primary_and_secondary_keys_are_separate(rows):
+    assert [rows.find(f"key {text}") for text in TEXTS] == [[text] for text in TEXTS]
+    assert rows.find("all") == list(rows.matching("key 0001")) == []
+
+
+def test_rows_above_the_length_do_not_match(rows):
+    rows.resume(10)
+    assert list(rows.matching("all")) == TEXTS[:10]
+    assert next(rows.matching("all", newest_first=True)) == TEXTS[9]
+
+
+def test_a_page_stops_at_its_size_but_has_one_row(rows):
+    for after in range(101):
+        for size in (0, 3, 4, 11, 12, 1_000):
+            assert rows.after(after, 100, 100, size) == TEXTS[after : after + max(size // 4, 1)]
+
+
+@pytest.mark.parametrize("newest_first", [False, True])
+def test_the_first_match_does_not_scan_the_index(connection, newest_first):
+    put_rows(connection, [], [Row(number, key_of(number), "") for number in range(101, 3_000)])
+    connection.set_progress_handler(lambda: True, 1_000)  # aborts after 1,000 instructions
+    first = next(matching(connection, 1_000, 2_000, newest_first=newest_first))
+    assert first == (2_000 if newest_first else 1_001)
+
+
+@pytest.mark.parametrize("newest_first", [False, True])
+@pytest.mark.parametrize("change", ["hash = hash + 1", "hash = hash - 1", "number = 500"])
+def test_a_corrupt_entry_is_reported(connection, change, newest_first):
+    connection.execute("PRAGMA ignore_check_constraints = ON")
+    connection.execute(f"UPDATE row_keys SET {change} WHERE number = 70")  # noqa: S608
+    with pytest.raises(Corrupt):
+        list(matching(connection, newest_first=newest_first))
