@@ -18,6 +18,7 @@ from urllib.parse import quote
 
 from emporium.client.addresses import direct_request
 from emporium.client.shops import shop_of
+from emporium.contracts.edition import SHOP
 from emporium.ops.config import settings
 from emporium.ops.errors import SettingsError
 from emporium.ops.telemetry.scrape import read_status
@@ -43,6 +44,8 @@ def find_problems(get: Get, outside: IsOutside = never_outside) -> list[str]:
         cluster = get("/v1/cluster")
         problems = problems_in(cluster, outside)
         items = get("/v1/items")["items"]
+        if not items and cluster.get("edition") == SHOP:
+            return problems
         if not items:
             return [*problems, "the store has no items"]
         item = str(items[0]["item"])

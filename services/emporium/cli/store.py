@@ -13,6 +13,7 @@ from emporium.cli import remote_status, status
 from emporium.cli.console import Console
 from emporium.cli.item_files import add_item_options
 from emporium.cli.options import Commands, add_data, folder_of
+from emporium.cli.shop_hints import first_steps
 from emporium.cli.supervisor import Supervisor
 from emporium.cli.up_arguments import (
     RequestedStore,
@@ -21,6 +22,7 @@ from emporium.cli.up_arguments import (
     requested_store,
 )
 from emporium.cli.up_settings import add_setting_options, record_settings
+from emporium.contracts.edition import SHOP
 from emporium.contracts.roles import GROUPS
 from emporium.editions import designs
 from emporium.lab.control import Control, ControlServer
@@ -122,7 +124,7 @@ def _register_up(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--faults",
         action="store_true",
-        help="allow operator and fault-injection requests without a token",
+        help=SETTINGS["faults"].meaning,
     )
     parser.add_argument(
         "--heartbeat-ms",
@@ -222,14 +224,18 @@ def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> N
     console.line()
     for endpoint in launcher.plan.of("frontend")[:1]:
         console.line(f"  web UI          {endpoint.url}/")
-    console.line(f"  operator token  {launcher.folder.token_file}")
+    for rank, path in launcher.folder.token_files.items():
+        console.line(f"  {rank + ' token':<16}{path}")
     console.line(f"  logs            {launcher.folder.root / 'logs'}")
-    console.line(f"  activity logs   {launcher.folder.output}")
+    is_shop = launcher.plan.edition == SHOP
+    console.line(f"  {'CSV tables' if is_shop else 'activity logs':<16}{launcher.folder.output}")
     if launcher.plan.faults:
         console.line(
             "  faults          operator and fault routes are open without a token", "yellow"
         )
     console.line()
+    for line in first_steps(launcher) if is_shop else ():
+        console.line(line)
     console.line(f"Ctrl-C or {launcher.folder.command('down')} stops the store.")
 
 

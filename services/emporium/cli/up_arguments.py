@@ -86,6 +86,11 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
     settings = dict(modes.settings_of(modes.recorded(existing or usual) | arguments.mode))
     settings |= _settings(arguments, edition.defaults, dialect or "")
     settings |= chosen_settings(arguments, os.environ, folder)
+    if existing and (arguments.items or arguments.stock is not None) and not items:
+        notes.append(
+            "  Initial items and stock apply only to a new store and are ignored; use"
+            f" {folder.command('import FILE')}."
+        )
     notes += ignored_settings(os.environ) + _notes(
         cache_mode, settings, len(items or edition.items)
     )
@@ -123,7 +128,7 @@ def _settings(
 def _notes(cache_mode: str, settings: dict[str, str], items: int) -> list[str]:
     """What isn't as a user may expect it."""
     copies = int(settings.get("CACHE_ITEMS", 0))
-    if cache_mode == "off" or copies < items:
+    if cache_mode == "off" or not 0 < items <= copies:
         return []
     return [f"The cache never evicts: its capacity is {copies} and there are {items} items."]
 
@@ -145,6 +150,8 @@ def _items(
             f" {len(edition.items)} items once the store is running."
         )
     if stock is not None:
+        if is_new and not edition.items:
+            raise CommandLineError(f"--stock needs --items FILE in the edition {edition.name}")
         return tuple(replace(each, stock=stock) for each in edition.items), notes
     return (edition.items if path or arguments.like else ()), notes
 
@@ -152,7 +159,7 @@ def _items(
 def _is_missing_table(arguments: argparse.Namespace, edition: Edition) -> bool:
     """Whether `--items` names a table that `up` creates, as the toy store designs do."""
     path = Path(arguments.items or "")
-    by_name = all(each.item == each.title for each in edition.items)
+    by_name = bool(edition.items) and all(each.item == each.title for each in edition.items)
     return by_name and path.suffix == ".csv" and path.parent.is_dir() and not path.exists()
 
 

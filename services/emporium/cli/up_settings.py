@@ -17,6 +17,7 @@ from emporium.ops.config.settings import SETTINGS
 
 _OPTIONS: Final = (
     "orders_private",
+    "ordering_needs_token",
     "purchase_rate",
     "purchase_rate_by",
     "currency",

@@ -118,6 +118,10 @@ def blueprint(
         document = with_aliases("digest", msgspec.structs.asdict(digest))
         return web.answer(document, 200, {"Cache-Control": "no-store"})
 
+    _add_voter_routes(routes, replica, limits, timeout_ms)
+    if not limits.controls:
+        return routes
+
     @routes.get("/v1/faults")
     def show_faults() -> Response:
         web.require_operator(limits)
@@ -143,7 +147,6 @@ def blueprint(
         replica.faults.clear()
         return _faults(replica)
 
-    _add_voter_routes(routes, replica, limits, timeout_ms)
     return routes
 
 

@@ -8,6 +8,8 @@
     run.lock          locked while a command changes the run file
     events            kills, pauses and starts since the store was started, a line each
     operator-token    bearer token of the operator routes, mode 0600
+    sell-token        bearer token that places, confirms and cancels orders, mode 0600
+    read-token        bearer token that reads orders and the event feed, mode 0600
     secret            the secret that the roles share on the internal port, mode 0600
     items             the first stock, where it isn't the edition's own
     replicas/NAME/    journal and high-water mark of catalog-0, order-2 …; or NOT_PULLED
@@ -39,6 +41,7 @@ from emporium.local import processes
 from emporium.local.errors import LocalError
 from emporium.local.layout import GROUP_SIZES
 from emporium.migrations import store_files
+from emporium.ops.config.setting_kinds import secret_lines
 from emporium.ops.files import PATH_BYTES, fits, replace_file
 
 FOLDERS = ("logs", "output", "replicas")
@@ -55,6 +58,8 @@ FILES = (
     "run.lock",
     "events",
     "operator-token",
+    "sell-token",
+    "read-token",
     "secret",
     "items",
     "settings.json",
@@ -131,6 +136,25 @@ class StoreFolder:
     def token_file(self) -> Path:
         """The operator's bearer token."""
         return self.root / "operator-token"
+
+    @property
+    def sell_token_file(self) -> Path:
+        """The bearer token of a shop's backend."""
+        return self.root / "sell-token"
+
+    @property
+    def read_token_file(self) -> Path:
+        """The bearer token of feed consumers and reports."""
+        return self.root / "read-token"
+
+    @property
+    def token_files(self) -> dict[str, Path]:
+        """The token files by rank, highest first."""
+        return {
+            "operator": self.token_file,
+            "sell": self.sell_token_file,
+            "read": self.read_token_file,
+        }
 
     @property
     def secret_file(self) -> Path:
@@ -258,7 +282,7 @@ class StoreFolder:
                     _OTHER_DIRECTORY,
                 )
             self.root.chmod(0o700)
-        for path in (self.token_file, self.secret_file, self.run_file, self.store_file):
+        for path in (*self.token_files.values(), self.secret_file, self.run_file, self.store_file):
             if path.exists():
                 path.chmod(0o600)
 
@@ -287,9 +311,25 @@ class StoreFolder:
                 path.rmdir()
 
     def make_secrets(self) -> None:
-        """Make the token and the secret, unless they exist."""
+        """Make the tokens and the secret, unless they exist."""
         _write_if_missing(self.token_file, secrets.token_urlsafe(32))
         _write_if_missing(self.secret_file, secrets.token_hex(32))
+        self.make_scoped_tokens()
+
+    def make_scoped_tokens(self) -> None:
+        """Create the sell and read tokens if they are missing, and validate all tokens. Raises
+        LocalError."""
+        for path in (self.sell_token_file, self.read_token_file):
+            _write_if_missing(path, secrets.token_urlsafe(32))
+        kind, seen = secret_lines(1), dict[tuple[str, ...], Path]()
+        for path in filter(Path.exists, self.token_files.values()):
+            hint = f"delete {path.name} to have a new token generated"
+            try:
+                first = seen.setdefault(kind.parse(str(path)), path)
+            except (ValueError, OSError):
+                raise LocalError(f"{path} must be {kind.allowed}", hint) from None
+            if first != path:
+                raise LocalError(f"{path} must differ from {first.name}", hint)
 
     def token(self) -> str:
         """The operator's token, empty before it is made."""

@@ -230,7 +230,10 @@ class Launcher:
             "ITEMS_FILE": self.plan.items_file,
             "FAULTS": "true" if self.plan.faults else "false",
             "SECRET_FILE": str(self.folder.secret_file),
-            "OPERATOR_TOKEN_FILE": str(self.folder.token_file),
+            **{
+                f"{rank.upper()}_TOKEN_FILE": str(path)
+                for rank, path in self.folder.token_files.items()
+            },
             "LOCK_WAIT_MS": "0",  # only a running replica can hold the lock here
             **{role.upper(): _addresses(self.plan.of(role)) for role in ROLES},
             **dict(self.plan.settings),
@@ -264,6 +267,7 @@ class Launcher:
         if endpoint.role == "catalog":
             lost_data.check_catalog(self.folder)
         self.check_ports([endpoint])
+        self.folder.make_scoped_tokens()  # an earlier release may have started the store
         if self.unsupported_data(endpoint.name):  # separates that message from the new run
             self.log_event(endpoint.name, "starting again after unsupported data")
         child = self._spawn(endpoint)

@@ -24,7 +24,8 @@ def cluster(dependencies: FrontendDependencies) -> Document:
     }
     divergence = dependencies.divergence()
     replicas = [{**row, **divergence.flags(row)} for row in client.rows()]
-    clients = dependencies.controls.clients()
+    limits = dependencies.limits
+    clients = dependencies.controls.clients() if limits.controls else None
     now = datetime.fromtimestamp(dependencies.clock.stamp_ms() / 1000, UTC)
     return {
         "replicas": [
@@ -43,7 +44,16 @@ def cluster(dependencies: FrontendDependencies) -> Document:
         "sales": {**observer.sales.figures(), "stopped_since": observer.stopped_since()},
         "checks": asdict(observer.checks()),
         "load": None if clients is None else {"clients": clients},
-        "controls": {**dependencies.controls.describe(), "token": not dependencies.limits.faults},
+        "controls": {
+            **dependencies.controls.describe(),
+            **({} if limits.controls else {"actions": [], "kubectl": None}),
+            "token": not limits.faults,
+            "enabled": limits.controls,
+        },
+        "access": {
+            "ordering_needs_token": limits.ordering_needs_token and not limits.faults,
+            "orders_private": limits.orders_private and not limits.faults,
+        },
         "seen_by": dependencies.about(),
         "at": now.isoformat(timespec="milliseconds").replace("+00:00", "Z"),
     }

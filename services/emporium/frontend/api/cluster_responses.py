@@ -102,6 +102,14 @@ class AvailableControls(Struct):
     actions: list[str]
     token: Annotated[bool, Meta(description="Whether the operator token is required")]
     kubectl: str | None
+    enabled: Annotated[bool, Meta(description="Whether fault, load and scenario routes exist")]
+
+
+class Access(Struct):
+    """The restrictions on callers without a token."""
+
+    ordering_needs_token: Annotated[bool, Meta(description="Ordering requires the sell token")]
+    orders_private: Annotated[bool, Meta(description="Reading an order requires a key or token")]
 
 
 class Cluster(Struct):
@@ -121,6 +129,7 @@ class Cluster(Struct):
     checks: CheckResults
     load: Annotated[Object | None, Meta(description="The load generator's `clients`, or null")]
     controls: AvailableControls
+    access: Access
     seen_by: Annotated[Object, Meta(description="This frontend's id and cache mode")]
     at: Annotated[str, Meta(description="This frontend's wall clock time")]
 

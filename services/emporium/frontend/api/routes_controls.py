@@ -25,6 +25,18 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         if controls.stopping:
             raise NotServing("an operator is stopping this frontend")
 
+    @routes.put("/v1/cluster/leaders/<role>")
+    def choose_leader(role: str) -> Response:
+        web.require_operator(limits)
+        web.parameters()
+        group = fields.ROLE.parse(role)
+        target = validation.body(fields.ChosenLeader).id
+        epoch = controls.switchover(group, target)
+        return web.answer(responses.LeaderOfGroup(group, target, epoch), HTTPStatus.OK, NO_STORE)
+
+    if not limits.controls:
+        return routes
+
     @routes.post("/v1/cluster/faults")
     def change_faults() -> Response:
         web.require_operator(limits)
@@ -38,15 +50,6 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         else:
             controls.act(action, target, fault.peer or "", fault.ms if action == "delay" else 0)
         return response
-
-    @routes.put("/v1/cluster/leaders/<role>")
-    def choose_leader(role: str) -> Response:
-        web.require_operator(limits)
-        web.parameters()
-        group = fields.ROLE.parse(role)
-        target = validation.body(fields.ChosenLeader).id
-        epoch = controls.switchover(group, target)
-        return web.answer(responses.LeaderOfGroup(group, target, epoch), HTTPStatus.OK, NO_STORE)
 
     @routes.post("/v1/cluster/load")
     def change_load() -> Response:

@@ -206,7 +206,7 @@ class CommonSettings:
         default_text="half the request timeout",
     )
     faults: bool = _setting(
-        FLAG, "false", "allow operator and fault-injection requests without a token"
+        FLAG, "false", "allow every request, including fault injection, without a token"
     )
     secrets: tuple[str, ...] = _setting(
         secret_lines(2),

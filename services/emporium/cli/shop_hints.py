@@ -1,0 +1,36 @@
+"""The first commands to try, which `up` prints for the shop edition."""
+
+from __future__ import annotations
+
+import shlex
+from pathlib import Path
+
+from emporium.local.launcher import Launcher
+from emporium.local.readiness import get_json
+from emporium.ops.random_ids import new_request_id
+
+
+def first_steps(launcher: Launcher) -> list[str]:
+    """Commands that add an item and order it. Empty once the shop has items."""
+    folder, frontend = launcher.folder, launcher.plan.of("frontend")[0]
+    _, page = get_json(frontend.host, frontend.port, "/v1/items")
+    if not isinstance(page, dict) or page.get("items") != []:
+        return []
+
+    def post(path: str, token_file: Path, key: str, body: str) -> list[str]:
+        return [
+            f"  curl {shlex.quote(frontend.url + path)} -H 'Content-Type: application/json' \\",
+            f'    -H "Authorization: Bearer $(cat {shlex.quote(str(token_file))})" \\',
+            f"    -H 'Idempotency-Key: {key}' \\",
+            f"    -d '{body}'",
+        ]
+
+    item = '{"item": "ticket", "price": 2500, "stock": 100}'
+    order = '{"lines": [{"item": "ticket", "quantity": 2}]}'
+    return [
+        f"The shop is empty. Add items with {folder.command('import FILE')}, or add one:",
+        *post("/v1/items", folder.token_file, new_request_id(), item),
+        "Then place an order:",
+        *post("/v1/orders", folder.sell_token_file, new_request_id(), order),
+        "",
+    ]

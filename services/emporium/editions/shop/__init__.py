@@ -1,0 +1,24 @@
+"""The edition for real sales: only `/v1`, no built-in items and no automatic restocking.
+
+Its access defaults are part of the settings, so they apply however a process is started.
+"""
+
+from __future__ import annotations
+
+from emporium.contracts.edition import SHOP, Edition, StoreDefaults
+
+
+class Shop(Edition):
+    """A store that starts empty unless it is given an item file."""
+
+    name = SHOP
+    items = ()
+    defaults = StoreDefaults(cache_mode="frontend")
+
+    def __init__(self, design: str = "") -> None:
+        """Raises LookupError for any preset."""
+        if design:
+            raise LookupError(design)
+
+
+edition = Shop
