@@ -13,20 +13,32 @@ from emporium.compat import importer
 if TYPE_CHECKING:
     from emporium.client.http_client import (
         Client,
+        CursorInvalidError,
+        Event,
+        EventPage,
+        Line,
         NoAnswerError,
+        Order,
         ReadItem,
         Recorded,
         Refused,
+        RejectedError,
         StoreError,
         Unknown,
     )
 
 __all__ = [
     "Client",
+    "CursorInvalidError",
+    "Event",
+    "EventPage",
+    "Line",
     "NoAnswerError",
+    "Order",
     "ReadItem",
     "Recorded",
     "Refused",
+    "RejectedError",
     "StoreError",
     "Unknown",
 ]

@@ -49,7 +49,7 @@ class FrontendPool:
         direct: bool = False,
     ) -> None:
         """`frontends` are base URLs or HOST:PORT, `first` is the index of the one to start with,
-        `token` is the operator's. Raises ValueError.
+        `token` is the operator, sell or read token. Raises ValueError.
 
         `deadline_s` bounds each whole call; 0 means a single attempt. Without it, each request of
         a call is retried for `retry_s`. `answer_timeout_s` bounds each attempt. Without it, an
@@ -66,6 +66,7 @@ class FrontendPool:
         self._deadline_s, self._retry_s = deadline_s, retry_s
         self._answer_timeout_s = answer_timeout_s
         self._extra_s = 0.0  # how much longer than usual the store may take
+        self._poll_s = 0.0  # how long the current request asks the frontend to wait
         self._call_ends = math.inf  # by `deadline_s`
         self._request_ends = math.inf  # by `retry_s`, before `_extra_s` is added
         self._has_deadline = self._single_attempt = False
@@ -139,6 +140,15 @@ class FrontendPool:
                 break
         return None, failure or connection_errors.TIME_OUT
 
+    def _long_poll(self, path: str, wait_s: float) -> HttpAnswer | None:
+        """One GET that the frontend may hold for `wait_s`, which extends the time limits."""
+        self._poll_s = max(0.0, wait_s)
+        self._call_ends += self._poll_s
+        try:
+            return self._attempt("GET", path, "", None)[0]
+        finally:
+            self._poll_s = 0.0
+
     def _attempt(
         self, method: str, path: str, request_id: str, body: Mapping[str, Any] | None
     ) -> tuple[HttpAnswer | None, str]:
@@ -209,7 +219,7 @@ class FrontendPool:
         began = time.monotonic()
 
         def done_within(seconds: float) -> bool:
-            left_s = min(began + seconds - time.monotonic(), self._left_s())
+            left_s = min(began + self._poll_s + seconds - time.monotonic(), self._left_s())
             return bool(wait([pending], max(0.0, left_s)).done)
 
         if self._answer_timeout_s is not None:

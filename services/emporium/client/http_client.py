@@ -3,21 +3,21 @@
 It knows all frontends, stays with one, and goes on to the next when that one doesn't answer or
 can't serve. A purchase keeps its request id over all tries, so that a retry never buys twice. Use
 one client in each thread.
-
-    StoreError
-    └── NoAnswerError      no frontend answered within the deadline (reads and changes)
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
 from http import HTTPStatus
-from typing import Any, Literal
+from itertools import islice
+from typing import Any, Literal, TypeVar
 from urllib.parse import quote, urlencode
 
-from emporium.client import responses
+from emporium.client import outcomes, responses
+from emporium.client.catalog import ReadItem, item_from, request_item
+from emporium.client.errors import CursorInvalidError, NoAnswerError, RejectedError, StoreError
+from emporium.client.feed import Event, EventIterator, EventPage, event_from
 from emporium.client.frontends import (
     ANSWER_TIMEOUT_S,
     CONNECT_TIMEOUT_S,
@@ -26,7 +26,25 @@ from emporium.client.frontends import (
     PAUSE_S,
     FrontendPool,
 )
-from emporium.client.orders import BUY, Order
+from emporium.client.orders import (
+    BUY,
+    CANCELLED,
+    CONFIRMED,
+    Cart,
+    Line,
+    Order,
+    order_from,
+    request_lines,
+)
+from emporium.client.outcomes import (
+    MALFORMED,
+    REASONS,
+    OrderOutcome,
+    PurchaseOutcome,
+    Recorded,
+    Refused,
+    Unknown,
+)
 from emporium.client.responses import KEY_HEADER, HttpAnswer
 from emporium.ops.random_ids import new_request_id
 
@@ -35,16 +53,25 @@ __all__ = [
     "CONNECT_TIMEOUT_S",
     "DEADLINE_S",
     "KEY_HEADER",
+    "MALFORMED",
     "MAX_RETRY_AFTER_S",
     "PAUSE_S",
+    "REASONS",
     "Client",
+    "CursorInvalidError",
+    "Event",
+    "EventPage",
     "HttpAnswer",
+    "Line",
     "NoAnswerError",
+    "Order",
+    "OrderOutcome",
     "PurchaseOutcome",
     "ReadItem",
     "ReadLevel",
     "Recorded",
     "Refused",
+    "RejectedError",
     "StoreError",
     "Unknown",
 ]
@@ -53,64 +80,10 @@ ReadLevel = Literal["linearizable", "primary", "local"]
 """Whose state a read shows: docs/API.md, "Read levels"."""
 
 
-class StoreError(Exception):
-    """The store gave no usable answer."""
-
-
-class NoAnswerError(StoreError):
-    """No frontend answered within the deadline; the text has the last reason."""
-
-
-@dataclass(frozen=True, slots=True)
-class Recorded:
-    """A purchase that happened. `repeated`: the store had it already under this request id. `price`
-    is that of one piece, in cents."""
-
-    request_id: str
-    number: int  # 0 where the answer has none (the bookstore's /buy), as the price
-    item: str
-    quantity: int
-    side: str
-    repeated: bool
-    price: int = 0
-
-
-@dataclass(frozen=True, slots=True)
-class Refused:
-    """A purchase that surely didn't happen: out_of_stock, unknown_item, conflict, malformed."""
-
-    request_id: str
-    reason: str
-
-
-@dataclass(frozen=True, slots=True)
-class Unknown:
-    """A purchase without a definite answer within the deadline. It may have happened: to settle it,
-    buy the same again under this request id."""
-
-    request_id: str
-    reason: str
-
-
-PurchaseOutcome = Recorded | Refused | Unknown
-
-
-@dataclass(frozen=True, slots=True)
-class ReadItem:
-    """An item as read. `price` is in cents; `cached`: it came from a copy, not from a catalog
-    replica."""
-
-    item: str
-    title: str
-    topic: str
-    price: int
-    stock: int
-    commit_index: int
-    cached: bool
-
-
 Judge = Callable[[HttpAnswer, str], PurchaseOutcome | None]
 """What an answer says about the purchase of a request id; None: try again under it."""
+Decision = TypeVar("Decision")
+MAX_PAGE_ITEMS = 1_000
 
 
 class Client(FrontendPool):
@@ -130,8 +103,45 @@ class Client(FrontendPool):
         made; the outcome has it. A given one may have bought before, so `malformed` doesn't settle
         it."""
         body = {"item": item, "quantity": quantity, "side": side}
-        judge = partial(_judge_order, body)
+        judge = partial(outcomes.of_purchase, body)
         return self._purchase("POST", "/v1/orders", body, judge, request_id, deadline_s)
+
+    def place_order(
+        self,
+        lines: Cart,
+        customer: str = "",
+        hold_seconds: int | None = None,
+        request_id: str = "",
+        deadline_s: float | None = None,
+    ) -> OrderOutcome:
+        """Buy all lines or none, or hold them for `hold_seconds`. Keys and retries work as in
+        `buy`. A retry returns the order in its current state, which may be `expired`."""
+        body = _given(
+            lines=request_lines(lines), customer=customer or None, hold_seconds=hold_seconds
+        )
+        judge, key = partial(outcomes.of_cart, body), request_id or new_request_id()
+        return self._decide(
+            "POST", "/v1/orders", body, judge, key, deadline_s, is_open=bool(request_id)
+        )
+
+    def confirm(
+        self, number: int, request_id: str = "", deadline_s: float | None = None
+    ) -> OrderOutcome:
+        """Confirm a held order; safe to repeat. It needs the sell or operator token, or the
+        order's own key as `request_id`."""
+        judge = partial(outcomes.of_transition, number, CONFIRMED)
+        return self._decide(
+            "POST", f"/v1/orders/{number}/confirm", {}, judge, request_id, deadline_s
+        )
+
+    def cancel(
+        self, number: int, request_id: str = "", deadline_s: float | None = None
+    ) -> OrderOutcome:
+        """Cancel a held or confirmed order and return its stock. Otherwise like `confirm`."""
+        judge = partial(outcomes.of_transition, number, CANCELLED)
+        return self._decide(
+            "POST", f"/v1/orders/{number}/cancel", {}, judge, request_id, deadline_s
+        )
 
     def _purchase(
         self,
@@ -142,10 +152,24 @@ class Client(FrontendPool):
         request_id: str,
         deadline_s: float | None,
     ) -> PurchaseOutcome:
-        is_open = bool(request_id)  # it may have bought before; only an answer about it decides
-        request_id = request_id or new_request_id()
+        key = request_id or new_request_id()
+        return self._decide(method, path, body, judge, key, deadline_s, is_open=bool(request_id))
 
-        def settle(answer: HttpAnswer | None) -> PurchaseOutcome | None:
+    def _decide(
+        self,
+        method: str,
+        path: str,
+        body: Mapping[str, Any] | None,
+        judge: Callable[[HttpAnswer, str], Decision | None],
+        request_id: str,
+        deadline_s: float | None,
+        *,
+        is_open: bool = False,
+    ) -> Decision | Refused | Unknown:
+        """Retry an order write until the store decides it. `is_open` means that an earlier attempt
+        may have taken effect, so that an invalid request settles nothing."""
+
+        def settle(answer: HttpAnswer | None) -> Decision | Refused | Unknown | None:
             nonlocal is_open
             is_open = is_open or not self._had_no_effect
             if answer is None:
@@ -154,9 +178,9 @@ class Client(FrontendPool):
                 return judge(answer, request_id.strip())
             if is_open:
                 return Unknown(request_id, responses.describe(answer))
-            return Refused(request_id, MALFORMED)
+            return outcomes.refused(answer, request_id)
 
-        outcome: PurchaseOutcome | None
+        outcome: Decision | Refused | Unknown | None
         with self._within(deadline_s):
             outcome, reason = self._repeat(settle, method, path, request_id, body)
         return Unknown(request_id, reason) if outcome is None else outcome
@@ -172,9 +196,9 @@ class Client(FrontendPool):
             if found.get("state") != "recorded":
                 return Unknown(request_id, str(found.get("detail", "no decision is known")))
             order, _ = self._read(f"/v1/orders/{found['number']}?request_id={quote(request_id)}")
-        if order["request_id"] != request_id:
+        if order.get("request_id") != request_id:
             raise StoreError(f"order {order['number']} does not belong to {request_id}")
-        return _recorded(order, repeated=True)
+        return outcomes.recorded(order, repeated=True)
 
     # --- reads ---
 
@@ -184,50 +208,101 @@ class Client(FrontendPool):
         """One item. Raises StoreError (no such item), and NoAnswerError."""
         with self._within(deadline_s):
             fields, cached = self._read(f"/v1/items/{quote(item)}?read={read}")
-        return _item(fields, cached=cached)
+        return item_from(fields, cached=cached)
 
     def items(
         self, topic: str = "", read: ReadLevel = "linearizable", deadline_s: float | None = None
     ) -> list[ReadItem]:
         """All items, or those of a topic, page by page. Raises StoreError."""
-        query = {"read": read} | ({"topic": topic} if topic else {})
-        found: list[ReadItem] = []
         with self._within(deadline_s):
-            while True:
-                page, cached = self._read(f"/v1/items?{urlencode(query)}")
-                found += [_item(each, cached=cached) for each in page["items"]]
-                if not page["next"]:
-                    return found
-                if page["next"] == query.get("after"):
-                    raise StoreError("/v1/items: received the same page twice")
-                query["after"] = page["next"]
+            return list(self._items(_given(read=read, topic=topic or None)))
+
+    def search(
+        self,
+        text: str,
+        topic: str = "",
+        limit: int | None = None,
+        read: ReadLevel = "linearizable",
+        deadline_s: float | None = None,
+    ) -> list[ReadItem]:
+        """Up to `limit` items whose id, title or topic contain every word of `text`, ignoring
+        case. Raises StoreError."""
+        page_size = min(limit, MAX_PAGE_ITEMS) if limit else None
+        query = _given(read=read, q=text.strip() or None, topic=topic or None, limit=page_size)
+        with self._within(deadline_s):
+            return list(islice(self._items(query), limit))
+
+    def _items(self, query: dict[str, Any]) -> Iterator[ReadItem]:
+        while True:
+            page, cached = self._read(f"/v1/items?{urlencode(query)}")
+            yield from (item_from(each, cached=cached) for each in page["items"])
+            if not page["next"]:
+                return
+            if page["next"] == query.get("after"):
+                raise StoreError("/v1/items: received the same page twice")
+            query["after"] = page["next"]
 
     def order(
         self, number: int, deadline_s: float | None = None, request_id: str = ""
     ) -> Order | None:
         """The order of that number; None when the store says there is none. A private order needs
-        its `request_id` or the operator token. Raises StoreError."""
+        its `request_id` or a token. Raises StoreError."""
         query = f"?request_id={quote(request_id)}" if request_id else ""
         with self._within(deadline_s):
             answer = self._answer_to(f"/v1/orders/{number}{query}")
         if answer.status == HTTPStatus.OK:
-            return _order(answer.body)
+            return order_from(answer.body)
         if responses.problem_of(answer) == "not-found" or answer.body.get("field") == "number":
             return None
         raise StoreError(f"order {number}: {responses.describe(answer)}")
 
-    def orders(self, deadline_s: float | None = None) -> list[Order]:
-        """All orders, page by page, as an operator. Raises StoreError."""
+    def orders(
+        self, deadline_s: float | None = None, *, customer: str | None = None, after: int = 0
+    ) -> list[Order]:
+        """The orders with numbers above `after`, optionally of one customer. It needs a token.
+        Raises StoreError."""
         found: list[Order] = []
         with self._within(deadline_s):
             while True:
-                after = found[-1].number if found else 0
-                page, _ = self._read(f"/v1/orders?after={after}")
-                if not page["orders"]:
+                page, _ = self._read(
+                    f"/v1/orders?{urlencode(_given(after=after, customer=customer))}"
+                )
+                found += map(order_from, page["orders"])
+                # Earlier releases have no `next`; their list ends with an empty page.
+                following = page.get("next", found[-1].number if page["orders"] else None)
+                if following is None:
                     return found
-                found += [_order(each) for each in page["orders"]]
-                if found[-1].number <= after:
+                if following <= after:
                     raise StoreError("/v1/orders: received the same page twice")
+                after = following
+
+    def events(
+        self, after: str = "", *, follow: bool = False, deadline_s: float | None = None
+    ) -> EventIterator:
+        """Iterate from the cursor `after` to the end of the feed, or indefinitely with `follow`.
+        The deadline and the errors are those of `read_events`, for each page."""
+        return EventIterator(partial(self.read_events, deadline_s=deadline_s), after, follow=follow)
+
+    def read_events(
+        self, after: str = "", wait_s: int = 0, deadline_s: float | None = None
+    ) -> EventPage:
+        """The next page of the feed. It waits up to `wait_s` for an event, in addition to the
+        deadline, and needs a token. Raises CursorInvalidError and other StoreErrors."""
+        query, answer = _given(after=after or None), None
+        with self._within(deadline_s):
+            if wait_s:
+                path = f"/v1/events?{urlencode(query | {'wait': wait_s})}"
+                answer = self._long_poll(path, wait_s)
+                if answer is None or _is_transient(answer) or not responses.is_about(answer, path):
+                    self.next_frontend(answer)
+                    answer = None
+            # Retries do not wait again, which could exceed the deadline in a healthy store.
+            answer = answer or self._answer_to(f"/v1/events?{urlencode(query)}")
+        if answer.status == HTTPStatus.GONE:
+            raise CursorInvalidError(responses.detail_of(answer))
+        if answer.status != HTTPStatus.OK:
+            raise StoreError(f"/v1/events: {responses.describe(answer)}")
+        return EventPage(list(map(event_from, answer.body["events"])), answer.body["next"])
 
     def get(self, path: str, deadline_s: float | None = None) -> dict[str, Any]:
         """The JSON object at a route, or the store's 4xx error document about it, with retries
@@ -262,7 +337,45 @@ class Client(FrontendPool):
             raise NoAnswerError(f"the request to {path} timed out; last attempt: {reason}")
         return answer
 
-    # --- an operator's change ---
+    # --- item writes, which need the operator token ---
+
+    def create_item(
+        self,
+        item: str,
+        *,
+        price: int,
+        stock: int,
+        title: str | None = None,
+        topic: str | None = None,
+        on_sale: bool | None = None,
+        limit_per_customer: int | None = None,
+        request_id: str = "",
+        deadline_s: float | None = None,
+    ) -> ReadItem:
+        """Add an item (price in cents). Retries and errors are as in `change`."""
+        fields = _given(item=item, price=price, stock=stock, title=title, topic=topic)
+        body = request_item(fields | _given(on_sale=on_sale, limit_per_customer=limit_per_customer))
+        return item_from(
+            self._write("POST", "/v1/items", body, f"item {item}", request_id, deadline_s)
+        )
+
+    def create_items(
+        self,
+        items: Iterable[Mapping[str, Any]],
+        request_id: str = "",
+        deadline_s: float | None = None,
+    ) -> list[ReadItem]:
+        """Add all items or none. Each has the item fields of `create_item`."""
+        return self._write_batch("POST", items, request_id, deadline_s)
+
+    def change_items(
+        self,
+        items: Iterable[Mapping[str, Any]],
+        request_id: str = "",
+        deadline_s: float | None = None,
+    ) -> list[ReadItem]:
+        """Change all items or none. Each has `item` and the fields of `change` to set."""
+        return self._write_batch("PATCH", items, request_id, deadline_s)
 
     def change(
         self,
@@ -271,14 +384,46 @@ class Client(FrontendPool):
         restock: int | None = None,
         request_id: str = "",
         deadline_s: float | None = None,
+        *,
+        stock: int | None = None,
+        title: str | None = None,
+        topic: str | None = None,
+        on_sale: bool | None = None,
+        limit_per_customer: int | None = None,
     ) -> dict[str, Any]:
-        """Change an item as an operator (price in cents), with retries under one request id.
-        Returns the item after the change. Raises StoreError if the store rejects it, and
-        NoAnswerError, whose text has the request id, if the outcome is unknown."""
-        changes = {"price": price, "restock": restock}
-        body = {name: value for name, value in changes.items() if value is not None}
-        path, key = f"/v1/items/{quote(item)}", request_id or new_request_id()
-        is_open = bool(request_id)
+        """Change an item (price in cents), with retries under one request id. `restock` adds to the
+        available stock and `stock` replaces it. A `limit_per_customer` of 0 removes the limit.
+        Returns the item after the change. Raises RejectedError if the store rejects it, and
+        NoAnswerError, which has the request id, if the outcome is unknown."""
+        fields = _given(price=price, restock=restock, stock=stock, title=title, topic=topic)
+        body = request_item(fields | _given(on_sale=on_sale, limit_per_customer=limit_per_customer))
+        path = f"/v1/items/{quote(item)}"
+        return self._write("PATCH", path, body, f"item {item}", request_id, deadline_s)
+
+    def _write_batch(
+        self,
+        method: str,
+        items: Iterable[Mapping[str, Any]],
+        request_id: str,
+        deadline_s: float | None,
+    ) -> list[ReadItem]:
+        body = {"items": [request_item(each) for each in items]}
+        written = self._write(
+            method, "/v1/items", body, "the batch of items", request_id, deadline_s
+        )
+        return [item_from(each) for each in written["items"]]
+
+    def _write(
+        self,
+        method: str,
+        path: str,
+        body: Mapping[str, Any],
+        subject: str,
+        request_id: str,
+        deadline_s: float | None,
+    ) -> dict[str, Any]:
+        key, is_open = request_id or new_request_id(), bool(request_id)
+        verb = "created" if method == "POST" else "changed"
 
         def take(answer: HttpAnswer | None) -> HttpAnswer | None:
             nonlocal is_open
@@ -288,21 +433,25 @@ class Client(FrontendPool):
             if responses.is_invalid(answer):
                 return answer
             named = answer.headers.get(KEY_HEADER, answer.body.get("request_id"))
-            if answer.status == HTTPStatus.OK:  # a GET has the same body, but not the key
-                return answer if named == key and responses.is_about(answer, path) else None
+            if answer.status in responses.SUCCESS:  # a GET has the same body, but not the key
+                return answer if named == key and responses.has_items(answer, path, body) else None
             decided = answer.status in REASONS and responses.is_about(answer, path)
             return answer if not is_open or (decided and named in (key, None)) else None
 
         with self._within(deadline_s):
-            answer, reason = self._repeat(take, "PATCH", path, key, body)
+            answer, reason = self._repeat(take, method, path, key, body)
         if answer is None and not is_open:
-            raise NoAnswerError(f"item {item} was not changed: {reason}")
+            raise NoAnswerError(f"{subject} was not {verb}: {reason}")
         if answer is None or (is_open and responses.is_invalid(answer)):
-            raise NoAnswerError(
-                f"item {item} may or may not have been changed (idempotency key {key}): {reason}"
+            error = NoAnswerError(
+                f"{subject} may or may not have been {verb} (idempotency key {key}): {reason}"
             )
-        if answer.status != HTTPStatus.OK:
-            raise StoreError(f"item {item} was not changed: {responses.detail_of(answer)}")
+            error.request_id = key
+            raise error
+        if answer.status not in responses.SUCCESS:
+            cause = outcomes.refused(answer, key)
+            message = f"{subject} was not {verb}: {cause.detail}"
+            raise RejectedError(message, cause.reason, cause.item, answer.status)
         return answer.body
 
 
@@ -311,54 +460,5 @@ def _is_transient(answer: HttpAnswer) -> bool:
     return answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR or answer.status in busy
 
 
-def _item(fields: Mapping[str, Any], *, cached: bool) -> ReadItem:
-    try:
-        return ReadItem(
-            str(fields["item"]),
-            str(fields["title"]),
-            str(fields["topic"]),
-            int(fields["price"]),
-            int(fields["stock"]),
-            int(fields.get("commit_index", -1)),
-            cached,
-        )
-    except (KeyError, TypeError, ValueError) as error:
-        raise StoreError(f"invalid item in the response {fields}: {error}") from error
-
-
-def _order(fields: Mapping[str, Any]) -> Order:
-    return Order(
-        int(fields["number"]),
-        str(fields["request_id"]),
-        str(fields["item"]),
-        int(fields["quantity"]),
-        str(fields["side"]),
-    )
-
-
-def _recorded(fields: Mapping[str, Any], *, repeated: bool) -> Recorded:
-    order = _order(fields)
-    return Recorded(
-        order.request_id,
-        order.number,
-        order.item,
-        order.quantity,
-        order.side,
-        repeated,
-        int(fields["price"]),
-    )
-
-
-MALFORMED = "malformed"
-REASONS = {404: "unknown_item", 409: "out_of_stock", 422: "conflict"}
-
-
-def _judge_order(
-    purchase: Mapping[str, Any], answer: HttpAnswer, request_id: str
-) -> PurchaseOutcome | None:
-    """The meaning of an answer of `POST /v1/orders`."""
-    if responses.is_order(answer, request_id, purchase):
-        return _recorded(answer.body, repeated=answer.status == HTTPStatus.OK)
-    if responses.is_rejection(answer, request_id, purchase["item"]):
-        return Refused(request_id, REASONS[answer.status])
-    return None
+def _given(**fields: object) -> dict[str, Any]:
+    return {name: value for name, value in fields.items() if value is not None}

@@ -2,17 +2,73 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
 
 READ, BUY, SELL, RESTOCK = "read", "buy", "sell", "restock"
+CONFIRMED, CANCELLED = "confirmed", "cancelled"
+
+
+class Line(NamedTuple):
+    """One item of an order. `price` is the unit price in cents; in a request, it is the price that
+    the customer expects, and None accepts any price."""
+
+    item: str
+    quantity: int = 1
+    price: int | None = None
+
+
+Cart = Mapping[str, int] | Iterable[Line | tuple[str, int] | Mapping[str, Any]]
+"""Quantities by item id, or lines."""
 
 
 @dataclass(frozen=True, slots=True)
 class Order:
-    """One line of the final order list."""
+    """An order in its current state. With several lines, `item` is empty and `quantity` is 0.
+    `request_id` and `customer` are empty if the caller may not see them. Times are RFC 3339.
+    `repeated` is true if `place_order` found the order under its key."""
 
     number: int
     request_id: str
     item: str
     quantity: int
     side: str
+    state: str = CONFIRMED
+    customer: str = ""
+    # Not compared, so that an order still equals one built from the first five fields.
+    lines: tuple[Line, ...] = field(default=(), compare=False)
+    total: int = field(default=0, compare=False)
+    expires_at: str | None = field(default=None, compare=False)
+    committed_at: str = field(default="", compare=False)
+    repeated: bool = field(default=False, compare=False)
+
+
+def order_from(fields: Mapping[str, Any], *, repeated: bool = False) -> Order:
+    """The order in a response. Earlier releases send one line's fields instead of `lines`."""
+    lines = fields.get("lines", [fields])
+    return Order(
+        fields["number"],
+        fields.get("request_id") or "",
+        fields.get("item") or "",
+        fields.get("quantity") or 0,
+        fields["side"],
+        fields.get("state", CONFIRMED),
+        fields.get("customer") or "",
+        tuple(Line(line["item"], line["quantity"], line["price"]) for line in lines),
+        sum(line["quantity"] * line["price"] for line in lines),
+        fields.get("expires_at"),
+        fields.get("committed_at", ""),
+        repeated,
+    )
+
+
+def request_lines(cart: Cart) -> list[dict[str, Any]]:
+    """The `lines` of a request. Raises TypeError."""
+    lines = []
+    for each in cart.items() if isinstance(cart, Mapping) else cart:
+        if not isinstance(each, Mapping | tuple | list):
+            raise TypeError(f"a line must be a Line, a tuple or a dict, not {each!r}")
+        line = Line(**each) if isinstance(each, Mapping) else Line(*each)
+        lines.append({name: value for name, value in line._asdict().items() if value is not None})
+    return lines

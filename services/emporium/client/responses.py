@@ -6,7 +6,8 @@ has delivered the purchase. The rule is in docs/API.md, "Settling an idempotency
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Any, Final
@@ -17,6 +18,19 @@ from emporium.client.orders import BUY
 KEY_HEADER: Final = "Idempotency-Key"
 PROBLEM_TYPE: Final = "urn:emporium:problem:"
 NO_ROUTE: Final = "no such path"
+SUCCESS: Final = (HTTPStatus.OK, HTTPStatus.CREATED)
+MALFORMED_STATUSES: Final = (400, 403, 413, 415)
+REJECTIONS: Final = {
+    "not-found": 404,
+    "out-of-stock": 409,
+    "price-changed": 409,
+    "customer-limit": 409,
+    "customer-required": 409,
+    "not-on-sale": 409,
+    "hold-limit": 409,
+    "conflict": 422,
+}
+"""The problem types that settle an order's key, with their statuses."""
 
 Shape = Mapping[str, type]
 ITEM: Final[Shape] = {"item": str, "title": str, "topic": str, "price": int, "stock": int}
@@ -28,6 +42,8 @@ ORDER: Final[Shape] = {
     "side": str,
     "price": int,
 }
+CART: Final[Shape] = {"number": int, "side": str, "state": str, "total": int}
+LINE: Final[Shape] = {"item": str, "quantity": int, "price": int}
 EDITION_ERROR: Final[Shape] = {"code": int, "message": str}
 DOCUMENTS: Final[Mapping[str, Shape]] = {
     "/v1/audit": {"items": list, "replicas": list},
@@ -93,23 +109,59 @@ def is_order(answer: HttpAnswer, request_id: str, purchase: Mapping[str, Any]) -
     """Whether the response to `POST /v1/orders` is the order for this key and request body."""
     expected = {"side": BUY, **purchase, "request_id": request_id}
     return (
-        answer.status in (HTTPStatus.OK, HTTPStatus.CREATED)
+        answer.status in SUCCESS
+        and _is_any_order(answer.content)
         and _has_shape(answer.content, ORDER)
         and all(answer.body.get(name) == value for name, value in expected.items())
     )
 
 
+def is_cart(answer: HttpAnswer, request_id: str, cart: Mapping[str, Any]) -> bool:
+    """Like `is_order`, for a request with `lines`. The store sums repeated items."""
+    return (
+        answer.status in SUCCESS
+        and _is_any_order(answer.content)
+        and answer.body.get("request_id") == request_id
+        and _quantities(answer.body.get("lines", ())) == _quantities(cart["lines"])
+    )
+
+
+def _quantities(lines: Iterable[Mapping[str, Any]]) -> Counter[str]:
+    quantities: Counter[str] = Counter()
+    for line in lines:
+        quantities[line["item"]] += line["quantity"]
+    return quantities
+
+
+def has_items(answer: HttpAnswer, path: str, request: Mapping[str, Any]) -> bool:
+    """Whether the response contains exactly the items of an item write."""
+    if path != "/v1/items":
+        return is_about(answer, path)
+    written: Any = answer.body.get("items") if "items" in request else [answer.body]
+    requested = [each.get("item") for each in request.get("items", [request])]
+    return _is_list_of(written, ITEM) and [each["item"] for each in written] == requested
+
+
+def rejects_key(answer: HttpAnswer, request_id: str) -> bool:
+    """Whether the response is a rejection that names this key."""
+    return (
+        did_nothing(answer)
+        and REJECTIONS.get(problem_of(answer)) == answer.status
+        and answer.body.get("request_id") == request_id
+    )
+
+
 def is_rejection(answer: HttpAnswer, request_id: str, item: str) -> bool:
     """Whether the store has rejected this key, which covers all earlier attempts under it."""
+    if "request_id" in answer.body:
+        return rejects_key(answer, request_id)
     # Frontends of earlier releases do not name the key, so their message has to name the item.
     matches = {
         (404, "not-found"): detail_of(answer) == f"there is no item {item}",
         (409, "out-of-stock"): detail_of(answer).startswith(f"item {item}: "),
         (422, "conflict"): True,
     }.get((answer.status, problem_of(answer)))
-    if matches is None or not did_nothing(answer):
-        return False
-    return answer.body["request_id"] == request_id if "request_id" in answer.body else matches
+    return bool(matches) and did_nothing(answer)
 
 
 def did_nothing(answer: HttpAnswer) -> bool:
@@ -119,7 +171,8 @@ def did_nothing(answer: HttpAnswer) -> bool:
 
 def is_invalid(answer: HttpAnswer) -> bool:
     """Whether the store rejects the request's form or credentials, so that a retry is useless."""
-    return did_nothing(answer) and answer.status in (400, 401, 403, 413, 415)
+    unsupported = problem_of(answer) == "feature-not-enabled"
+    return did_nothing(answer) and (answer.status in (*MALFORMED_STATUSES, 401) or unsupported)
 
 
 def settles(answer: HttpAnswer, path: str, request_id: str, purchase: Mapping[str, Any]) -> bool:
@@ -157,14 +210,31 @@ def _fits_route(body: Mapping[str, Any], route: str) -> bool | None:
             return _has_shape(body, ITEM) and body["item"] == item
         case ["v1", "orders" | "ledger" as name]:
             position = "watermark" if name == "orders" else "next"
-            return position in body and _is_list_of(body.get("orders"), ORDER)
+            orders = body.get("orders")
+            return position in body and isinstance(orders, list) and all(map(_is_any_order, orders))
+        case ["v1", "events"]:
+            is_page = _has_shape(body, {"events": list, "next": str})
+            return is_page and all(map(_is_event, body["events"]))
         case ["v1", "orders", number]:
-            return _has_shape(body, ORDER) and str(body["number"]) == number.lstrip("0")
+            return _is_any_order(body) and str(body["number"]) == number.lstrip("0")
         case ["v1", "purchases", request_id]:
             shape: Shape = {"number": int} if body.get("state") == "recorded" else {"state": str}
             return _has_shape(body, shape) and body.get("request_id") == request_id
         case _:
             return _has_shape(body, DOCUMENTS[route]) if route in DOCUMENTS else None
+
+
+def _is_any_order(value: object) -> bool:
+    if isinstance(value, dict) and "lines" in value:
+        return _has_shape(value, CART) and _is_list_of(value["lines"], LINE)
+    return _has_shape(value, ORDER)
+
+
+def _is_event(value: Any) -> bool:
+    if not _has_shape(value, {"type": str}) or "id" not in value:
+        return False
+    order, item = value.get("order"), value.get("item")
+    return (not order or _is_any_order(order)) and (not item or _has_shape(item, ITEM))
 
 
 def _has_shape(value: object, shape: Shape) -> bool:

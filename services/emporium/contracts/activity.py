@@ -24,6 +24,8 @@ class InitialItem:
     price: int
     topic: str
     title: str
+    on_sale: bool = True
+    limit_per_customer: int = 0  # 0: no limit
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from werkzeug import Request, Response
 
-from emporium import Client, NoAnswerError, Recorded, Refused, StoreError, Unknown
+from emporium import Client, NoAnswerError, Recorded, Refused, RejectedError, StoreError, Unknown
 from emporium.http.documents import problem_document
 from emporium.lab.workload import customers
 from emporium.lab.workload.store import Store
@@ -137,7 +137,7 @@ def test_a_refused_connection_leaves_no_doubt(shop: Frontend) -> None:
             assert isinstance(client.buy("a b", request_id=KEY), Unknown)
         with Client([down, good], token=TOKEN) as client, pytest.raises(StoreError) as raised:
             client.change("a b", restock=1)
-        assert raised.type is StoreError
+        assert raised.type is RejectedError
 
 
 def test_a_private_order_is_read_with_its_key() -> None:

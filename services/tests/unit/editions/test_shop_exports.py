@@ -47,7 +47,7 @@ def skipped_lines(found):
 def test_shopify_gives_one_item_for_each_published_variant(header):
     """Variants inherit title, type and status from the product's first row."""
     found = reader.parse(header + SHOPIFY_ROWS, "f", ReadOptions())
-    assert list(map(astuple, found.items)) == [
+    assert [astuple(each)[:5] for each in found.items] == [
         ("kite-red-s", 2, 950, "Outdoor", "Box Kite - Red / S"),
         ("0042", 0, 1100, "Outdoor", "Box Kite - Red / L"),
         ("ball", 5, 300, "items", "Ball"),
@@ -65,7 +65,7 @@ def test_a_shopify_variant_without_a_price_is_an_error():
 def test_woocommerce_gives_what_the_shop_sells_at_the_price_it_charges():
     """Stock that variations share is not given to each of them."""
     found = reader.parse(WOOCOMMERCE.format(ends=""), "f", ReadOptions())
-    assert list(map(astuple, found.items)) == [
+    assert [astuple(each)[:5] for each in found.items] == [
         ("k-red", 3, 850, "Sun, wind & sea", "Kite - Red"),
         ("3", 0, 1000, "Sun, wind & sea", "Kite - Blue"),
         ("song", 0, 100, "Music", "=1+1"),
