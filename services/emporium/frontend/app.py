@@ -9,6 +9,7 @@ from emporium.frontend.api import (
     routes_books,
     routes_cluster,
     routes_controls,
+    routes_events,
     routes_items,
     routes_orders,
     routes_upgrade,
@@ -31,6 +32,7 @@ def create_app(dependencies: FrontendDependencies) -> Flask:
     )
     for part in (routes_items, routes_orders, routes_cluster, routes_controls, routes_books):
         app.register_blueprint(part.blueprint(dependencies))
+    app.register_blueprint(routes_events.blueprint(dependencies))
     app.register_blueprint(routes_upgrade.blueprint(dependencies))
     app.register_blueprint(routes_page.blueprint(dependencies))
     add_edition(app, dependencies.edition, "frontend", dependencies)

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 
 from emporium.contracts.edition import Edition
 from emporium.frontend.api.response_cache import ResponseCache
+from emporium.frontend.events.feed import EventFeed
 from emporium.frontend.monitor.checks import Checks
 from emporium.frontend.monitor.controls import Controls
 from emporium.frontend.monitor.divergence import Divergence
@@ -53,3 +54,4 @@ class FrontendDependencies:
         return Upgrade(self.cluster, self.supported_levels)
 
     divergence: Callable[[], Divergence] = Divergence
+    events: EventFeed | None = None

@@ -11,6 +11,8 @@ from emporium.frontend.api.live import Live
 from emporium.frontend.api.response_cache import ResponseCache
 from emporium.frontend.app import create_app
 from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.events.feed import EventFeed
+from emporium.frontend.events.source import FeedSource
 from emporium.frontend.monitor.audit import Auditor
 from emporium.frontend.monitor.checks import Checks
 from emporium.frontend.monitor.controls import Controls
@@ -78,7 +80,8 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
     divergence.export(metrics)
     checks = Checks(reader, Auditor(cluster), monitor=divergence)
     observer = _observer(settings, connections, cluster, feed, meter, checks)
-    status = _status(settings, observer, cache_client, feed, divergence)
+    events = _event_feed(settings, cluster)
+    status = _status(settings, observer, cache_client, feed, divergence, events)
     faults = FaultWatch(observer.observe, float(settings.failure_timeout_ms))
     connections.on_message(faults.received)
     supervisor = None
@@ -110,6 +113,7 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         metrics=metrics,
         supported_levels=lambda: supported_levels(connections.streams()),
         divergence=lambda: divergence.found,
+        events=events,
     )
     app = create_app(dependencies)
     _start(settings, metrics, status, Live(dependencies), connections)
@@ -117,6 +121,14 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         ticker.start()
         PROCESS.on_stop(ticker.stop)
     return app
+
+
+def _event_feed(settings: FrontendSettings, cluster: ClusterClient) -> EventFeed:
+    source = FeedSource(cluster, settings.request_timeout_ms, settings.failure_timeout_ms)
+    events = EventFeed(source, descriptors.shares().long_polls, settings.patience_ms)
+    events.watcher.ticker.start()
+    PROCESS.on_leave(events.watcher.close)
+    return events
 
 
 def _observer(
@@ -210,6 +222,7 @@ def _status(
     cache_client: CacheClient | None,
     feed: Feed,
     divergence: DivergenceMonitor,
+    events: EventFeed,
 ) -> Status:
     cluster = observer.cluster
 
@@ -221,6 +234,7 @@ def _status(
             "serving": not _unready(cluster),
             "unsendable_messages": outgoing.PROCESS.unsendable,
             "viewers": feed.viewers,
+            "waiting_polls": events.watcher.waiting,
             "diverged_replicas": list(divergence.found.diverged),
             **observer.gap_seconds(),
         }

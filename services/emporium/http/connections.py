@@ -18,6 +18,7 @@ from collections.abc import Callable
 from typing import Any, ClassVar, Final
 
 from emporium.http.feeds import Viewer
+from emporium.http.long_polls import LongPoll
 from emporium.http.request_buffer import Parse, RequestBuffer
 from emporium.http.request_queue import QueuedRequest
 from emporium.ops.clock import SYSTEM
@@ -162,6 +163,7 @@ class Connection:
         self.polled: tuple[int, Callable[[Connection], None]] | None = None  # events, callback
         self.handed_over = 0.0  # ms
         self.request: QueuedRequest | None = None
+        self.long_poll: LongPoll | None = None  # of the current request
         self.drained = 0  # bytes read and ignored, of a viewer or while closing
         self.viewer: Viewer | None = None
         self._chunked = False  # the viewer's answer
@@ -194,6 +196,8 @@ class Connection:
     def close(self) -> None:
         """Close at once."""
         self.end_viewer()
+        if self.long_poll is not None:
+            self.long_poll.end()
         self.sock.close()
 
     def end_viewer(self) -> None:

@@ -45,6 +45,11 @@ class Shares:
         requests."""
         return min(self.public // 2, MOST_VIEWERS)
 
+    @property
+    def long_polls(self) -> int:
+        """The number of public connections that may wait for the event feed."""
+        return self.public // 4
+
 
 def raise_limit() -> int:
     """Raise the soft limit of open files as far as it is useful and allowed; the limit."""

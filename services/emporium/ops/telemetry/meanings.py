@@ -56,6 +56,7 @@ GAUGES: Final[dict[str, str]] = {
     "held_replies": "Responses waiting for their log entries to become visible",
     "waiting_events": "Events in the driver's queue",
     "viewers": "Clients connected to the cluster event stream",
+    "waiting_polls": "Long polls waiting for the next event of the feed",
     "calls_in_flight": "Calls to other processes awaiting a response",
     "feature_level": "Feature level that the replica has applied",
     "supported_feature_level": "Newest feature level that this release supports",

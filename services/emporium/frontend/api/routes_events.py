@@ -1,0 +1,65 @@
+"""`/v1/events`: the feed of changes to orders and items."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Annotated, Final
+
+from flask import Blueprint, Response
+from msgspec import Meta
+
+from emporium.frontend.api.answer_headers import NO_STORE
+from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.events import cursors
+from emporium.frontend.events.feed import EventFeed
+from emporium.frontend.events.source import FeedSource
+from emporium.http import access, web
+from emporium.http.validation import Parameter, string
+from emporium.ops import errors
+
+MAX_WAIT_S: Final = 60
+_NUMBER: Final = re.compile(r"[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?")
+
+AFTER: Final = Parameter[str](
+    "after",
+    "query",
+    Annotated[str, string(cursors.PATTERN, "must be the `next` value of an earlier response")],
+    "The `next` value of the previous response; the start of the feed by default",
+)
+WAIT: Final = Parameter[float](
+    "wait",
+    "query",
+    Annotated[float, Meta(ge=0, le=MAX_WAIT_S)],
+    "Seconds to wait if there is no event yet",
+    0,
+)
+
+
+def blueprint(dependencies: FrontendDependencies) -> Blueprint:
+    """The route."""
+    routes = Blueprint("events", __name__)
+    feed = dependencies.events or _feed_without_polls(dependencies)
+
+    @routes.get("/v1/events")
+    def read_events() -> Response:
+        access.require(dependencies.limits, access.READ)
+        cursor, wait_ms = parse_query(web.parameters(AFTER.name, WAIT.name))
+        return web.raw_answer(feed.respond(cursor, wait_ms), 200, NO_STORE)
+
+    return routes
+
+
+def parse_query(query: Mapping[str, str]) -> tuple[cursors.Cursor, float]:
+    """The cursor, and the time to wait in ms. Raises BadRequest."""
+    cursor = cursors.Cursor.parse(AFTER.read(query))
+    wait = query.get(WAIT.name, "0")
+    if not _NUMBER.fullmatch(wait) or float(wait) > MAX_WAIT_S:
+        raise errors.BadRequest(WAIT.name, f"wait must be from 0 to {MAX_WAIT_S} seconds")
+    return cursor, float(wait) * 1000
+
+
+def _feed_without_polls(dependencies: FrontendDependencies) -> EventFeed:
+    """For an app that was built without a feed, and so has no watcher thread."""
+    timeout_ms = dependencies.limits.request_timeout_ms
+    return EventFeed(FeedSource(dependencies.cluster, timeout_ms, timeout_ms), 0, 0)

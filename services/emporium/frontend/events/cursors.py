@@ -1,0 +1,42 @@
+"""Positions in the feed. They depend only on the ledger, so they are valid at every frontend."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from emporium.ops import errors
+
+PATTERN: Final = "^(0|[1-9][0-9]{0,15}-[0-9a-f]{32})?$"
+
+
+class Cursor(NamedTuple):
+    """The number of entries read, and the ledger's hash there. A restore reuses positions, and
+    the hash tells the two histories apart."""
+
+    position: int = 0
+    chain: str = ""
+
+    @classmethod
+    def parse(cls, text: str) -> Cursor:
+        """Decode a string that matches PATTERN."""
+        position, _, chain = text.partition("-")
+        return cls(int(position or 0), chain)
+
+    def __str__(self) -> str:
+        """The URL-safe form."""
+        return f"{self.position}-{self.chain}" if self.position else "0"
+
+
+class CursorGone(errors.RequestError):
+    """The cursor is not part of this store's history."""
+
+    status = 410
+    slug = "cursor-invalid"
+    title = "Cursor no longer valid"
+
+    def __init__(self, cursor: Cursor) -> None:
+        """Name the cursor and the remedy."""
+        super().__init__(
+            f"cursor {cursor} is from another store or was invalidated by a restore;"
+            " discard the state built from the feed and read it again without `after`"
+        )

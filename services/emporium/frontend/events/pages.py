@@ -1,0 +1,140 @@
+"""Converts ledger entries to the feed's response bodies.
+
+Class names and docstrings are published in the OpenAPI document.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from typing import Annotated, Final, Literal
+
+import msgspec
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from emporium.contracts.events import CHANGED, EXPIRED, HELD, ItemState, OrderChange, OrderStatus
+from emporium.contracts.shop_requests import FeedEntry, FeedPage
+from emporium.frontend.api.responses import Cents
+from emporium.frontend.events.cursors import Cursor
+
+TYPES: Final = (
+    *("order.held", "order.confirmed", "order.cancelled", "order.expired"),
+    *("item.created", "item.changed"),
+)
+Timestamp = Annotated[str, Meta(extra_json_schema={"format": "date-time"})]
+
+
+class OrderLine(Struct):
+    """One item of an order."""
+
+    item: str
+    quantity: int
+    price: Cents
+
+
+class EventOrder(Struct):
+    """An order as the event left it, without its idempotency key. An order with one line also has
+    that line's `item`, `quantity` and `price`."""
+
+    number: int
+    lines: list[OrderLine]
+    total: int
+    state: OrderStatus
+    expires_at: Timestamp | None
+    committed_at: Timestamp
+    side: str
+    customer: str | None
+    item: str | UnsetType = UNSET
+    quantity: int | UnsetType = UNSET
+    price: Cents | UnsetType = UNSET
+
+
+class EventItem(Struct):
+    """An item as the event left it. `stock` and `held` are absolute values."""
+
+    item: str
+    title: str
+    topic: str
+    price: Cents
+    stock: int
+    held: int
+    on_sale: bool
+    limit_per_customer: int | None
+
+
+class Event(Struct):
+    """A change to one `order` or `item`. `previous_state` is null for a new order, and `at` is
+    null for the items that a store started with."""
+
+    id: str
+    type: Annotated[str, Meta(extra_json_schema={"enum": list(TYPES)})]
+    at: Timestamp | None
+    previous_state: Literal["held", "confirmed"] | UnsetType | None = UNSET
+    order: EventOrder | UnsetType = UNSET
+    item: EventItem | UnsetType = UNSET
+
+
+class EventPage(Struct):
+    """Consecutive events, oldest first. `next` is the `after` value for the next request."""
+
+    events: list[Event]
+    next: str
+
+
+def has_events(page: FeedPage) -> bool:
+    """Whether the response would contain events. An empty store's baseline has none."""
+    return any(isinstance(each.change, OrderChange) or each.change.items for each in page.entries)
+
+
+def cursor_after(page: FeedPage) -> Cursor:
+    """Where the next page begins."""
+    return Cursor(page.position, page.chain) if page.position else Cursor()
+
+
+def encode(page: FeedPage) -> bytes:
+    """The response body."""
+    events = [event for entry in page.entries for event in _events(entry)]
+    return msgspec.json.encode(EventPage(events, str(cursor_after(page)))) + b"\n"
+
+
+def _events(entry: FeedEntry) -> Iterator[Event]:
+    change, at = entry.change, timestamp(entry.stamp) if entry.stamp else None
+    # The stamp keeps ids unique when a restored store reuses positions.
+    prefix = f"{entry.position}.{entry.stamp:x}"
+    if isinstance(change, OrderChange):
+        previous = change.previous or None
+        yield Event(f"{prefix}.0", f"order.{change.state}", at, previous, _order(change))
+    else:
+        kind = "item.changed" if change.action == CHANGED else "item.created"
+        for index, item in enumerate(change.items):
+            yield Event(f"{prefix}.{index}", kind, at, item=_item(item))
+
+
+def _order(change: OrderChange) -> EventOrder:
+    lines = [OrderLine(line.item, line.quantity, line.price) for line in change.lines]
+    order = EventOrder(
+        number=change.number,
+        lines=lines,
+        total=sum(line.quantity * line.price for line in lines),
+        state=change.state,
+        expires_at=timestamp(change.expires_at) if change.state in (HELD, EXPIRED) else None,
+        committed_at=timestamp(change.placed_at),
+        side=change.side,
+        customer=change.customer or None,
+    )
+    if len(lines) == 1:
+        order.item, order.quantity, order.price = msgspec.structs.astuple(lines[0])
+    return order
+
+
+def _item(item: ItemState) -> EventItem:
+    limit = item.limit_per_customer or None
+    return EventItem(
+        item.item, item.title, item.topic, item.price, item.stock, item.held, item.on_sale, limit
+    )
+
+
+def timestamp(stamp: int) -> str:
+    """Milliseconds since 1970 in RFC 3339 format."""
+    moment = datetime.fromtimestamp(stamp / 1000, UTC)
+    return moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")

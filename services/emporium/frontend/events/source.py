@@ -1,0 +1,52 @@
+"""Reads the feed from the order group."""
+
+from __future__ import annotations
+
+import contextlib
+
+from emporium.contracts.limits import LINEARIZABLE
+from emporium.contracts.shop_requests import AwaitFeed, CursorInvalid, FeedPage, ReadFeed
+from emporium.frontend.events import pages
+from emporium.frontend.events.cursors import Cursor, CursorGone
+from emporium.frontend.routing.cluster_client import ClusterClient
+from emporium.frontend.routing.copies import NoCopies
+from emporium.frontend.routing.reading import Reader
+from emporium.ops import errors
+
+
+class FeedSource:
+    """The feed's calls to order replicas. They take no request permit."""
+
+    def __init__(
+        self, cluster: ClusterClient, timeout_ms: float, failure_timeout_ms: float
+    ) -> None:
+        """`timeout_ms` bounds a read, and `failure_timeout_ms` its attempt at one replica."""
+        self._cluster = cluster
+        self._attempt_ms = failure_timeout_ms
+        self._reader = Reader(
+            cluster, NoCopies(), contextlib.nullcontext(0.0), timeout_ms, failure_timeout_ms
+        )
+
+    def read(self, cursor: Cursor) -> FeedPage:
+        """The page after `cursor`, which has events unless the feed ends there. Raises CursorGone,
+        FeatureNotEnabled, NotServing."""
+        while True:
+            page = self._reader.ask("order", ReadFeed(*cursor), LINEARIZABLE)
+            if isinstance(page, CursorInvalid):
+                raise CursorGone(cursor)
+            if not isinstance(page, FeedPage):
+                raise errors.NotServing("unexpected response from the order replica")
+            if pages.has_events(page) or not cursor.position < page.position < page.length:
+                return page
+            cursor = pages.cursor_after(page)
+
+    def await_growth(self, length: int, wait_ms: int) -> None:
+        """Wait up to `wait_ms` for entries beyond `length`. Returns early if the replica lags or
+        fails, and late if it is stale."""
+        leader = self._cluster.leader("order")  # learns of new entries first
+        if leader is None:
+            return
+        request = AwaitFeed(length, wait_ms)
+        deadline = self._cluster.now_ms() + wait_ms + self._attempt_ms
+        with contextlib.suppress(errors.EmporiumError):
+            self._cluster.call("order", leader.replica, request, deadline, within_leadership=True)

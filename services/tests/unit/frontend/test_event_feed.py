@@ -1,0 +1,165 @@
+"""The event feed over fake order replicas. The tests run the watcher's rounds themselves."""
+
+import json
+
+import pytest
+
+from emporium.contracts.catalog_requests import LedgerLength
+from emporium.contracts.events import ItemBatch, ItemState, Line, OrderChange
+from emporium.contracts.failures import LevelTooLow, Unavailable
+from emporium.contracts.shop_requests import AwaitFeed, CursorInvalid, FeedEntry, FeedPage, ReadFeed
+from emporium.frontend.events.cursors import Cursor, CursorGone
+from emporium.frontend.events.feed import EventFeed
+from emporium.frontend.events.source import FeedSource
+from emporium.http.long_polls import Parked, parking
+from emporium.ops import errors
+from tests.support.frontend import OPERATOR, make_frontend
+
+ITEMS = tuple(ItemState(name, name, "", 100, 5) for name in "ab")
+HOLD = OrderChange(1, "held", "", "buy", "ada", 1_000, 61_000, (Line("a", 2, 100),))
+CHAIN = "a" * 32
+END = Cursor(1, CHAIN)
+
+
+class Bench:
+    """A frontend whose order replicas return one entry per page."""
+
+    def __init__(self):
+        self.changes = [ItemBatch("baseline", ITEMS)]
+        self.failure = None
+        self.hint = LedgerLength(1)
+        self.frontend = make_frontend()
+        self.frontend.connections.rule = self._respond
+        self.calls = self.frontend.connections.calls
+        self.feed = EventFeed(FeedSource(self.frontend.cluster, 200, 200), 3, 0)
+        self.watcher = self.feed.watcher
+
+    def _respond(self, _role, _replica, request):
+        if isinstance(request, AwaitFeed):
+            return self.hint
+        at = request.position
+        entries = tuple(FeedEntry(at + 1, at * 1_000, each) for each in self.changes[at : at + 1])
+        return self.failure or FeedPage(entries, at + len(entries), CHAIN, len(self.changes))
+
+    def get(self, **query):
+        return self.frontend.client.get("/v1/events", query_string=query, headers=OPERATOR)
+
+    def park(self):
+        with parking(None), pytest.raises(Parked) as parked:
+            self.feed.respond(END, 60_000)
+        return parked.value.poll
+
+    def resume(self, poll):
+        with parking(poll):
+            return json.loads(self.feed.respond(END, 60_000))
+
+
+@pytest.fixture
+def bench():
+    return Bench()
+
+
+def test_a_baseline_row_becomes_one_event_per_item(bench):
+    events = bench.get().json["events"]
+    assert [(each["type"], each["item"]["item"]) for each in events] == [
+        ("item.created", "a"),
+        ("item.created", "b"),
+    ]
+    assert events[0]["id"] != events[1]["id"]
+    assert bench.get(after="").json["events"] == bench.get(after="0").json["events"] == events
+
+
+def test_the_cursor_at_the_end_leads_to_the_next_event(bench):
+    cursor = bench.get().json["next"]
+    assert bench.get(after=cursor).json == {"events": [], "next": cursor}
+    bench.changes.append(HOLD)
+    (event,) = bench.get(after=cursor, wait="0.5").json["events"]
+    assert (event["type"], event["previous_state"]) == ("order.held", None)
+    assert event["order"]["total"] == 200
+    assert event["order"]["expires_at"] == "1970-01-01T00:01:01.000Z"
+
+
+def test_an_empty_baseline_does_not_look_like_the_end(bench):
+    bench.changes = [ItemBatch("baseline", ()), ItemBatch("created", ITEMS)]
+    assert len(bench.get().json["events"]) == 2
+
+
+def test_malformed_parameters_are_named(bench):
+    malformed = {
+        "after": ("x", "1", "-1", str(END)[:-1], f"{END}\n", f"{'9' * 30}-{CHAIN}", f"0-{CHAIN}"),
+        "wait": ("", "-1", "60.1", "nan", "inf", "1e999", "5s"),
+        "limit": ("1",),
+    }
+    for field, values in malformed.items():
+        for value in values:
+            response = bench.get(**{field: value})
+            assert (response.status_code, response.json["field"]) == (400, field), value
+    assert not bench.calls
+
+
+def test_a_store_below_level_3_has_no_feed(bench):
+    bench.failure = LevelTooLow(3)
+    assert bench.get(wait=5).json["type"].endswith(":feature-not-enabled")
+
+
+def test_polls_share_one_read_and_the_watcher_is_idle_without_them(bench):
+    polls = [bench.park() for _ in range(3)]
+    bench.changes.append(HOLD)
+    bench.watcher.tick()
+    assert [len(bench.resume(poll)["events"]) for poll in polls] == [1, 1, 1]
+    bench.watcher.tick()
+    assert [type(request) for *_, request in bench.calls] == [ReadFeed, AwaitFeed, ReadFeed]
+
+
+@pytest.mark.parametrize("hint", [LedgerLength(0), LedgerLength(1), LedgerLength(9), None])
+def test_a_stale_or_silent_replica_neither_ends_a_poll_nor_hides_events(bench, hint):
+    bench.hint = hint
+    poll = bench.park()
+    bench.watcher.tick()
+    assert bench.watcher.waiting == 1
+    bench.changes.append(HOLD)
+    bench.watcher.tick()
+    assert bench.watcher.waiting == 0
+    assert bench.resume(poll)["events"]
+
+
+def test_an_outage_returns_an_empty_page_only_to_a_poll_that_saw_the_end(bench):
+    early = bench.park()
+    bench.failure = Unavailable("no leader")
+    late = bench.park()
+    bench.watcher.tick()
+    assert bench.watcher.waiting == 2
+    assert bench.resume(early) == {"events": [], "next": str(END)}
+    with pytest.raises(errors.NotServing):
+        bench.resume(late)
+
+
+def test_a_restore_ends_waiting_polls_with_410(bench):
+    poll = bench.park()
+    bench.failure = CursorInvalid()
+    bench.watcher.tick()
+    assert bench.watcher.waiting == 0
+    with pytest.raises(CursorGone):
+        bench.resume(poll)
+
+
+def test_waiting_polls_are_bounded_but_reads_are_still_served(bench):
+    polls = [bench.park() for _ in range(3)]
+    with pytest.raises(errors.Overloaded):
+        bench.park()
+    assert json.loads(bench.feed.respond(Cursor(), 60_000))["events"]
+    polls[0].end()
+    bench.park()
+
+
+def test_shutdown_ends_polls_and_rejects_new_polls(bench):
+    bench.park()
+    bench.watcher.close()
+    assert bench.watcher.waiting == 0
+    with pytest.raises(errors.NotServing):
+        bench.park()
+
+
+def test_a_poll_blocks_under_a_server_that_cannot_park_it(bench):
+    assert json.loads(bench.feed.respond(END, 1)) == {"events": [], "next": str(END)}
+    assert bench.watcher.waiting == 0
