@@ -33,6 +33,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TypeVar
 
+import msgspec
 from msgspec.structs import replace
 
 from emporium.replication import wire
@@ -40,6 +41,7 @@ from emporium.replication.wire import Int64, Record
 
 MAXIMUM_BODY_BYTES = 8 * 1024 * 1024
 HANDSHAKE_BODY_BYTES = 4 * 1024
+PUSH_BYTES = 64 * 1024  # the receiver handles a whole push in one step
 CODE_BYTES = 32
 NONCE_BYTES = 16
 _LENGTH = struct.Struct(">I")
@@ -157,6 +159,23 @@ def pack(record: object) -> bytes:
         name = type(record).__name__
         raise FrameError(f"a frame of {len(body)} bytes ({name}) is too large to send")
     return body
+
+
+def split_push(messages: tuple[object, ...]) -> list[Push]:
+    """The messages in order, in pushes of about `PUSH_BYTES` at most, or of a single message."""
+    if len(messages) == 1:
+        return [Push(messages)]
+    pushes, first, total = [], 0, 0
+    for position, message in enumerate(messages):
+        try:
+            size = len(msgspec.json.encode(message))
+        except ValueError:  # it fails alone, and is reported when it is sent
+            size = MAXIMUM_BODY_BYTES
+        total += size
+        if total > PUSH_BYTES and position > first:
+            pushes.append(Push(messages[first:position]))
+            first, total = position, size
+    return [*pushes, Push(messages[first:])]
 
 
 def unpack(body: bytes) -> object:

@@ -53,6 +53,7 @@ class _Receiving(threading.local):
     """What a thread that reads a stream does when it has handed on what it received."""
 
     actions: dict[Callable[[], None], None] | None = None
+    frame_bytes = 0
 
 
 _receiving = _Receiving()
@@ -65,6 +66,11 @@ def after_records(action: Callable[[], None]) -> bool:
         return False
     _receiving.actions[action] = None
     return True
+
+
+def frame_bytes() -> int:
+    """The size of the frame whose record this thread is handling; 0 if there is none."""
+    return _receiving.frame_bytes
 
 
 class FrameSocket:
@@ -267,9 +273,10 @@ class Stream:
         _receiving.actions = actions
         try:
             while (body := reader.next_body()) is not None and not self._fenced():
+                _receiving.frame_bytes = len(body)
                 on_record(self, frames.unpack(body))
         finally:
-            _receiving.actions = None
+            _receiving.actions, _receiving.frame_bytes = None, 0
             for action in actions:
                 action()
 

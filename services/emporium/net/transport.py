@@ -86,7 +86,7 @@ class Transport(Protocol):
         """Send a request; `done` gets the answer, or None, perhaps from another thread."""
 
     def push(self, role: str, replica: int, messages: tuple[object, ...]) -> None:
-        """Send messages to a replica of another group, in one frame."""
+        """Send messages to a replica of another group, in order."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -233,10 +233,11 @@ class StreamTransport:
     def push(self, role: str, replica: int, messages: tuple[object, ...]) -> None:
         """Send to a replica of another group: over the stream to it, or over its own."""
         stream = self._pushing.get(Peer(role, replica))
-        if stream is None:
-            self.connections.send(role, replica, Push(messages))
-        else:
-            stream.send(Push(messages))
+        for push in frames.split_push(messages):
+            if stream is None:
+                self.connections.send(role, replica, push)
+            else:
+                stream.send(push)
 
     # --- in ---
 

@@ -3,7 +3,7 @@
 Every event of a replica goes through one bounded queue. A step takes all waiting events, so that
 events that arrive while the disk syncs share the next sync (group commit); a lone event is stepped
 at once. The effects are applied in the order of their fields, and nothing but the journal is waited
-for. The driver decides nothing.
+for. The driver decides nothing. Large requests are spread over several steps (`large_events`).
 
 One thread steps at a time: the one that holds `_stepping`. The thread that reads a stream steps the
 node itself when it has handed on what it received, for a hand-over to another thread costs more
@@ -35,8 +35,9 @@ from typing import Any, Protocol
 from msgspec import structs
 
 from emporium.net.connection_manager import Done
-from emporium.net.streams import after_records
+from emporium.net.streams import after_records, frame_bytes
 from emporium.net.transport import Transport
+from emporium.node.large_events import LARGE_BYTES, LargeEvent, LargeEvents
 from emporium.ops.clock import Clock
 from emporium.ops.errors import FatalError
 from emporium.ops.telemetry import logs
@@ -176,6 +177,7 @@ class Driver:
         self._settings = settings
         self._queue: deque[Any] = deque()
         self._unhurried: deque[Any] = deque()  # events that the next step takes along
+        self._large = LargeEvents()
         self._stepping = threading.Lock()
         self._transport: Transport | None = None
         self._persisted = 0  # steps in a row that persisted
@@ -225,7 +227,7 @@ class Driver:
     @property
     def waiting(self) -> int:
         """The number of waiting events."""
-        return len(self._queue) + len(self._unhurried)
+        return len(self._queue) + len(self._unhurried) + len(self._large.queue)
 
     def submit(self, event: object) -> bool:
         """Put an event into the queue; False when it is full and the event is dropped."""
@@ -237,6 +239,12 @@ class Driver:
         ):
             self.refused += 1
             return False
+        if (size := frame_bytes()) >= LARGE_BYTES and isinstance(event, Request | Pushed):
+            if self._large.full:
+                self.refused += 1
+                return False
+            self._put(LargeEvent(event, size))
+            return True
         if self._node.awaits(event):
             self._put(event)
             return True
@@ -273,7 +281,8 @@ class Driver:
 
     def _pending(self) -> bool:
         """Whether there is something to do at once: a step, or the end."""
-        return bool(self._queue or self._waits or self._stopping.is_set() or self._awaited())
+        queued = self._queue or self._large.queue
+        return bool(queued or self._waits or self._stopping.is_set() or self._awaited())
 
     def _awaited(self) -> bool:
         """Whether somebody waits now for an event for which nobody did when it came."""
@@ -368,6 +377,8 @@ class Driver:
         waiting = self._queue
         for _ in range(min(len(waiting), self._settings.step_events)):
             self._take(waiting.popleft(), events)
+        if self._large.queue:
+            events += self._large.take()
 
     def _next_due(self) -> float:
         """When to step without an event, in ms of the clock."""
@@ -382,6 +393,10 @@ class Driver:
         elif isinstance(item, _Look):
             item.status = self._node.status()
             item.ready.set()
+        elif isinstance(item, LargeEvent):
+            self._large.add(item)
+        elif self._large.queue and isinstance(item, Pushed):  # pushes must stay in order
+            self._large.add(LargeEvent(item, LARGE_BYTES // 2))
         else:
             events.append(item)
 

@@ -52,6 +52,7 @@ class Persist:
     compact_to: int | None = None
     entries: list[Entry] = field(default_factory=list)
     fence: int | None = None  # raise the journal's format to this feature level
+    secondary_counts: dict[int, int] = field(default_factory=dict)  # of INDEXED rows, by number
 
     @property
     def fetched(self) -> bool:
@@ -61,7 +62,8 @@ class Persist:
         return (
             bool(self.keys or self.rows)
             and not own
-            and self == Persist(keys=self.keys, rows=self.rows)
+            and self
+            == Persist(keys=self.keys, rows=self.rows, secondary_counts=self.secondary_counts)
         )
 
 

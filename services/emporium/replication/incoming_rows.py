@@ -15,14 +15,24 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from heapq import merge
-from itertools import count, islice, repeat
+from itertools import islice, repeat
 from typing import Final
 
 from emporium.replication.effects import Persist
-from emporium.replication.rows import INDEXED, Row, Rows, index_entries
+from emporium.replication.rows import (
+    INDEXED,
+    Row,
+    Rows,
+    index_entries,
+    limit_size,
+    secondary_counts,
+)
 
 BATCH_ROWS: Final = 100_000
 """So many rows are collected: some 40 MB."""
+BATCH_CHARACTERS: Final = 16 * 1024 * 1024
+BATCH_KEYS: Final = 2 * BATCH_ROWS
+"""A batch of large rows ends at either limit."""
 _PIECES: Final = 64  # transactions for the keys of a batch, and as many for its rows
 
 
@@ -38,13 +48,19 @@ class IncomingRows:
 
     def _clear(self) -> None:
         self._first, self._texts, self._written = self.last + 1, list[str](), 0
+        self._characters = self._key_count = 0
+        self._secondary_counts: dict[int, int] = {}
         self._pages: list[list[tuple[int, int]]] = []  # the keys of each page, in order
         self._keys: Iterator[tuple[int, int]] | None = None  # of all pages, while they are written
 
     def take(self, texts: Sequence[str]) -> None:
         """Take the next rows. Raises ValueError, and takes none, if they don't follow."""
         keys = self._rows.keys_of(self.text, texts)
-        self._pages.append(sorted(index_entries(enumerate(keys, self.last + 1))))
+        entries = sorted(index_entries(enumerate(keys, self.last + 1)))
+        self._pages.append(entries)
+        self._secondary_counts |= secondary_counts(entries)
+        self._key_count += len(entries)
+        self._characters += sum(map(len, texts))
         self._texts += texts
         self.last, self.text = self.last + len(texts), texts[-1]
 
@@ -52,6 +68,8 @@ class IncomingRows:
     def room(self) -> int:
         """How many more rows are taken before these are to be written. The last ones that come may
         be more."""
+        if self._characters >= BATCH_CHARACTERS or self._key_count >= BATCH_KEYS:
+            return 0
         return self._batch_rows - len(self._texts)
 
     @property
@@ -67,7 +85,10 @@ class IncomingRows:
         room = self._piece - len(persist.keys)
         if room > 0:
             texts = self._texts[self._written : self._written + room]
-            numbers = count(self._first + self._written)
+            texts = limit_size(texts, BATCH_CHARACTERS // _PIECES)
+            first, counts = self._first + self._written, self._secondary_counts
+            numbers = range(first, first + len(texts))
+            persist.secondary_counts |= {each: counts[each] for each in numbers if each in counts}
             persist.rows += map(Row, numbers, repeat(INDEXED), texts)
             self._written += len(texts)
             if self._written == len(self._texts):

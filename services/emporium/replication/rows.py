@@ -16,11 +16,15 @@ from __future__ import annotations
 
 import hashlib
 from bisect import bisect_right
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain, repeat
+from operator import itemgetter
 from typing import Final, NamedTuple, Protocol
 
 PAGE_ROWS: Final = 256  # are read from the table at once
+PAGE_CHARACTERS: Final = 2 * 1024 * 1024
+"""The size limit of a page outside a replica's step, as in a backup."""
 INDEXED: Final = ""
 """The key of a row that the index has already."""
 _ABSENT_KEYS: Final = 10_000
@@ -55,10 +59,16 @@ def index_entries(keys: Iterable[tuple[int, str]]) -> list[tuple[int, int]]:
         if "\n" in key:
             primary, *secondary = key.split("\n")
             entries.append((key_hash(primary), number))
-            entries += [(secondary_hash(each), number) for each in dict.fromkeys(secondary)]
+            entries += [(hashed, number) for hashed in set(map(secondary_hash, secondary))]
         elif key != INDEXED:
             entries.append((key_hash(key), number))
     return entries
+
+
+def secondary_counts(entries: Iterable[tuple[int, int]]) -> dict[int, int]:
+    """The number of secondary keys among these index entries, for each row that has any."""
+    counts = Counter(map(itemgetter(1), entries))
+    return {number: count - 1 for number, count in counts.items() if count > 1}
 
 
 def limit_size(texts: Iterable[str], max_characters: int) -> list[str]:
@@ -135,6 +145,7 @@ class Rows:
     def __init__(self, table: RowTable, keys_of: KeysOf) -> None:
         """No row of the table belongs to the state yet."""
         self.table, self.keys_of = table, keys_of
+        self.appended_characters = 0  # a counter that is never reset
         self.clear()
 
     def clear(self) -> None:
@@ -144,6 +155,7 @@ class Rows:
     def resume(self, length: int) -> None:
         """The state has the first `length` rows of the table."""
         self.length = self._taken = self._on_disk = length
+        self.waiting_characters = 0
         self._recent: dict[int, Row] = {}
         self._numbers: dict[str, int] = {}
         self._secondary: dict[str, list[int]] = {}  # ascending numbers of recent rows, by key
@@ -203,11 +215,20 @@ class Rows:
         found = chain(texts, (self._recent[each].text for each in recent))
         return list(found) if max_characters is None else limit_size(found, max_characters)
 
+    def texts(self) -> Iterator[str]:
+        """The texts of all rows, read page by page."""
+        number = 0
+        while page := self.after(number, self.length, 16 * PAGE_ROWS, PAGE_CHARACTERS):
+            number += len(page)
+            yield from page
+
     # --- from the state to the disk ---
 
     def append(self, key: str, text: str) -> None:
         """Add the next row."""
         self.length += 1
+        self.appended_characters += len(text)
+        self.waiting_characters += len(text)
         self._recent[self.length] = Row(self.length, key, text)
         primary, *secondary = key.split("\n")
         self._numbers[primary] = self.length
@@ -231,7 +252,7 @@ class Rows:
         if self.table.last > self._taken:
             stored = chain(self.table.after(self._taken, len(rows)), repeat(""))
             rows = [row for row, text in zip(rows, stored, strict=False) if row.text != text]
-        self._taken = self.length
+        self._taken, self.waiting_characters = self.length, 0
         return rows
 
     def persisted(self) -> None:

@@ -29,12 +29,12 @@ from emporium.replication.bootstrap import digest_of
 from emporium.replication.incoming_rows import IncomingRows
 from emporium.replication.log import part_of, wire_bytes
 from emporium.replication.outbox import Outbox
-from emporium.replication.rows import PAGE_ROWS
 from emporium.replication.state import PeerState, ReplicaState
 from emporium.replication.states import State
 
 _NO_HEAD = (0, "", 0)
 _MOST_ROWS = 1_024  # of one part: a busy processor needs 25 ms to check them
+_MAX_CHARACTERS = 160 * 1024  # of those rows: carts of this size have up to 10,000 keys
 
 
 class StateTransfer:
@@ -222,16 +222,10 @@ class StateTransfer:
     def _rows_after(self, after: int) -> tuple[str, ...]:
         """The next rows, as many as one message takes."""
         rows, size = self.applier.machine.rows, self.replica.settings.part_bytes
-        found: list[str] = []
-        while len(found) < _MOST_ROWS:
-            page = rows.after(after + len(found), rows.length, PAGE_ROWS)
-            while page and wire_bytes("".join(page)) > size and (found or len(page) > 1):
-                page = page[: len(page) // 2]
-            size -= wire_bytes("".join(page))
-            found += page
-            if len(page) < PAGE_ROWS:
-                break
-        return tuple(found)
+        page = rows.after(after, rows.length, _MOST_ROWS, _MAX_CHARACTERS)
+        while len(page) > 1 and wire_bytes("".join(page)) > size:
+            page = page[: len(page) // 2]
+        return tuple(page)
 
     def _part(
         self, fetch: m.FetchState, snapshot: m.Snapshot | None, rows: tuple[str, ...], offset: int

@@ -19,7 +19,7 @@ import contextlib
 import secrets
 import sqlite3
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -305,7 +305,9 @@ class Journal:
         connection.rollback()  # as in `_transact`
         connection.execute("PRAGMA synchronous = NORMAL")
         connection.execute("BEGIN IMMEDIATE")
-        self._since_checkpoint += row_table.put_rows(connection, persist.keys, persist.rows)
+        self._since_checkpoint += row_table.put_rows(
+            connection, persist.keys, persist.rows, persist.secondary_counts
+        )
         connection.execute("COMMIT")
         connection.execute("PRAGMA synchronous = FULL")
 
@@ -324,13 +326,17 @@ class Journal:
         if persist.truncate_from is not None:
             state = _truncate(connection, state, persist)
         if persist.keys or persist.rows:
-            pages = row_table.put_rows(connection, persist.keys, persist.rows)
+            pages = row_table.put_rows(
+                connection, persist.keys, persist.rows, persist.secondary_counts
+            )
             self._since_checkpoint += pages
+        for name, text in persist.sections.items():
+            connection.execute(_INSERT_SECTION, (name, text, rows.checksum(name, text)))
+            self._since_checkpoint += len(text) // _PAGE_CHARACTERS
         if persist.snapshot is not None:
             state = _put_snapshot(connection, state, persist.snapshot)
-            _put_sections(connection, persist.snapshot, persist.sections)
-            size = len(persist.snapshot.head) + sum(map(len, persist.sections.values()))
-            self._since_checkpoint += size // _PAGE_CHARACTERS
+            _prune_sections(connection, persist.snapshot)
+            self._since_checkpoint += len(persist.snapshot.head) // _PAGE_CHARACTERS
         if persist.compact_to is not None:
             state = _compact(connection, state, persist.compact_to)
         if persist.entries:
@@ -422,12 +428,8 @@ def _put_snapshot(
     return replace(state, snapshot_index=index)
 
 
-def _put_sections(
-    connection: sqlite3.Connection, snapshot: Snapshot, new: Mapping[str, str]
-) -> None:
-    """Add the new sections of the snapshot, and delete those that it has no longer."""
-    texts = [(name, text, rows.checksum(name, text)) for name, text in new.items()]
-    connection.executemany(_INSERT_SECTION, texts)
+def _prune_sections(connection: sqlite3.Connection, snapshot: Snapshot) -> None:
+    """Delete the sections that the snapshot does not use."""
     found = {name for (name,) in connection.execute("SELECT name FROM sections")}
     if missing := set(snapshot.sections) - found:
         raise JournalError(f"snapshot section {min(missing)!r} is missing from the journal")

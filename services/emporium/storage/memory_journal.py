@@ -81,8 +81,9 @@ class _Contents:
         new = index_entries((row.number, row.key) for row in persist.rows)
         for hashed, number in (*persist.keys, *new):
             self.keys[hashed] = self.keys.get(hashed, frozenset()) | {number}
+        self.sections = self.sections | persist.sections
         if persist.snapshot is not None:
-            self._put_snapshot(persist.snapshot, self.sections | persist.sections)
+            self._put_snapshot(persist.snapshot, self.sections)
         if persist.compact_to is not None:
             self._compact(persist.compact_to)
         if persist.entries:

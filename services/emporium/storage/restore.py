@@ -29,7 +29,7 @@ from emporium.ops.errors import Corrupt, JournalError
 from emporium.ops.files import FORMAT_1_MARKER, JOURNAL, replace_file, sync_file, sync_folder
 from emporium.replication.effects import Persist
 from emporium.replication.incoming_rows import IncomingRows
-from emporium.replication.rows import KeysOf, NoTable, Rows, RowTable
+from emporium.replication.rows import PAGE_CHARACTERS, KeysOf, NoTable, Rows, RowTable
 from emporium.storage import row_table
 from emporium.storage.backup import (
     Backup,
@@ -141,7 +141,7 @@ def _write_rows(path: Path, texts: Iterator[str], keys_of: KeysOf) -> None:
             connection.execute(f"PRAGMA {setting}")
         row_table.make_tables(connection)
         incoming = IncomingRows(Rows(NoTable(), keys_of), 0)
-        while page := list(islice(texts, PAGE_ROWS)):
+        while page := _next_page(texts):
             try:
                 incoming.take(page)
             except ValueError as error:
@@ -151,11 +151,21 @@ def _write_rows(path: Path, texts: Iterator[str], keys_of: KeysOf) -> None:
         _write(incoming, connection)
 
 
+def _next_page(texts: Iterator[str]) -> list[str]:
+    page, characters = [], 0
+    for text in islice(texts, PAGE_ROWS):
+        page.append(text)
+        characters += len(text)
+        if characters >= PAGE_CHARACTERS:
+            break
+    return page
+
+
 def _write(incoming: IncomingRows, connection: sqlite3.Connection) -> None:
     connection.execute("BEGIN")
     while incoming.waiting:
         incoming.write(persist := Persist())
-        row_table.put_rows(connection, persist.keys, persist.rows)
+        row_table.put_rows(connection, persist.keys, persist.rows, persist.secondary_counts)
     connection.execute("COMMIT")
 
 
@@ -199,9 +209,9 @@ def placed_lines(folder: Path, role: str) -> Iterator[str]:
     backup = placed_backup(folder, role)
     if backup is None:
         raise LookupError(f"no restored backup found in {folder}")
-    table = row_table.RowsOfFile(folder / RESTORED_ROWS)
-    pages = (table.after(after, PAGE_ROWS) for after in range(0, backup.ledger_length, PAGE_ROWS))
-    return backup_lines(backup, (text for page in pages for text in page))
+    rows = Rows(row_table.RowsOfFile(folder / RESTORED_ROWS), lambda _previous, _texts: ())
+    rows.resume(backup.ledger_length)
+    return backup_lines(backup, rows.texts())
 
 
 def restore_bootstrap(backup: Backup, table: RowTable) -> str:

@@ -39,7 +39,11 @@ _KEYS = (
     " WHERE (hash, number) > (?, ?) AND number <= ? ORDER BY hash, number LIMIT ?"
 )
 
-_WRONG = "SELECT number FROM rows WHERE checksum <> crc32(CAST(text AS BLOB), number) LIMIT 1"
+_WRONG = (  # as `row_table.row_checksum`
+    "SELECT number FROM rows"
+    " WHERE checksum & 0xFFFFFFFF <> crc32(CAST(text AS BLOB), number + (checksum >> 32)) LIMIT 1"
+)
+_EXPECTED_KEYS = "SELECT coalesce(sum(1 + (checksum >> 32)), 0) FROM part.rows"
 _COUNT = "SELECT count(*) FROM part.rows"  # with anything else it would read all rows
 _FIRST = "SELECT min(number) FROM part.rows"
 _TEXT = "SELECT text FROM part.rows WHERE number = ?"
@@ -66,6 +70,24 @@ def _check(part: bytes) -> None:
         raise ValueError(f"checksum mismatch in row {wrong[0]}")
 
 
+def _fill(part: sqlite3.Connection, after: int, last: int) -> None:
+    """Copy rows after row `after`, halving their number until they fit. SQLite abandons an attempt
+    at `PART_BYTES`, so large rows need no more memory than small ones. Raises sqlite3.Error."""
+    part.execute(_ROWS, (after, last, 1))  # whatever its size
+    (page_bytes,) = part.execute("PRAGMA page_size").fetchone()
+    part.execute(f"PRAGMA main.max_page_count = {PART_BYTES // page_bytes}").fetchall()
+    count = PART_ROWS - 1
+    while count:
+        try:
+            part.execute(_ROWS, (after + 1, last, count))
+        except sqlite3.OperationalError as error:
+            if error.sqlite_errorcode != sqlite3.SQLITE_FULL:
+                raise
+            count //= 2
+        else:
+            return
+
+
 class RowSource:
     """The journal of a replica that has the rows. Each part is read by itself, for rows never
     change; two at a time, because most of them have to come from the disk."""
@@ -83,21 +105,20 @@ class RowSource:
     def part(self, ask: CopyRows) -> CopiedRows:
         """The next part. An empty one when the journal can't be read, or has a key without its
         checksum, which the table doesn't take: its replica finds that out by itself."""
-        length, rows = self._length(), PART_ROWS
+        length = self._length()
         last = min(ask.last, length)
         try:
-            while len(part := self._read(ask, last, rows)) > PART_BYTES and rows > 1:
-                rows //= 2
+            part = self._read(ask, last)
         except sqlite3.Error:
             part = b""
         return CopiedRows(self._group(), length, part)
 
-    def _read(self, ask: CopyRows, last: int, rows: int) -> bytes:
+    def _read(self, ask: CopyRows, last: int) -> bytes:
         with contextlib.closing(sqlite3.connect(":memory:", isolation_level=None, uri=True)) as new:
             new.execute("ATTACH ? AS journal", (self._location,))
             row_table.make_tables(new)
             if ask.key is None:
-                new.execute(_ROWS, (ask.after, last, rows))
+                _fill(new, ask.after, last)
             else:
                 new.execute(_KEYS, (*ask.key, last, PART_KEYS))
             return new.serialize()
@@ -115,6 +136,7 @@ class RowCopy:
         self._keys_of = keys_of
         self._taken = self._written = _CopiedUpTo(0, None)
         self._part, self._part_rows = b"", PART_ROWS
+        self._expected_keys = 0
         self._checksums = ThreadPoolExecutor(1, "checksums")  # they take as long as the rest
         self._connection = sqlite3.connect(path, isolation_level=None)
         # The file counts only when it is whole: nothing has to survive a crash before.
@@ -176,6 +198,7 @@ class RowCopy:
             self._connection.execute("INSERT INTO main.rows SELECT * FROM part.rows")
             checked.result()  # first, so that a corrupt row is not reported as unsupported
             self._keys_of(previous, self._read(_TEXT, first))
+            self._expected_keys += self._read(_EXPECTED_KEYS)[0]
         else:
             self._connection.execute("INSERT INTO main.row_keys SELECT * FROM part.row_keys")
         self._written = self._taken
@@ -188,8 +211,8 @@ class RowCopy:
     def check(self) -> None:
         """Check that the index has all keys. Raises ValueError."""
         (keys,) = self._read("SELECT count(*) FROM main.row_keys")
-        if keys < self.last:
-            raise ValueError(f"the index has {keys} keys for {self.last} rows")
+        if keys < max(self.last, self._expected_keys):
+            raise ValueError(f"the index has only {keys} of {self._expected_keys} keys")
 
     def close(self) -> None:
         """Close the file."""

@@ -15,6 +15,9 @@ has changed, for all other keys are in order:
 
 So both neighbours of a key are read with it, and each key has a checksum. How many keys a page has,
 and which page a search goes on with, isn't covered: only `check_rows` finds that.
+
+The upper 32 bits of a row's checksum hold the number of its secondary keys, so the size of a
+complete index is known without decoding any row.
 """
 
 from __future__ import annotations
@@ -22,7 +25,7 @@ from __future__ import annotations
 import contextlib
 import sqlite3
 import weakref
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import chain
 from pathlib import Path
@@ -31,11 +34,13 @@ from zlib import crc32
 
 from emporium.ops.errors import Corrupt, JournalError
 from emporium.replication.rows import (
+    PAGE_CHARACTERS,
     PAGE_ROWS,
     KeysOf,
     Row,
     index_entries,
     key_hash,
+    secondary_counts,
     secondary_hash,
 )
 from emporium.storage.journal_failures import is_corruption, unavailable
@@ -57,7 +62,7 @@ CREATE TABLE IF NOT EXISTS row_keys (
 """
 _A_STATEMENT = 64
 """So many rows are put by one statement: a statement for each costs two to three times as much."""
-_KEYS_A_PAGE, _ROWS_A_PAGE = 4, 32  # that are written; a new key mostly has its own
+_KEYS_A_PAGE, _CHARACTERS_A_PAGE = 4, 4_000  # that are written; a new key mostly has its own
 SHOWN_ROWS: Final = 400 * PAGE_ROWS  # between two lines of progress
 _KEY = f"SELECT number, hash = :hash, checksum = {_KEY_CHECKSUM} FROM row_keys WHERE hash"  # noqa: S608
 _FIND = f"""
@@ -77,9 +82,9 @@ _FIRST_MATCHES: Final = 3
 _AFTER = "SELECT number, text, checksum FROM rows WHERE number > ? ORDER BY number LIMIT ?"
 
 
-def row_checksum(number: int, text: str) -> int:
+def row_checksum(number: int, text: str, secondary_keys: int = 0) -> int:
     """The checksum of one row. On a damaged disk the text may be of another type."""
-    return crc32(str(text).encode(), number)
+    return secondary_keys << 32 | crc32(str(text).encode(), number + secondary_keys)
 
 
 def make_tables(connection: sqlite3.Connection) -> None:
@@ -90,14 +95,21 @@ def make_tables(connection: sqlite3.Connection) -> None:
 
 
 def put_rows(
-    connection: sqlite3.Connection, keys: Sequence[tuple[int, int]], rows: Sequence[Row]
+    connection: sqlite3.Connection,
+    keys: Sequence[tuple[int, int]],
+    rows: Sequence[Row],
+    indexed_counts: Mapping[int, int] | None = None,
 ) -> int:
     """Write keys into the index, and rows with the keys that it lacks, within the transaction that
-    is open. Returns about how many pages have changed."""
+    is open. `indexed_counts` is `Persist.secondary_counts`. Returns about how many pages have
+    changed."""
     new = index_entries((row.number, row.key) for row in rows)
     _put(connection, "row_keys", [(h, n, (h + n) % _PRIME) for h, n in chain(keys, new)])
-    _put(connection, "rows", [(row[0], row[2], row_checksum(row[0], row[2])) for row in rows])
-    return len(new) + len(keys) // _KEYS_A_PAGE + len(rows) // _ROWS_A_PAGE + 1
+    counts = {**(indexed_counts or {}), **secondary_counts(new)}
+    values = [(n, text, row_checksum(n, text, counts.get(n, 0))) for n, _, text in rows]
+    _put(connection, "rows", values)
+    characters = sum(len(row.text) for row in rows)
+    return len(new) + len(keys) // _KEYS_A_PAGE + characters // _CHARACTERS_A_PAGE + 1
 
 
 def _put(connection: sqlite3.Connection, table: str, rows: Sequence[tuple[object, ...]]) -> None:
@@ -114,7 +126,7 @@ def _checked(found: Iterable[tuple[int, str, int]], after: int) -> list[str]:
     for expected, (number, text, checksum) in enumerate(found, after + 1):
         if number != expected:
             raise Corrupt(f"row {expected} is missing")
-        if checksum != row_checksum(number, text):
+        if type(checksum) is not int or checksum != row_checksum(number, text, checksum >> 32):
             raise Corrupt(f"checksum mismatch in row {number}")
         texts.append(text)
     return texts
@@ -276,15 +288,15 @@ def check_rows(
         (found,) = connection.execute(f"PRAGMA integrity_check({table})").fetchone()
         if found != "ok":
             raise Corrupt(f"SQLite integrity check of the rows failed: {found}")
-    keys = "SELECT count(*) FROM row_keys WHERE number <= ?"
-    if connection.execute(keys, (number,)).fetchone()[0] < number:
-        raise Corrupt("keys are missing from the row index")
-    after, previous = 0, ""
+    after, previous, shown, expected_keys = 0, "", -SHOWN_ROWS, number
     while after < number:
-        if after % SHOWN_ROWS == 0:
+        if after >= shown + SHOWN_ROWS:
+            shown = after
             progress(f"{after:,} of {number:,} rows")
         count = min(PAGE_ROWS, number - after)  # rows above may be of another state
-        rows = _checked(connection.execute(_AFTER, (after, count)), after)
+        page = _fetch(connection.execute(_AFTER, (after, count)), PAGE_CHARACTERS)
+        rows = _checked(page, after)
+        expected_keys += sum(checksum >> 32 for _, _, checksum in page)
         if not rows:
             raise Corrupt(f"rows after row {after} are missing")
         try:
@@ -292,6 +304,9 @@ def check_rows(
         except ValueError as error:
             raise Corrupt(str(error)) from error
         after, previous = after + len(rows), rows[-1]
+    keys = "SELECT count(*) FROM row_keys WHERE number <= ?"
+    if connection.execute(keys, (number,)).fetchone()[0] < expected_keys:
+        raise Corrupt("keys are missing from the row index")
 
 
 def check_last_row(connection: sqlite3.Connection, number: int) -> None:

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 import pytest
 
-from emporium.contracts.catalog_requests import FollowLedger, LedgerPart
+from emporium.contracts.catalog_requests import FollowLedger, LedgerPart, Sale
 from emporium.net.connection_manager import Addresses, ConnectionManager
 from emporium.net.faults import FaultTable
 from emporium.net.frames import Peer, Push
@@ -95,3 +95,21 @@ def test_the_twin_pushes_too() -> None:
     order.start()
     catalog.push("order", 1, (PART,))
     assert delivered == [Pushed("catalog", 0, (PART,))]
+
+
+def test_pushes_beyond_the_frame_limit_arrive_in_order():
+    """One step may push many large carts."""
+    sale = Sale(1, "k" * 200_000, "item", 1, "buy", 1, 1, "")
+    parts = [LedgerPart(number, (sale,), 3, 9) for number in range(45)]
+    delivered = []
+    catalog = transport(CATALOG, {"catalog": {}}, delivered)
+    catalog.start()
+    order = transport(ORDER, {"order": {}, "catalog": {0: ("127.0.0.1", catalog.server.port)}}, [])
+    try:
+        order.start()
+        eventually(lambda: order.connections.connected("catalog", 0), "a stream")
+        order.push("catalog", 0, tuple(parts))
+        eventually(lambda: [one for each in delivered for one in each.messages] == parts, "all")
+    finally:
+        order.close()
+        catalog.close()

@@ -22,6 +22,7 @@ from emporium.replication.effects import (
     Event,
     Persist,
     Persisted,
+    Pushed,
     Received,
     Reply,
     Request,
@@ -486,3 +487,23 @@ def test_a_flood_of_notes_is_counted_and_not_all_written(caplog: pytest.LogCaptu
         eventually(lambda: world.steps, "the step")
         eventually(lambda: caplog.text.count("stranger refused") == 11, "ten lines and one")
         never(lambda: caplog.text.count("stranger refused") > 11, "more lines", for_s=0.05)
+
+
+def test_large_events_get_their_own_steps(monkeypatch):
+    """Small requests overtake them, but pushes stay in order."""
+    world = World()
+    world.disk.clear()
+    world.react = lambda events, effects: setattr(
+        effects, "persist", Persist() if first in events else None
+    )
+    first, large, small = request(), request(), request()
+    pushes = [Pushed("order", 0, (number,)) for number in range(2)]
+    with driven(world) as driver:
+        driver.submit(first)
+        assert world.writing.wait(30)
+        for event, size in ((large, 200_000), (pushes[0], 200_000), (pushes[1], 50), (small, 50)):
+            monkeypatch.setattr(driver_module, "frame_bytes", lambda size=size: size)
+            assert driver.submit(event)
+        world.disk.set()
+        eventually(lambda: any(pushes[1] in step for step in world.steps), "the last push")
+    assert world.steps[2:] == [[small, large], [pushes[0]], [pushes[1]]]
