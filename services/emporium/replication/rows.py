@@ -188,16 +188,17 @@ class Rows:
             self._absent.add(key)
         return found
 
-    def matching(self, key: str, *, after: int = 0, newest_first: bool = False) -> Iterator[str]:
-        """The texts of the rows above `after` with this secondary key, and perhaps of a few others.
-        They are read on demand; rows appended after the call are not included."""
+    def matching_numbers(
+        self, key: str, *, after: int = 0, newest_first: bool = False
+    ) -> Iterator[int]:
+        """The numbers of the rows above `after` with this secondary key, and perhaps of a few
+        others. They are read on demand; rows appended after the call are not included."""
         recent = self._secondary.get(key, [])
         recent = recent[bisect_right(recent, after) :]
         stored: Iterable[int] = ()
         if max(after, 0) < self._on_disk:
             stored = self.table.matching(key, after, self._on_disk, newest_first=newest_first)
-        numbers = chain(reversed(recent), stored) if newest_first else chain(stored, recent)
-        return map(self.text, numbers)
+        return chain(reversed(recent), stored) if newest_first else chain(stored, recent)
 
     def after(
         self, number: int, last: int, count: int, max_characters: int | None = None

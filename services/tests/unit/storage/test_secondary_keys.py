@@ -59,6 +59,11 @@ def connection():
         yield connection
 
 
+def matches(rows, key, **options):
+    """The texts of the matching rows."""
+    return map(rows.text, rows.matching_numbers(key, **options))
+
+
 def matching(connection, after=0, last=100, *, newest_first):
     """The numbers of the rows with the key that all rows share."""
     table = SqliteRows(connection, lambda error: Corrupt(str(error)))
@@ -70,21 +75,21 @@ def test_matching_rows_come_in_order_from_any_position(rows):
     for after in range(102):
         thirds = [text for text in TEXTS[after:] if int(text) % 3 == 1]
         for key, expected in (("all", TEXTS[after:]), ("rest 1", thirds), ("none", [])):
-            assert list(rows.matching(key, after=after)) == expected
-            assert list(rows.matching(key, after=after, newest_first=True)) == expected[::-1]
+            assert list(matches(rows, key, after=after)) == expected
+            assert list(matches(rows, key, after=after, newest_first=True)) == expected[::-1]
 
 
 def test_primary_and_secondary_keys_are_separate(rows):
     """A client chooses the primary key, so it may equal a secondary key."""
     assert [rows.find(f"key {text}") for text in TEXTS] == [[text] for text in TEXTS]
-    assert rows.find("all") == list(rows.matching("key 0001")) == []
+    assert rows.find("all") == list(matches(rows, "key 0001")) == []
 
 
 def test_rows_above_the_length_do_not_match(rows):
     """A crash leaves such rows on the disk."""
     rows.resume(10)
-    assert list(rows.matching("all")) == TEXTS[:10]
-    assert next(rows.matching("all", newest_first=True)) == TEXTS[9]
+    assert list(matches(rows, "all")) == TEXTS[:10]
+    assert next(matches(rows, "all", newest_first=True)) == TEXTS[9]
 
 
 def test_a_page_stops_at_its_size_but_has_one_row(rows):
