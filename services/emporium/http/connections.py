@@ -198,6 +198,7 @@ class Connection:
         self.end_viewer()
         if self.long_poll is not None:
             self.long_poll.end()
+        self.buffered.discard()
         self.sock.close()
 
     def end_viewer(self) -> None:

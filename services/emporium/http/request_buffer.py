@@ -17,6 +17,8 @@ from enum import Enum
 from http import HTTPStatus
 from typing import Final, Protocol
 
+from emporium.http import batch_bodies
+
 REQUEST_LINE_BYTES: Final = 4_094
 HEADER_FIELDS: Final = 50
 HEADER_BYTES: Final = 4_096
@@ -79,12 +81,14 @@ class RequestBuffer:
     `look`."""
 
     def __init__(self, parse: Parse, longest_body: int) -> None:
-        """`parse` reads a head; a body has at most `longest_body` bytes."""
+        """`parse` reads a head; a body has at most `longest_body` bytes, except on the routes of
+        `batch_bodies`."""
         self.data = bytearray()
         self.head: Head | None = None
         self.body = bytearray()
         self._parse = parse
-        self._longest = longest_body
+        self._longest = self._usual_limit = longest_body
+        self._borrowed = 0  # bytes of the process's budget
         self._begin()
 
     def _begin(self) -> None:
@@ -112,13 +116,32 @@ class RequestBuffer:
     def next(self) -> None:
         """Begin the next request, with the bytes that have arrived already."""
         self.head, self.body = None, bytearray()
+        self._borrow(0)
         self._begin()
+
+    def discard(self) -> None:
+        """Free the buffered bytes of a connection that reads no further request."""
+        self.data, self.body = bytearray(), bytearray()
+        self._borrow(0)
+
+    def _borrow(self, size: int) -> None:
+        """Set this connection's share of the budget. Raises RequestRefused."""
+        budget = batch_bodies.PROCESS
+        if size - self._borrowed > budget.free:
+            self.discard()
+            raise RequestRefused(503, "too many large request bodies are in progress")
+        budget.free -= size - self._borrowed
+        self._borrowed = size
 
     def look(self) -> BufferState:
         """How much of the request has arrived. Raises RequestRefused."""
         if self.head is None and not self._read_head():
             return BufferState.PART
         whole = self._read_chunks() if self._length is None else self._read_counted(self._length)
+        if self._longest > self._usual_limit:
+            # Count received bytes, so that headers alone cannot exhaust the budget.
+            received = len(self.body) + (0 if whole else len(self.data))
+            self._borrow(max(0, received - self._usual_limit))
         if whole:
             return BufferState.WHOLE
         return BufferState.ASKS if self._expects() else BufferState.PART
@@ -159,6 +182,8 @@ class RequestBuffer:
         del self.data[: self._seen]
         self._seen = 0
         self.head = head
+        batch = (head.method, head.path) in batch_bodies.ROUTES
+        self._longest = batch_bodies.limit(self._usual_limit) if batch else self._usual_limit
         self._length = _length_of(head, self._longest)
 
     def _expects(self) -> bool:

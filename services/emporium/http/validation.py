@@ -11,6 +11,7 @@ Strings need a `string` constraint for their error message to state the rule.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache, cached_property
 from typing import Any, Final, Generic, Literal, TypeVar, get_args, get_origin
@@ -27,6 +28,7 @@ S = TypeVar("S", bound=Struct)
 PORTABLE_PATTERN: Final = "x-pattern"
 """The schema key of the pattern to publish; msgspec overwrites `pattern` with its own."""
 _INVALID: Final = (msgspec.ValidationError, UnicodeEncodeError)  # the latter: lone surrogates
+_type_info: Final = cache(inspect.type_info)
 _fields: Final = cache(msgspec.structs.fields)
 
 
@@ -111,14 +113,18 @@ def _convert_fields(document: Mapping[str, object], struct: type[S], prefix: str
 
 
 def _convert(value: object, annotation: Any, path: str) -> object:
-    info = inspect.type_info(annotation)
+    with suppress(*_INVALID):  # the valid elements of a long list skip the slow path
+        return msgspec.convert(value, annotation)
+    info = _type_info(annotation)
     match _unwrapped(info), value:
         case inspect.StructType(cls=struct), dict() as document:
             return _convert_fields(document, struct, f"{path}.")
+        case inspect.ListType(max_length=int(limit)), list() as elements if len(elements) > limit:
+            raise BadRequest(path, f"{path} {_rule(info)}, not {len(elements)}")
         case inspect.ListType(), list() as elements:
             element = _element_type(annotation)
             value = [_convert(each, element, f"{path}[{at}]") for at, each in enumerate(elements)]
-        case inspect.IntType(), float() as number if number.is_integer():
+        case inspect.IntType() | inspect.UnionType(), float() as number if number.is_integer():
             value = int(number)
     try:
         return msgspec.convert(value, annotation)
@@ -143,6 +149,10 @@ def _rule(info: inspect.Type) -> str:
             return str((extra or {}).get("rule") or _rule(inner))
         case inspect.IntType(ge=int(low), le=int(high)):
             return f"must be an integer from {low} to {high}"
+        case inspect.ListType(min_length=int(low), max_length=int(high)):
+            return f"must be a list of {low} to {high} elements"
+        case inspect.UnionType(types=(inner, inspect.NoneType())) if _rule(inner):
+            return f"{_rule(inner)}, or null"
         case inspect.LiteralType(values=values):
             return f"must be one of {', '.join(map(str, values))}"
         case inspect.StrType(pattern=None, min_length=None, max_length=None):

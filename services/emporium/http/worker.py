@@ -53,7 +53,8 @@ STOPPING_MS = 2_000.0
 """How long a worker that stops waits for requests that its clients may be sending already."""
 CLOSING_MS = 2_000.0
 """How long a closing connection is still read, so that its client gets the last answer."""
-CLOSING_BYTES = 1024 * 1024
+CLOSING_BYTES = 32 * 1024 * 1024
+"""Many clients send all of an oversized batch before they read the 413."""
 LOOK_MS = 250.0
 """Between two checks for connections that take too long."""
 LONGEST_POLL_S = 0.25

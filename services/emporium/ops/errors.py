@@ -5,9 +5,18 @@
     ├── RequestError              the caller must change something
     │   ├── BadRequest            400 bad-request         malformed; names the field
     │   ├── Unauthorized          401 unauthorized        no or a wrong operator token
+    │   │   └── OrderKeyRequired  401 unauthorized        no sell token and no proof of ownership
     │   ├── Forbidden             403 forbidden           not for this caller, or not on this port
     │   ├── NotFound              404 not-found           no such item, order or route
     │   ├── OutOfStock            409 out-of-stock        refused, for this request id for ever
+    │   ├── PriceChanged          409 price-changed       the line names another price
+    │   ├── CustomerLimit         409 customer-limit      over the limit per customer
+    │   ├── CustomerRequired      409 customer-required   a limited item needs a customer
+    │   ├── NotOnSale             409 not-on-sale         the item cannot be ordered
+    │   ├── HoldLimit             409 hold-limit          too many open holds
+    │   ├── WrongOrderState       409 order-state         cannot be confirmed or cancelled
+    │   ├── ItemExists            409 item-exists         the item id is in use
+    │   ├── ItemLimit             409 item-limit          the catalog is full
     │   ├── VotersBusy            409 voters-busy         the voters can't be changed yet
     │   ├── FaultRefused          409 fault-refused       an operator's fault can't be made here
     │   ├── SwitchoverRefused     409 switchover-refused  the chosen replica can't lead now
@@ -82,6 +91,12 @@ class RequestError(EmporiumError):
     title = "Request rejected"
     definite = True
     request_id = ""
+    _members: tuple[tuple[str, str | int], ...] = ()
+
+    def with_members(self, **members: str | int) -> Self:
+        """Set additional fields of the problem document."""
+        self._members = tuple(members.items())
+        return self
 
     def settling(self, request_id: str) -> Self:
         """Mark this rejection as the outcome of an idempotency key, not of one attempt only."""
@@ -89,8 +104,9 @@ class RequestError(EmporiumError):
         return self
 
     def members(self) -> dict[str, str | int]:
-        """The idempotency key that the rejection settles, if any."""
-        return {"request_id": self.request_id} if self.request_id else {}
+        """The idempotency key that the rejection settles, if any, and the additional fields."""
+        key = {"request_id": self.request_id} if self.request_id else {}
+        return {**key, **dict(self._members)}
 
 
 class BadRequest(RequestError):
@@ -116,6 +132,12 @@ class Unauthorized(RequestError):
     title = "Operator token required"
 
 
+class OrderKeyRequired(Unauthorized):
+    """The caller has neither the sell token nor the order's secret key."""
+
+    title = "Sell token or order key required"
+
+
 class Forbidden(RequestError):
     """The caller is known and may not do this."""
 
@@ -138,6 +160,70 @@ class OutOfStock(RequestError):
     status = 409
     slug = "out-of-stock"
     title = "Out of stock"
+
+
+class PriceChanged(RequestError):
+    """The item's price differs from the price in the order line."""
+
+    status = 409
+    slug = "price-changed"
+    title = "Price changed"
+
+
+class CustomerLimit(RequestError):
+    """The order would exceed the item's limit per customer."""
+
+    status = 409
+    slug = "customer-limit"
+    title = "Customer limit reached"
+
+
+class CustomerRequired(RequestError):
+    """The item has a limit per customer, and the order is anonymous."""
+
+    status = 409
+    slug = "customer-required"
+    title = "Customer required"
+
+
+class NotOnSale(RequestError):
+    """The item exists but cannot be ordered."""
+
+    status = 409
+    slug = "not-on-sale"
+    title = "Not on sale"
+
+
+class HoldLimit(RequestError):
+    """The store has reached its limit of open holds."""
+
+    status = 409
+    slug = "hold-limit"
+    title = "Too many open holds"
+
+
+class WrongOrderState(RequestError):
+    """The order's state does not allow confirming or cancelling it."""
+
+    status = 409
+    slug = "order-state"
+    title = "Order cannot be changed"
+
+
+class ItemExists(RequestError):
+    """The id of a new item is in use."""
+
+    status = 409
+    slug = "item-exists"
+    title = "Item already exists"
+
+
+class ItemLimit(RequestError):
+    """The catalog would exceed its limit of items."""
+
+    status = 409
+    slug = "item-limit"
+    title = "Too many items"
 
 
 class VotersBusy(RequestError):

@@ -19,12 +19,14 @@ from msgspec.structs import replace
 from emporium.contracts.cache_requests import CacheMiss, LookupCache, PutCache, SearchCache, Stored
 from emporium.contracts.catalog_requests import (
     AskDigest,
+    AskLedgerLength,
     ChangeItem,
     ItemChanged,
     ItemFound,
     ItemList,
     ItemMissing,
     ItemView,
+    LedgerLength,
     QueryItem,
     QueryTopic,
     Sale,
@@ -32,7 +34,7 @@ from emporium.contracts.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
-from emporium.contracts.failures import Malformed
+from emporium.contracts.failures import LevelTooLow, Malformed
 from emporium.contracts.fault_requests import ChangeFaults, FaultsInForce
 from emporium.contracts.order_requests import (
     AskOrderDigest,
@@ -49,6 +51,7 @@ from emporium.contracts.order_requests import (
     PurchaseRefused,
     ReadOrder,
 )
+from emporium.contracts.shop_requests import ShopRecord
 from emporium.replication.messages import (
     NOT_READY,
     ChangeRefused,
@@ -138,6 +141,10 @@ class FakeStore:
                 return OrderPage(self._after(after, PAGE_ORDERS), self.last_number)
             case FindPurchase(request_id=request_id):
                 return self._find(request_id)
+            case AskLedgerLength():
+                return LedgerLength(self.last_number)
+            case ShopRecord():
+                return LevelTooLow(payload.min_level)
             case LookupCache() | SearchCache():
                 return CacheMiss("", lease=False)
             case PutCache():

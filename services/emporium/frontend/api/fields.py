@@ -8,15 +8,23 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from emporium.contracts.catalog_requests import BUY
+from emporium.contracts.catalog_requests import BUY, MOST_STOCK
 from emporium.contracts.limits import (
     ITEM_ID,
     LAST_NUMBER,
     LEVELS,
     LINEARIZABLE,
+    LONGEST_TITLE,
     LONGEST_TOPIC,
     PRICE_LIMIT,
     QUANTITY_LIMIT,
+    TEXT_LIMIT,
+)
+from emporium.contracts.shop_limits import (
+    MAX_CREATED_ITEMS,
+    MAX_EDITED_ITEMS,
+    MAX_HOLD_SECONDS,
+    MAX_LINES,
 )
 from emporium.contracts.text import PATTERN, RULE
 from emporium.frontend.monitor.controls import GROUPS, OF_PROCESSES, OF_STREAMS
@@ -48,6 +56,25 @@ TopicName = Annotated[
     string(PATTERN, f"must be 1 to {LONGEST_TOPIC} characters, {RULE}"),
     Meta(title="TopicName", min_length=1, max_length=LONGEST_TOPIC),
 ]
+Title = Annotated[
+    str,
+    string(PATTERN, f"must be 1 to {LONGEST_TITLE} characters, {RULE}"),
+    Meta(min_length=1, max_length=LONGEST_TITLE),
+]
+ShortText = Annotated[
+    str,
+    string(PATTERN, f"must be at most {LONGEST_TOPIC} characters, {RULE}"),
+    Meta(max_length=LONGEST_TOPIC),
+]
+Customer = Annotated[
+    str,
+    string(PATTERN, f"must be 1 to {TEXT_LIMIT} characters, {RULE}"),
+    Meta(min_length=1, max_length=TEXT_LIMIT),
+]
+Price = Annotated[int, Meta(ge=0, le=PRICE_LIMIT)]
+Stock = Annotated[int, Meta(ge=0, le=MOST_STOCK)]
+Quantity = Annotated[int, Meta(ge=1, le=QUANTITY_LIMIT)]
+CustomerLimit = Annotated[int, Meta(ge=1, le=MOST_STOCK)]
 Key = Annotated[str, string(REQUEST_ID_PATTERN, web.ID_RULE)]
 ProcessName = Annotated[
     str,
@@ -65,11 +92,76 @@ class Purchase(Struct, forbid_unknown_fields=True):
     side: str = BUY  # the edition decides which values are allowed
 
 
-class ItemChange(Struct, forbid_unknown_fields=True):
-    """A new price in cents, a quantity to add to the stock (negative to reduce it), or both."""
+class CartLine(Struct, forbid_unknown_fields=True):
+    """An item to buy. If `price` is given, it must equal the current unit price in cents."""
 
-    price: Annotated[int, Meta(ge=0, le=PRICE_LIMIT)] | UnsetType = UNSET
+    item: ItemId
+    quantity: Quantity
+    price: Price | UnsetType = UNSET
+
+
+class _CartOptions(Struct, forbid_unknown_fields=True, kw_only=True):
+    customer: Customer | UnsetType = UNSET
+    hold_seconds: Annotated[int, Meta(ge=1, le=MAX_HOLD_SECONDS)] | UnsetType = UNSET
+    side: Literal["buy"] = "buy"
+
+
+class Cart(_CartOptions):
+    """A request to buy all lines or none, or to hold them for `hold_seconds`. Lines of the same
+    item are summed, and the quantity limit applies to the sum."""
+
+    lines: Annotated[list[CartLine], Meta(min_length=1, max_length=MAX_LINES)]
+
+
+class SingleItemCart(_CartOptions):
+    """A cart with one line. It must have `customer` or `hold_seconds`."""
+
+    item: ItemId
+    quantity: Quantity
+
+
+class NewItem(Struct, forbid_unknown_fields=True):
+    """An item to create, with its price in cents. The title defaults to the id."""
+
+    item: ItemId
+    price: Price
+    stock: Stock
+    title: Title | UnsetType = UNSET
+    topic: ShortText = ""
+    on_sale: bool = True
+    limit_per_customer: CustomerLimit | None = None
+
+
+class NewItems(Struct, forbid_unknown_fields=True):
+    """Items to create atomically. Their ids must be unique."""
+
+    items: Annotated[list[NewItem], Meta(min_length=1, max_length=MAX_CREATED_ITEMS)]
+
+
+class ItemChange(Struct, forbid_unknown_fields=True):
+    """New values for an item, with the price in cents. Either `restock` adds to the available stock
+    (negative to reduce it) or `stock` replaces it. A null `limit_per_customer` removes the
+    limit."""
+
+    price: Price | UnsetType = UNSET
     restock: Annotated[int, Meta(ge=-QUANTITY_LIMIT, le=QUANTITY_LIMIT)] | UnsetType = UNSET
+    stock: Stock | UnsetType = UNSET
+    title: Title | UnsetType = UNSET
+    topic: ShortText | UnsetType = UNSET
+    on_sale: bool | UnsetType = UNSET
+    limit_per_customer: CustomerLimit | UnsetType | None = UNSET
+
+
+class BatchedItemChange(ItemChange, kw_only=True):
+    """An ItemChange with the id of its item."""
+
+    item: ItemId
+
+
+class ItemChanges(Struct, forbid_unknown_fields=True):
+    """Changes to apply atomically, at most one per item."""
+
+    items: Annotated[list[BatchedItemChange], Meta(min_length=1, max_length=MAX_EDITED_ITEMS)]
 
 
 class FaultRequest(Struct, forbid_unknown_fields=True):
@@ -102,6 +194,10 @@ ITEM: Final = Parameter[str]("item", "path", ItemId, "The item id")
 TOPIC: Final = Parameter[str](
     "topic", "query", TopicName, "The topic, matched exactly; all topics by default"
 )
+SEARCH: Final = Parameter[str](
+    "q", "query", ShortText, "Words that must all occur in the id, title or topic, ignoring case"
+)
+CUSTOMER: Final = Parameter[str]("customer", "query", Customer, "Return this customer's orders")
 READ: Final = Parameter[str](
     "read", "query", Literal[LEVELS], "The read consistency level", LINEARIZABLE
 )
@@ -127,6 +223,7 @@ BEFORE_ORDER: Final = Parameter[int](
 ORDER_LIMIT: Final = Parameter[int](
     "limit", "query", _integer(1, MOST_ORDERS), "The maximum number of orders", USUAL_ORDERS
 )
+ORDER_LIST_LIMIT: Final = replace(ORDER_LIMIT, default=MOST_ORDERS)
 ROLE: Final = Parameter[str]("role", "path", Literal[GROUPS], "The replica group")
 SCENARIO: Final = Parameter[int](
     "number", "path", _integer(1, MOST_SCENARIOS), "The scenario number"

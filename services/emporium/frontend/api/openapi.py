@@ -11,16 +11,19 @@ from typing import Final
 
 import yaml  # type: ignore[import-untyped]
 
-from emporium.contracts.edition import Edition
+from emporium.contracts.edition import SHOP, Edition
 from emporium.frontend.api import (
     fields,
     json_schemas,
     openapi_books,
     openapi_cluster,
+    openapi_events,
     responses,
 )
 from emporium.frontend.api.openapi_blocks import (
     OPERATOR,
+    READER,
+    SELLER,
     Document,
     answers,
     body,
@@ -32,6 +35,7 @@ from emporium.frontend.api.openapi_blocks import (
 )
 from emporium.ops.telemetry.meanings import VERSION
 
+_CONTROLS: Final = ("/v1/cluster/faults", "/v1/cluster/load", "/v1/scenarios")
 _OPEN_TEXT: Final = (
     "After a lost response or `definite: false`, retry with the same key until a response names"
     " the key in `request_id`: an order (200, 201), a rejection (404, 409, 422), or the state"
@@ -70,6 +74,9 @@ def document(edition: Edition) -> Document:
 
 def _own_document(edition: Edition) -> Document:
     paths = {**_items(), **_orders(), **openapi_cluster.paths(), **openapi_books.paths()}
+    paths |= openapi_events.paths()
+    if edition.name == SHOP:
+        paths = {path: each for path, each in paths.items() if not path.startswith(_CONTROLS)}
     return {
         "openapi": "3.1.0",
         "info": {
@@ -85,7 +92,9 @@ def _own_document(edition: Edition) -> Document:
             "parameters": _parameters(),
             "responses": _problems(),
             "headers": _headers(),
-            "securitySchemes": {"operator": {"type": "http", "scheme": "bearer"}},
+            "securitySchemes": {
+                name: {"type": "http", "scheme": "bearer"} for name in ("operator", "sell", "read")
+            },
         },
     }
 
@@ -94,15 +103,33 @@ def _own_document(edition: Edition) -> Document:
 
 
 def _items() -> Document:
-    lists = answers({200: body("The items", "ItemList", "json", "Link")})
+    lists = answers({200: body("The items", "ItemList", "json", "Link")}, 409)
     found = answers({200: body("The item", "Item")}, 404)
-    changed = answers(
-        {200: body("The item after the change", "Item")},
-        *(401, 404, 409, 415, 422),
+    rejected = (401, 409, 415, 422)
+    changed = answers({200: body("The item after the change", "Item")}, 404, *rejected)
+    created = {
+        status: body(text, "CreatedItems", "json", "Location")
+        for status, text in ((201, "The new item or items"), (200, "The response to a retry"))
+    }
+    create = operation(
+        "createItems",
+        "Create one item, or several atomically (operator)",
+        answers(created, *rejected),
+        "MaybeIdempotencyKey",
+        requestBody=json_request("ItemCreation"),
+        security=OPERATOR,
+    )
+    change_several = operation(
+        "changeItems",
+        "Change several items atomically (operator)",
+        answers({200: body("The items after the change", "WrittenItems")}, 404, *rejected),
+        "MaybeIdempotencyKey",
+        requestBody=json_request("ItemChanges"),
+        security=OPERATOR,
     )
     change = operation(
         "changeItem",
-        "Change an item's price or stock (operator)",
+        "Change an item (operator)",
         changed,
         "Item",
         "MaybeIdempotencyKey",
@@ -113,14 +140,17 @@ def _items() -> Document:
         "/v1/items": {
             "get": operation(
                 "listItems",
-                "List items",
+                "List or search items",
                 lists,
                 "Topic",
                 "Read",
                 "AfterItem",
                 "Limit",
+                "Search",
                 description=_PAGES_TEXT,
-            )
+            ),
+            "post": create,
+            "patch": change_several,
         },
         "/v1/items/{item}": {
             "get": operation("getItem", "Get an item", found, "Item", "Read"),
@@ -132,24 +162,32 @@ def _items() -> Document:
 def _orders() -> Document:
     placed = answers(
         {201: _placed("The new order"), 200: _placed("The existing order for this key")},
-        *(404, 409, 415, 422, 429),
+        *(401, 404, 409, 415, 422, 429),
     )
     place = operation(
         "placeOrder",
         "Place an order, exactly once per Idempotency-Key",
         placed,
         "IdempotencyKey",
-        requestBody=json_request("Purchase"),
+        requestBody=json_request("OrderRequest"),
+        security=[{}, *SELLER],
         description=_OPEN_TEXT,
     )
-    page = answers({200: body("At most 256 orders", "OrderPage")}, 401)
+    page = answers({200: body("At most `limit` orders", "OrderPage")}, 401, 409)
     found = answers({200: body("The order", "Order")}, 404)
     asked = answers({200: body("The outcome", "PurchaseState")})
     return {
         "/v1/orders": {
             "post": place,
             "get": operation(
-                "listOrders", "List orders (operator)", page, "After", "Read", security=OPERATOR
+                "listOrders",
+                "List orders",
+                page,
+                "After",
+                "Read",
+                "OrderLimit",
+                "Customer",
+                security=READER,
             ),
         },
         "/v1/orders/{number}": {
@@ -161,11 +199,29 @@ def _orders() -> Document:
                 "Read",
                 "OwnRequestId",
                 "MaybeIdempotencyKey",
+                security=[{}, *READER],
             )
         },
+        "/v1/orders/{number}/confirm": _settlement("confirmOrder", "Confirm a held order"),
+        "/v1/orders/{number}/cancel": _settlement(
+            "cancelOrder", "Cancel an order and return its stock"
+        ),
         "/v1/purchases/{request_id}": {
             "get": operation("findPurchase", "Get a purchase's outcome", asked, "RequestId")
         },
+    }
+
+
+def _settlement(name: str, summary: str) -> Document:
+    settled = answers({200: body("The order in the requested state", "Order")}, 401, 404, 409, 415)
+    empty = {"type": "object", "additionalProperties": False}
+    return {
+        "post": operation(
+            *(name, summary, settled, "Number", "OwnRequestId", "MaybeIdempotencyKey"),
+            requestBody={"content": {"application/json": {"schema": empty}}},
+            security=[{}, *SELLER],
+            description="Safe to repeat. Requires a token or the order's secret idempotency key.",
+        )
     }
 
 
@@ -203,7 +259,7 @@ def _headers() -> Document:
             "schema": text,
             "description": "Always `no`, to disable proxy buffering",
         },
-        "Location": {"schema": text, "description": "The URL of the order"},
+        "Location": {"schema": text, "description": "The URL of the order or item"},
         "WWW-Authenticate": {"schema": text, "description": "The bearer token challenge"},
     }
 
@@ -212,6 +268,9 @@ def _parameters() -> Document:
     return {
         "Item": declared(fields.ITEM),
         "Topic": declared(fields.TOPIC),
+        "Search": declared(fields.SEARCH),
+        "Customer": declared(fields.CUSTOMER),
+        "OrderLimit": declared(fields.ORDER_LIST_LIMIT),
         "Read": declared(fields.READ),
         "IdempotencyKey": declared(fields.KEY) | {"required": True},
         "MaybeIdempotencyKey": declared(fields.KEY),
@@ -230,7 +289,16 @@ def _schemas(sides: Sequence[str]) -> Document:
         fields.ItemId,
         fields.TopicName,
         fields.ItemChange,
+        fields.BatchedItemChange,
+        fields.ItemChanges,
+        fields.NewItem,
+        fields.NewItems,
         fields.Purchase,
+        fields.Cart,
+        fields.CartLine,
+        fields.SingleItemCart,
+        responses.WrittenItems,
+        responses.OrderLine,
         responses.Item,
         responses.ItemList,
         responses.Order,
@@ -238,7 +306,15 @@ def _schemas(sides: Sequence[str]) -> Document:
         responses.PurchaseState,
         responses.Problem,
     )
-    # Two rules that a struct cannot express; the routes check them.
-    found["ItemChange"]["minProperties"] = 1
+    for name, options in (
+        ("OrderRequest", ("Purchase", "Cart", "SingleItemCart")),
+        ("ItemCreation", ("NewItem", "NewItems")),
+        ("CreatedItems", ("Item", "WrittenItems")),
+    ):
+        found[name] = {"oneOf": [ref("schemas", option) for option in options]}
+    # Rules that a struct cannot express; the routes check them.
+    for name, count in (("ItemChange", 1), ("BatchedItemChange", 2)):
+        found[name] |= {"minProperties": count, "not": {"required": ["stock", "restock"]}}
+    found["SingleItemCart"]["anyOf"] = [{"required": ["customer"]}, {"required": ["hold_seconds"]}]
     found["Purchase"]["properties"]["side"]["enum"] = list(sides)
-    return found | openapi_cluster.schemas() | openapi_books.schemas()
+    return found | openapi_cluster.schemas() | openapi_books.schemas() | openapi_events.schemas()

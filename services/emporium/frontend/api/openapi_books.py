@@ -6,6 +6,7 @@ from __future__ import annotations
 from emporium.frontend.api import fields, json_schemas, responses
 from emporium.frontend.api.openapi_blocks import (
     OPERATOR,
+    READER,
     Document,
     answers,
     body,
@@ -42,7 +43,8 @@ def paths() -> Document:
             "get": operation(
                 *("showLedger", "List orders, newest first", ledger),
                 parameters=pages,
-                description="Requires the operator token if orders are private.",
+                description="Requires a token if orders are private.",
+                security=[{}, *READER],
             )
         },
         "/v1/audit": {
@@ -50,7 +52,8 @@ def paths() -> Document:
                 "showAudit",
                 "Audit the replicas and the stock",
                 audit,
-                description="Requires the operator token if orders are private.",
+                description="Requires a token if orders are private.",
+                security=[{}, *READER],
             )
         },
         **_operators(),
@@ -117,6 +120,7 @@ def schemas() -> Document:
         responses.LeaderOfGroup,
         responses.LedgerPage,
         responses.Order,
+        responses.OrderLine,
         responses.Audit,
         responses.UpgradeStatus,
     )

@@ -6,7 +6,7 @@ from typing import Final
 
 from emporium.frontend.api import json_schemas, routes_events
 from emporium.frontend.api.openapi_blocks import (
-    OPERATOR,
+    READER,
     Document,
     answers,
     body,
@@ -30,7 +30,7 @@ def paths() -> Document:
         answers({200: body("The next events", "EventPage")}, 401, 409, 410),
         parameters=[declared(routes_events.AFTER), declared(routes_events.WAIT)],
         description=_DESCRIPTION,
-        security=OPERATOR,
+        security=READER,
     )
     return {"/v1/events": {"get": read}}
 

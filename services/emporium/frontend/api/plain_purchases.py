@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from emporium.frontend.api.routes_orders import FIELDS, PLACED, ROUTE, id_of, place, purchase_of
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.http import cross_site, documents, web
+from emporium.http import access, cross_site, documents, web
 from emporium.http.application import ReadyAnswer
 from emporium.ops import errors
 
@@ -41,6 +41,7 @@ class PlainPurchases:
             or cross_site.foreign_page(environ)
         ):
             return None
+        access.require_to_order(limits, environ.get("HTTP_AUTHORIZATION"))
         body = environ["wsgi.input"]
         if not isinstance(body, io.BytesIO) or len(body.getbuffer()) > limits.max_body_bytes:
             return None

@@ -9,15 +9,18 @@ from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from emporium.contracts.events import OrderStatus
 from emporium.frontend.api.fields import Action, ReplicaId
 from emporium.http.documents import SCOPE
 
 Cents = Annotated[int, Meta(ge=0, description="The unit price in cents")]
+Timestamp = Annotated[str, Meta(extra_json_schema={"format": "date-time"})]
 Conclusion = Annotated[bool | None, Meta(description="null if the comparison was inconclusive")]
 
 
 class Item(Struct):
-    """An item, as of the catalog's log index `commit_index`."""
+    """An item, as of the catalog's log index `commit_index`. `stock` can be bought now, and
+    excludes the `held` units."""
 
     item: str
     title: str
@@ -25,6 +28,15 @@ class Item(Struct):
     price: Cents
     stock: Annotated[int, Meta(ge=0)]
     commit_index: int
+    held: Annotated[int, Meta(ge=0)]
+    on_sale: bool
+    limit_per_customer: int | None
+
+
+class WrittenItems(Struct):
+    """The items of a batch, as the request left them."""
+
+    items: list[Item]
 
 
 class ItemList(Struct):
@@ -36,8 +48,19 @@ class ItemList(Struct):
     next: str | None
 
 
+class OrderLine(Struct):
+    """One item of an order."""
+
+    item: str
+    quantity: int
+    price: Cents
+
+
 class Order(Struct):
-    """A committed purchase. `request_id` is its idempotency key."""
+    """An order. `item`, `quantity` and `price` repeat its only line; with several lines they are
+    "", the sum of the quantities, and 0. `request_id` is its idempotency key. A caller who may not
+    see them gets "" as `request_id` and null as `customer`. `state` is absent if the order was
+    placed as a Purchase and the catalog is unavailable."""
 
     number: int
     item: str
@@ -45,14 +68,21 @@ class Order(Struct):
     side: str
     price: Cents
     request_id: str
-    committed_at: Annotated[str, Meta(extra_json_schema={"format": "date-time"})]
+    committed_at: Timestamp
+    lines: list[OrderLine]
+    total: Annotated[int, Meta(ge=0, description="The sum of all lines in cents")]
+    customer: str | None
+    expires_at: Timestamp | None
+    state: OrderStatus | UnsetType = UNSET
 
 
 class OrderPage(Struct):
-    """A page of orders, oldest first. `watermark` is the highest order number."""
+    """A page of orders, oldest first. `watermark` is the highest order number. `next` is the
+    `after` value for the next page, or null."""
 
     orders: list[Order]
     watermark: int
+    next: int | None
 
 
 class LedgerPage(Struct):
@@ -157,3 +187,10 @@ class Problem(Struct):
     request_id: str | UnsetType = UNSET
     hint: int | UnsetType = UNSET
     epoch: int | UnsetType = UNSET
+    reason: str | UnsetType = UNSET
+    line: Annotated[int, Meta(description="The rejected line or item, from 0")] | UnsetType = UNSET
+    item: str | UnsetType = UNSET
+    available: int | UnsetType = UNSET
+    price: Cents | UnsetType = UNSET
+    limit: int | UnsetType = UNSET
+    state: OrderStatus | UnsetType = UNSET

@@ -4,37 +4,36 @@ from __future__ import annotations
 
 from dataclasses import asdict
 
-from flask import Blueprint, Response
+from flask import Blueprint, Response, request
 
-from emporium.contracts.limits import LAST_NUMBER, LINEARIZABLE
 from emporium.frontend.api import fields, responses
 from emporium.frontend.api.answer_headers import NO_STORE
-from emporium.frontend.api.routes_orders import order_of
+from emporium.frontend.api.order_access import Viewer
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.monitor.audit import Audit
-from emporium.http import web
+from emporium.frontend.routing.order_reader import OrderReader
+from emporium.frontend.routing.permits import single_permit
+from emporium.http import access, web
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     """The routes."""
     routes = Blueprint("books", __name__)
-    orders_since = dependencies.reader.orders_since
+    reader = OrderReader(dependencies.cluster, dependencies.reader)
 
     @routes.before_request
     def protect_private_orders() -> None:
         if dependencies.limits.orders_private:
-            web.require_operator(dependencies.limits)
+            access.require(dependencies.limits, access.READ)
 
     @routes.get("/v1/ledger")
     def show_ledger() -> Response:
         query = web.parameters("before", "limit")
         limit, before = fields.ORDER_LIMIT.read(query), fields.BEFORE_ORDER.read(query)
-        if not before:
-            before = orders_since(LAST_NUMBER, LINEARIZABLE).watermark + 1
-        first = max(1, before - limit)
-        found = orders_since(first - 1, LINEARIZABLE).orders[: before - first]
-        rest = first if first > 1 else None
-        orders = [order_of(sale) for sale in reversed(found)]
+        with single_permit():
+            found, rest = reader.newest(before, limit)
+        viewer = Viewer.of(dependencies.limits, request.headers.get("Authorization"))
+        orders = [viewer.view(sale) for sale in found]
         return web.answer(responses.LedgerPage(orders, rest), 200, NO_STORE)
 
     @routes.get("/v1/audit")

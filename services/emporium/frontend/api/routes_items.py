@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from flask import Blueprint, Response, request
-from msgspec import UNSET, structs
+from msgspec import structs
 
 from emporium.contracts.catalog_requests import (
     MOST_STOCK,
@@ -17,8 +17,16 @@ from emporium.contracts.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
-from emporium.frontend.api import fields, responses
+from emporium.contracts.shop_requests import (
+    CreateItems,
+    EditItems,
+    ItemsWritten,
+    Rejection,
+    SearchItems,
+)
+from emporium.frontend.api import fields, rejections, responses, write_requests
 from emporium.frontend.api.answer_headers import write_headers
+from emporium.frontend.api.representations import item_of
 from emporium.frontend.api.routes_answers import read_answer
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.http import documents, validation, web
@@ -31,20 +39,14 @@ FORM = "v1"
 
 def shown(view: ItemView) -> dict[str, object]:
     """An item as `/v1` shows it, the price in cents."""
-    return structs.asdict(_item(view))
-
-
-def _item(view: ItemView) -> responses.Item:
-    return responses.Item(
-        view.item, view.title, view.topic, view.price, view.stock, view.commit_index
-    )
+    return structs.asdict(item_of(view))
 
 
 def encoded(value: ItemFound | ItemList) -> bytes:
     """The JSON of an answer as `/v1` shows it."""
     if isinstance(value, ItemFound):
         return documents.encode(shown(value.view))
-    items = [_item(view) for view in value.items]
+    items = [item_of(view) for view in value.items]
     page = responses.ItemList(items, value.topic or None, value.commit_index, value.next or None)
     return documents.encode(page)
 
@@ -52,15 +54,18 @@ def encoded(value: ItemFound | ItemList) -> bytes:
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     """The routes."""
     routes = Blueprint("items", __name__)
-    clock = dependencies.clock
+    clock, limits = dependencies.clock, dependencies.limits
 
     @routes.get("/v1/items")
     def list_items() -> Response:
         started = clock.now_ms()
-        query = web.parameters("topic", "read", "after", "limit")
+        query = web.parameters("topic", "read", "after", "limit", "q")
         topic, level = fields.TOPIC.read(query), fields.READ.read(query)
         after, limit = fields.AFTER_ITEM.read(query), fields.ITEM_LIMIT.read(query)
-        read = dependencies.reader.topic(topic, level, after=after, limit=limit)
+        if text := fields.SEARCH.read(query).strip():
+            read = dependencies.reader.search(SearchItems(text, topic, level, after, limit))
+        else:
+            read = dependencies.reader.topic(topic, level, after=after, limit=limit)
         again = {name: value for name, value in query.items() if name != "after"}
         return read_answer(dependencies, read, encoded, FORM, started, again)
 
@@ -74,30 +79,62 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             raise errors.NotFound(f"there is no item {wanted}")
         return read_answer(dependencies, read, encoded, FORM, started)
 
+    @routes.post("/v1/items")
+    def create_items() -> Response:
+        started, key = clock.now_ms(), _authorized_key(limits)
+        known = (*validation.field_names(fields.NewItem), "items")
+        document = write_requests.batch_document(limits, "items", *known)
+        creation = write_requests.new_items(key, document)
+        items, repeated, headers = _write(dependencies, creation, started)
+        status = 200 if repeated else 201
+        if "items" in document:
+            return web.answer(responses.WrittenItems(items), status, headers)
+        return web.answer(items[0], status, headers | {"Location": f"/v1/items/{items[0].item}"})
+
+    @routes.patch("/v1/items")
+    def change_items() -> Response:
+        started, key = clock.now_ms(), _authorized_key(limits)
+        document = write_requests.batch_document(limits, "items", "items")
+        changes = write_requests.item_changes(key, document)
+        items, _, headers = _write(dependencies, changes, started)
+        return web.answer(responses.WrittenItems(items), 200, headers)
+
     @routes.patch("/v1/items/<item>")
     def change_item(item: str) -> Response:
-        started = clock.now_ms()
-        web.require_operator(dependencies.limits)
-        change = _change(item)
-        answer, timings = dependencies.writer.submit(
-            "catalog", change, change.request_id, in_turn=False
-        )
-        headers = write_headers(timings, dependencies.clock.now_ms() - started)
-        headers[KEY_HEADER] = change.request_id
-        return web.answer(shown(_changed(answer, change)), 200, headers)
+        started, key = clock.now_ms(), _authorized_key(limits)
+        change = write_requests.item_change(key, item, validation.body(fields.ItemChange))
+        items, _, headers = _write(dependencies, change, started)
+        return web.answer(items[0], 200, headers)
 
     return routes
 
 
-def _change(item: str) -> ChangeItem:
+def _authorized_key(limits: web.Limits) -> str:
+    """The idempotency key of an operator's write. Raises Unauthorized, BadRequest."""
+    web.require_operator(limits)
     web.parameters()
     key = request.headers.get(KEY_HEADER)
-    request_id = new_request_id() if key is None else fields.KEY.parse(key)
-    change = validation.body(fields.ItemChange)
-    price, restock = (None if each is UNSET else each for each in (change.price, change.restock))
-    if price is None and restock is None:
-        raise errors.BadRequest("price", "price or restock is required")
-    return ChangeItem(fields.ITEM.parse(item), price, restock, request_id)
+    return new_request_id() if key is None else fields.KEY.parse(key)
+
+
+def _write(
+    dependencies: FrontendDependencies, write: ChangeItem | CreateItems | EditItems, started: float
+) -> tuple[list[responses.Item], bool, dict[str, str]]:
+    """The written items, whether this was a retry, and the response headers."""
+    key = write.request_id
+    outcome, timings = dependencies.writer.submit("catalog", write, key, in_turn=False)
+    headers = write_headers(timings, dependencies.clock.now_ms() - started) | {KEY_HEADER: key}
+    if isinstance(write, ChangeItem):
+        return [item_of(_changed(outcome, write))], False, headers
+    match outcome:
+        case ItemsWritten(items=items, repeated=repeated):
+            return [item_of(item) for item in items], repeated, headers
+        case Rejection():
+            raise rejections.error_of(outcome, key, [each.item for each in write.items])
+        case TakeConflict():
+            raise errors.Conflict().settling(key)
+        case _:
+            raise errors.OutcomeUnknown(key)
 
 
 def _changed(answer: object, change: ChangeItem) -> ItemView:

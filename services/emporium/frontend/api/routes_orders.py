@@ -2,51 +2,47 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
-from typing import Any
+from typing import Any, Literal
 
 from flask import Blueprint, Response, request
-from msgspec import UNSET, structs
+from msgspec import UNSET, to_builtins
 
-from emporium.contracts.catalog_requests import UNKNOWN_ITEM, Sale
+from emporium.contracts.catalog_requests import REASONS, SELL, UNKNOWN_ITEM, Sale
+from emporium.contracts.events import CANCELLED, CONFIRMED
 from emporium.contracts.limits import LINEARIZABLE
 from emporium.contracts.order_requests import (
     FindPurchase,
-    OrderFound,
     OrderMissing,
     OrderRecorded,
     Purchase,
     PurchaseConflict,
     PurchaseFound,
     PurchaseRefused,
-    ReadOrder,
 )
-from emporium.frontend.api import fields, responses
+from emporium.contracts.shop_requests import OrderResult, PlaceOrder, Rejection, SettleOrder
+from emporium.frontend.api import fields, rejections, responses, write_requests
 from emporium.frontend.api.answer_headers import NO_STORE, write_headers
+from emporium.frontend.api.order_access import Viewer
+from emporium.frontend.api.representations import order_of
 from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.routing.order_reader import OrderReader, confirmed
+from emporium.frontend.routing.permits import single_permit
 from emporium.frontend.routing.purchasing import PurchaseOutcome
-from emporium.http import request_ids, validation, web
+from emporium.http import access, request_ids, validation, web
 from emporium.http.web import KEY_HEADER
 from emporium.ops import errors
+from emporium.ops.random_ids import new_request_id
 
 ORDER = "order"
 ROUTE = "/v1/orders"
-FIELDS = validation.field_names(fields.Purchase)
+FIELDS = (*validation.field_names(fields.Purchase), *write_requests.CART_FIELDS)
 PLACED = ("201 CREATED", "200 OK")  # a new order, and one that is repeated
 
 
 def shown(sale: Sale) -> dict[str, object]:
     """An order as `/v1` shows it, the price of one piece in cents."""
-    return structs.asdict(order_of(sale))
-
-
-def order_of(sale: Sale) -> responses.Order:
-    """The response body for a sale."""
-    committed = datetime.fromtimestamp(sale.stamp / 1000, UTC)
-    at = committed.isoformat(timespec="milliseconds").replace("+00:00", "Z")
-    return responses.Order(
-        sale.number, sale.item, sale.quantity, sale.side, sale.price, sale.request_id, at
-    )
+    document: dict[str, object] = to_builtins(order_of(sale))
+    return document
 
 
 def recorded(outcome: PurchaseOutcome, purchase: Purchase) -> OrderRecorded:
@@ -59,6 +55,8 @@ def recorded(outcome: PurchaseOutcome, purchase: Purchase) -> OrderRecorded:
             raise errors.Conflict().settling(key)
         case PurchaseRefused(reason=reason) if reason == UNKNOWN_ITEM:
             raise errors.NotFound(f"there is no item {purchase.item}").settling(key)
+        case PurchaseRefused(reason=reason) if reason not in REASONS:
+            raise rejections.error_of(Rejection(reason, line=0), key, [purchase.item])
         case PurchaseRefused(reason=reason):
             detail = f"item {purchase.item}: {reason.replace('_', ' ')}"
             raise errors.OutOfStock(detail).settling(key)
@@ -67,41 +65,55 @@ def recorded(outcome: PurchaseOutcome, purchase: Purchase) -> OrderRecorded:
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     """The routes."""
     routes = Blueprint("orders", __name__)
+    limits, orders = dependencies.limits, OrderReader(dependencies.cluster, dependencies.reader)
 
     @routes.post(ROUTE)
     def place_order() -> Response:
         started = dependencies.clock.now_ms()
+        access.require_to_order(limits, request.headers.get("Authorization"))
         web.parameters()
         request_id = id_of(request.headers.get(KEY_HEADER))
-        purchase = purchase_of(request_id, web.json_body(*FIELDS), dependencies.edition.sides)
-        web.allow_purchase(dependencies.limits, purchase.request_id)
+        body = write_requests.batch_document(limits, "lines", *FIELDS)
+        purchase = purchase_of(request_id, body, dependencies.edition.sides)
+        web.allow_purchase(limits, purchase.request_id)
         document, repeated, headers = place(dependencies, purchase, started)
         return web.answer(document, PLACED[repeated], headers)
+
+    @routes.post("/v1/orders/<number>/confirm")
+    def confirm_order(number: str) -> Response:
+        return _settle_route(dependencies, number, CONFIRMED)
+
+    @routes.post("/v1/orders/<number>/cancel")
+    def cancel_order(number: str) -> Response:
+        return _settle_route(dependencies, number, CANCELLED)
 
     @routes.get("/v1/orders/<number>")
     def get_order(number: str) -> Response:
         query = web.parameters("request_id", "read")
         wanted = fields.ORDER_NUMBER.parse(number)
         level = fields.READ.read(query)
-        shown_id = request_ids.given(query)
-        answer = dependencies.reader.ask(ORDER, ReadOrder(wanted, level), level)
-        if isinstance(answer, OrderFound) and request_ids.may_read(
-            dependencies.limits, shown_id, answer.sale.request_id
-        ):
-            return web.answer(shown(answer.sale), 200, NO_STORE)
-        if isinstance(answer, OrderFound | OrderMissing):
-            raise errors.NotFound(f"order {wanted} does not exist or requires its idempotency key")
-        raise errors.NotServing("unexpected response from the order replica")
+        key = request_ids.given(query)
+        with single_permit():
+            sale = orders.find(wanted, level)
+            if sale is None or not request_ids.may_read(limits, key, sale.request_id):
+                detail = f"order {wanted} does not exist or requires its idempotency key"
+                raise errors.NotFound(detail)
+            sale = orders.current(sale, level)
+        viewer = Viewer.of(limits, request.headers.get("Authorization"), key)
+        return web.answer(viewer.view(sale), 200, NO_STORE)
 
     @routes.get("/v1/orders")
     def list_orders() -> Response:
-        web.require_operator(dependencies.limits)
-        query = web.parameters("after", "read")
-        after = fields.AFTER_ORDER.read(query)
-        level = fields.READ.read(query)
-        page = dependencies.reader.orders_since(after, level)
-        orders = [order_of(sale) for sale in page.orders]
-        return web.answer(responses.OrderPage(orders, page.watermark), 200, NO_STORE)
+        access.require(limits, access.READ)
+        query = web.parameters("after", "read", "limit", "customer")
+        after, level = fields.AFTER_ORDER.read(query), fields.READ.read(query)
+        limit, customer = fields.ORDER_LIST_LIMIT.read(query), fields.CUSTOMER.read(query)
+        with single_permit():
+            page = orders.page(after, limit, level, customer)
+        viewer = Viewer.of(limits, request.headers.get("Authorization"))
+        listed = [viewer.view(sale) for sale in page.orders]
+        rest = listed[-1].number if page.more else None
+        return web.answer(responses.OrderPage(listed, page.watermark, rest), 200, NO_STORE)
 
     @routes.get("/v1/purchases/<request_id>")
     def find_purchase(request_id: str) -> Response:
@@ -119,15 +131,83 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
 
 def place(
-    dependencies: FrontendDependencies, purchase: Purchase, started: float
+    dependencies: FrontendDependencies, purchase: Purchase | PlaceOrder, started: float
 ) -> tuple[dict[str, object], bool, dict[str, str]]:
     """Buy: the order as it is shown, whether it existed before, and the headers of the answer.
     Raises as `Writer.purchase` and `recorded` do."""
-    outcome, timings = dependencies.writer.purchase(purchase)
-    order = recorded(outcome, purchase)
+    if isinstance(purchase, PlaceOrder):
+        order, repeated, timings = _place_cart(dependencies, purchase)
+    else:
+        order, repeated, timings = _place_purchase(dependencies, purchase)
     headers = write_headers(timings, dependencies.clock.now_ms() - started)
-    headers["Location"] = f"{ROUTE}/{order.sale.number}"
-    return shown(order.sale), order.repeated, headers
+    headers["Location"] = f"{ROUTE}/{order.number}"
+    return shown(order), repeated, headers
+
+
+def _place_purchase(
+    dependencies: FrontendDependencies, purchase: Purchase
+) -> tuple[Sale, bool, dict[str, float]]:
+    with single_permit():
+        outcome, timings = dependencies.writer.purchase(purchase)
+        order = recorded(outcome, purchase)
+        if not order.repeated:
+            return confirmed(order.sale), False, timings
+        orders = OrderReader(dependencies.cluster, dependencies.reader)
+        return orders.current(order.sale), True, timings
+
+
+def _place_cart(
+    dependencies: FrontendDependencies, cart: PlaceOrder
+) -> tuple[Sale, bool, dict[str, float]]:
+    outcome, timings = dependencies.writer.place(cart)
+    if isinstance(outcome, Rejection):
+        raise rejections.error_of(outcome, cart.request_id, [line.item for line in cart.lines])
+    if isinstance(outcome, PurchaseConflict):
+        raise errors.Conflict().settling(cart.request_id)
+    return outcome.order, outcome.repeated, timings
+
+
+def _settle_route(
+    dependencies: FrontendDependencies, number: str, state: Literal["confirmed", "cancelled"]
+) -> Response:
+    started = dependencies.clock.now_ms()
+    proof = fields.KEY_IN_QUERY.read(web.parameters("request_id"))
+    key = request_ids.given({})
+    change = SettleOrder(key or proof or new_request_id(), fields.ORDER_NUMBER.parse(number), state)
+    if web.has_body() and (content := web.body(web.JSON, "")):
+        web.json_fields(content)
+    viewer = Viewer.of(dependencies.limits, request.headers.get("Authorization"), key, proof)
+    order, timings = _settle(dependencies, viewer, change)
+    headers = write_headers(timings, dependencies.clock.now_ms() - started)
+    return web.answer(viewer.view(order), 200, headers)
+
+
+def _settle(
+    dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder
+) -> tuple[Sale, dict[str, float]]:
+    """Confirm or cancel an order, if the caller may."""
+    with single_permit():
+        if viewer.scope < access.SELL:
+            orders = OrderReader(dependencies.cluster, dependencies.reader)
+            sale = orders.find(change.number) if viewer.keys else None
+            if sale is None or not viewer.owns(sale):
+                raise errors.OrderKeyRequired(
+                    "this route requires the sell or operator token, or the idempotency key of"
+                    " an order whose key is not public"
+                )
+        outcome, timings = dependencies.writer.submit(
+            ORDER, change, change.request_id, in_turn=False
+        )
+    if isinstance(outcome, OrderMissing):
+        raise errors.NotFound(f"order {change.number} does not exist")
+    if not isinstance(outcome, OrderResult):
+        raise errors.OutcomeUnknown(change.request_id)
+    order = outcome.order
+    if order.state != change.state:
+        cause = "a sale to the store" if order.side == SELL else order.state
+        detail = f"order {order.number} is {cause} and cannot be {change.state}"
+        raise errors.WrongOrderState(detail).with_members(state=order.state)
+    return order, timings
 
 
 def id_of(key: str | None) -> str:
@@ -137,9 +217,13 @@ def id_of(key: str | None) -> str:
     return web.request_id(KEY_HEADER, key)
 
 
-def purchase_of(request_id: str, document: dict[str, Any], allowed: tuple[str, ...]) -> Purchase:
+def purchase_of(
+    request_id: str, document: dict[str, Any], allowed: tuple[str, ...]
+) -> Purchase | PlaceOrder:
     """The purchase that a JSON document with FIELDS asks for; `allowed` are its sides. Raises
     BadRequest."""
+    if not document.keys().isdisjoint(write_requests.CART_FIELDS):
+        return write_requests.cart(request_id, document)
     body = validation.convert(document, fields.Purchase)
     side = web.choice("side", body.side, allowed)
     return Purchase(body.item, body.quantity, side, request_id, forwarded=False)

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager
+from typing import cast
 
 from emporium.contracts.catalog_requests import Sale
 from emporium.contracts.leaders import NO_REPLICA
@@ -20,12 +21,16 @@ from emporium.contracts.order_requests import (
     PurchaseConflict,
     PurchaseRefused,
 )
+from emporium.contracts.shop_requests import OrderResult, PlaceOrder, Rejection
 from emporium.frontend.monitor.sales_meter import SalesMeter
+from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.cluster_client import ClusterClient
+from emporium.frontend.routing.permits import SharedGate
 from emporium.frontend.routing.tries import MOST_TRIES, Tries
 from emporium.ops import errors
 
 PurchaseOutcome = OrderRecorded | PurchaseRefused | PurchaseConflict
+CartOutcome = OrderResult | Rejection | PurchaseConflict
 
 
 class Writer:
@@ -42,7 +47,7 @@ class Writer:
     ) -> None:
         """`on_order` gets each order of which a customer is told."""
         self._cluster = cluster
-        self._gate = gate
+        self._gate = SharedGate(gate, cluster.now_ms)
         self._timeout_ms = timeout_ms
         self._meter, self._on_order = meter, on_order
 
@@ -51,20 +56,33 @@ class Writer:
     ) -> tuple[PurchaseOutcome, dict[str, float]]:
         """Return the outcome of a purchase and the ms by tier. Raises OutcomeUnknown, Overloaded,
         NotServing, BadRequest."""
-        request_id = purchase.request_id
+        outcome, timings = self._order(purchase, in_turn=in_turn)
+        return cast("PurchaseOutcome", outcome), timings
+
+    def place(self, cart: PlaceOrder) -> tuple[CartOutcome, dict[str, float]]:
+        """Like `purchase`, for a cart. Also raises FeatureNotEnabled."""
+        outcome, timings = self._order(cart, in_turn=False)
+        return cast("CartOutcome", outcome), timings
+
+    def _order(
+        self, order: Purchase | PlaceOrder, *, in_turn: bool
+    ) -> tuple[object, dict[str, float]]:
         with self._meter.purchase() as timer:
-            answer, timings = self.submit("order", purchase, request_id, in_turn=in_turn)
-            if not isinstance(answer, OrderRecorded | PurchaseRefused | PurchaseConflict):
-                raise errors.OutcomeUnknown(
-                    request_id, f"unexpected {type(answer).__name__} from the order replica"
-                )
-            if isinstance(answer, OrderRecorded):
-                timer.repeated = answer.repeated
-                self._on_order(answer.sale)
-            elif isinstance(answer, PurchaseRefused):
-                timer.refused = answer.reason
-            else:
-                timer.refused = errors.Conflict.slug
+            answer, timings = self.submit("order", order, order.request_id, in_turn=in_turn)
+            match order, answer:
+                case (Purchase(), OrderRecorded(sale, repeated)) | (
+                    PlaceOrder(),
+                    OrderResult(sale, repeated),
+                ):
+                    timer.repeated = repeated
+                    self._on_order(sale)
+                case (Purchase(), PurchaseRefused(reason)) | (PlaceOrder(), Rejection(reason)):
+                    timer.refused = reason
+                case _, PurchaseConflict():
+                    timer.refused = errors.Conflict.slug
+                case _:
+                    detail = f"unexpected {type(answer).__name__} from the order replica"
+                    raise errors.OutcomeUnknown(order.request_id, detail)
             return answer, timings
 
     def submit(
@@ -97,7 +115,7 @@ class Writer:
                         role, target, payload, deadline, within_leadership=True
                     )
                 except errors.EmporiumError as error:
-                    tries.failed(target, error)
+                    tries.failed(target, feature_level.verified(error, cluster, deadline))
                 else:
                     timings[role] = cluster.now_ms() - started
                     return answer, timings

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from functools import partial
+from math import inf
 
 from emporium.contracts.cache_requests import LookupCache, SearchCache, item_key, topic_key
 from emporium.contracts.catalog_requests import (
@@ -22,8 +23,11 @@ from emporium.contracts.catalog_requests import (
 from emporium.contracts.leaders import NO_REPLICA
 from emporium.contracts.limits import LINEARIZABLE, LOCAL, PRIMARY
 from emporium.contracts.order_requests import OrderPage, OrdersSince
+from emporium.contracts.shop_requests import SearchItems
+from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.frontend.routing.copies import CachedAnswer, Copies
+from emporium.frontend.routing.permits import SharedGate
 from emporium.ops import errors
 
 FIRST_PAUSE_MS, LONGEST_PAUSE_MS = 5.0, 80.0
@@ -59,7 +63,7 @@ class Reader:
         bounds how many threads wait for replicas at the same time."""
         self._cluster = cluster
         self._copies = copies
-        self._gate = gate
+        self._gate = SharedGate(gate, cluster.now_ms)
         self._timeout_ms = timeout_ms
         self._try_ms = failure_timeout_ms
 
@@ -87,6 +91,10 @@ class Reader:
             read.again = partial(self.topic, topic, level)
         return read
 
+    def search(self, query: SearchItems) -> ReadResult:
+        """Read a page of search results, which are never cached. Raises as `item`."""
+        return self._read("", SearchCache(query.topic), query, query.read)
+
     def drop_copies(self, item: str) -> bool:
         """Drop the copies that this frontend reads first; a later read makes new ones. Returns
         whether there were any. Raises CallError."""
@@ -96,7 +104,7 @@ class Reader:
         self,
         key: str,
         question: LookupCache | SearchCache,
-        query: QueryItem | QueryTopic,
+        query: QueryItem | QueryTopic | SearchItems,
         level: str,
     ) -> ReadResult:
         read = ReadResult(None)
@@ -127,11 +135,11 @@ class Reader:
         read.answer, read.hit = found.answer, found.answer is not None
         return found.session
 
-    def ask(self, role: str, query: object, level: str) -> object:
-        """Return the answer of a replica of the group. Raises NotServing, Overloaded,
-        BadRequest."""
+    def ask(self, role: str, query: object, level: str, timeout_ms: float = inf) -> object:
+        """Return the answer of a replica of the group. `timeout_ms` shortens the read's timeout.
+        Raises NotServing, Overloaded, BadRequest, FeatureNotEnabled."""
         with self._gate as waited_ms:
-            return self._ask(role, query, level, self._timeout_ms - waited_ms)
+            return self._ask(role, query, level, min(timeout_ms, self._timeout_ms - waited_ms))
 
     def orders_since(self, after: int, level: str) -> OrderPage:
         """Return the orders that follow the number `after`, at most 256. Raises as `ask` does."""
@@ -154,8 +162,11 @@ class Reader:
                 until = min(deadline, self._cluster.now_ms() + try_ms)
                 try:
                     return self._cluster.call(role, target, query, until)[0]
-                except (errors.ServiceError, errors.Misdirected) as error:
-                    reason = error.detail
+                except errors.EmporiumError as error:
+                    cause = feature_level.verified(error, self._cluster, until)
+                    if not isinstance(cause, errors.ServiceError | errors.Misdirected):
+                        raise
+                    reason = cause.detail
                     tried |= {target}
                 if level != PRIMARY and self._target_left(role, tried):
                     continue

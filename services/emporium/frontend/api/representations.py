@@ -1,0 +1,64 @@
+"""Converts items and orders to their `/v1` response bodies."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import UTC, datetime
+
+from msgspec import UNSET
+
+from emporium.contracts.catalog_requests import ItemDetails, ItemView, Order, Sale
+from emporium.contracts.events import EXPIRED, HELD, Line
+from emporium.frontend.api import responses
+
+
+def timestamp(stamp_ms: int) -> str:
+    """A cluster time in RFC 3339 format."""
+    moment = datetime.fromtimestamp(stamp_ms / 1000, UTC)
+    return moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")
+
+
+def expiry(state: str, expires_at: int) -> str | None:
+    """An order's `expires_at`, which applies only while it is held and after it has expired."""
+    return timestamp(expires_at) if state in (HELD, EXPIRED) else None
+
+
+def lines_of(lines: Iterable[Line]) -> list[responses.OrderLine]:
+    """An order's `lines`."""
+    return [responses.OrderLine(line.item, line.quantity, line.price) for line in lines]
+
+
+def total_of(lines: Iterable[Line]) -> int:
+    """An order's `total` in cents."""
+    return sum(line.quantity * line.price for line in lines)
+
+
+def item_of(view: ItemView) -> responses.Item:
+    """The response body for an item."""
+    base = (view.item, view.title, view.topic, view.price, view.stock, view.commit_index)
+    if isinstance(view, ItemDetails):
+        return responses.Item(*base, view.held, view.on_sale, view.limit_per_customer or None)
+    return responses.Item(*base, held=0, on_sale=True, limit_per_customer=None)
+
+
+def order_of(sale: Sale) -> responses.Order:
+    """The response body for an order, including its secrets (see `order_access.Viewer`). A plain
+    `Sale` has no `state`."""
+    order = sale if isinstance(sale, Order) else None
+    lines = order.lines if order else (Line(sale.item, sale.quantity, sale.price),)
+    # Released clients read `item`, `quantity` and `price` from every order in a list.
+    summary = lines[0] if len(lines) == 1 else Line("", sum(line.quantity for line in lines), 0)
+    return responses.Order(
+        number=sale.number,
+        item=summary.item,
+        quantity=summary.quantity,
+        side=sale.side,
+        price=summary.price,
+        request_id=sale.request_id,
+        committed_at=timestamp(sale.stamp),
+        lines=lines_of(lines),
+        total=total_of(lines),
+        customer=(order.customer or None) if order else None,
+        expires_at=expiry(order.state, order.expires_at) if order else None,
+        state=order.state if order else UNSET,
+    )

@@ -1,0 +1,110 @@
+"""Parses the bodies of carts and item writes into requests. Every parser raises BadRequest."""
+
+from __future__ import annotations
+
+from typing import Any, Final, TypeVar
+
+from flask import request as http_request
+from msgspec import UNSET, structs
+from werkzeug.exceptions import RequestEntityTooLarge
+
+from emporium.contracts import shop_limits
+from emporium.contracts.catalog_requests import ChangeItem
+from emporium.contracts.events import ItemState
+from emporium.contracts.shop_requests import (
+    ANY_PRICE,
+    CartLine,
+    CreateItems,
+    EditItems,
+    ItemEdit,
+    PlaceOrder,
+)
+from emporium.frontend.api import fields
+from emporium.http import batch_bodies, validation, web
+from emporium.ops import errors
+
+Document = dict[str, Any]
+R = TypeVar("R", PlaceOrder, CreateItems, EditItems)
+CART_FIELDS: Final = ("lines", "customer", "hold_seconds")
+"""Any of these makes an order a cart."""
+
+
+def batch_document(limits: web.Limits, batch: str, *known: str) -> Document:
+    """The request's JSON body, which may exceed the usual size limit if it has the field `batch`.
+    Also raises the errors for 413 and 415."""
+    limit = http_request.max_content_length = batch_bodies.limit(limits.max_body_bytes)
+    if http_request.mimetype == web.JSON and (http_request.content_length or 0) > limit:
+        raise RequestEntityTooLarge(f"the body exceeds {limit} bytes")
+    content = web.body(web.JSON)
+    if len(content) > limits.max_body_bytes and f'"{batch}"'.encode() not in content:
+        raise RequestEntityTooLarge(f"the body exceeds {limits.max_body_bytes} bytes")
+    return web.json_fields(content, *known)
+
+
+def cart(key: str, document: Document) -> PlaceOrder:
+    """A `Cart` or `SingleItemCart`."""
+    body: fields.Cart | fields.SingleItemCart
+    if "lines" in document or "item" not in document:
+        body = validation.convert(document, fields.Cart)
+        lines = tuple(
+            CartLine(line.item, line.quantity, ANY_PRICE if line.price is UNSET else line.price)
+            for line in body.lines
+        )
+    else:
+        body = validation.convert(document, fields.SingleItemCart)
+        lines = (CartLine(body.item, body.quantity),)
+    return _within_limits(PlaceOrder(key, lines, body.customer or "", body.hold_seconds or 0))
+
+
+def new_items(key: str, document: Document) -> CreateItems:
+    """A `NewItem` or `NewItems`."""
+    if "items" in document:
+        items = validation.convert(document, fields.NewItems).items
+    else:
+        items = [validation.convert(document, fields.NewItem)]
+    states = tuple(
+        ItemState(
+            *(each.item, each.title or each.item, each.topic, each.price, each.stock),
+            on_sale=each.on_sale,
+            limit_per_customer=each.limit_per_customer or 0,
+        )
+        for each in items
+    )
+    return _within_limits(CreateItems(key, states))
+
+
+def item_change(key: str, item: str, change: fields.ItemChange) -> ChangeItem | EditItems:
+    """A change to one item. Price and restock alone work at every feature level."""
+    edit = _edit(item, change, "")
+    fields.ITEM.parse(item)
+    if edit == ItemEdit(item, price=edit.price, restock=edit.restock):
+        return ChangeItem(item, edit.price, edit.restock, key)
+    return EditItems(key, (edit,))
+
+
+def item_changes(key: str, document: Document) -> EditItems:
+    """An `ItemChanges`."""
+    changes = validation.convert(document, fields.ItemChanges).items
+    edits = tuple(_edit(each.item, each, f"items[{at}].") for at, each in enumerate(changes))
+    return _within_limits(EditItems(key, edits))
+
+
+def _edit(item: str, change: fields.ItemChange, prefix: str) -> ItemEdit:
+    values: Document = {
+        name: 0 if value is None else value  # only `limit_per_customer` can be null
+        for name, value in structs.asdict(change).items()
+        if value is not UNSET and name != "item"
+    }
+    if not values:
+        names = ", ".join(validation.field_names(fields.ItemChange))
+        raise errors.BadRequest(f"{prefix}price", f"at least one of {names} is required")
+    if {"stock", "restock"} <= values.keys():
+        raise errors.BadRequest(f"{prefix}stock", f"{prefix}stock cannot be combined with restock")
+    return ItemEdit(item, **values)
+
+
+def _within_limits(request: R) -> R:
+    """Check the rules that span several lines or items."""
+    if problem := shop_limits.problem(request):
+        raise errors.BadRequest(problem.field, f"{problem.field} {problem.reason}")
+    return request

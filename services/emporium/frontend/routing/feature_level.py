@@ -1,0 +1,49 @@
+"""Determines whether the store has reached the feature level of carts and events.
+
+A heartbeat at that level proves that it has. Neither heartbeats nor a replica's LevelTooLow prove
+the opposite: the order group follows the catalog with a delay, and a restarted replica passes
+through old levels while it replays its log.
+"""
+
+from __future__ import annotations
+
+from emporium.contracts.catalog_requests import AskLedgerLength
+from emporium.contracts.events import EVENTS_LEVEL
+from emporium.contracts.limits import LOCAL
+from emporium.contracts.roles import GROUPS
+from emporium.contracts.shop_requests import SearchItems
+from emporium.frontend.routing.cluster_client import ClusterClient
+from emporium.ops import errors
+from emporium.replication import levels
+
+
+def known_enabled(cluster: ClusterClient) -> bool:
+    """Whether a replica has announced the level."""
+    return any(
+        levels.of_heartbeat(heartbeat) >= EVENTS_LEVEL
+        for role in GROUPS
+        for heartbeat in cluster.heartbeats(role)
+    )
+
+
+def confirmed_disabled(cluster: ClusterClient, deadline: float) -> bool:
+    """Whether the catalog confirms that the store was below the level when this call began."""
+    leader = cluster.leader("catalog")
+    if leader is None or known_enabled(cluster):
+        return False
+    try:
+        # After a linearizable read, the replica has applied every earlier change of the level.
+        cluster.call("catalog", leader.replica, AskLedgerLength(), deadline)
+        cluster.call("catalog", leader.replica, SearchItems("", "", LOCAL, limit=1), deadline)
+    except errors.EmporiumError as error:
+        return isinstance(error, errors.FeatureNotEnabled)
+    return False
+
+
+def verified(
+    error: errors.EmporiumError, cluster: ClusterClient, deadline: float
+) -> errors.EmporiumError:
+    """`error`, except that an unconfirmed FeatureNotEnabled becomes a reason to retry."""
+    if isinstance(error, errors.FeatureNotEnabled) and not confirmed_disabled(cluster, deadline):
+        return errors.NotServing("the replica has not applied the required feature level")
+    return error

@@ -1,0 +1,27 @@
+"""The larger body limit of carts and item batches, and a bound on the memory that they buffer."""
+
+from __future__ import annotations
+
+from typing import Final
+
+DEFAULT_BODY_BYTES: Final = 64 * 1024
+BATCH_BODY_BYTES: Final = 1024 * 1024
+BUFFERED_BYTES: Final = 32 * 1024 * 1024
+ROUTES: Final = frozenset({("POST", "/v1/orders"), ("POST", "/v1/items"), ("PATCH", "/v1/items")})
+
+
+def limit(max_body_bytes: int) -> int:
+    """The body limit of `ROUTES`. A setting other than the default applies to them too. The value
+    decides, not the variable's presence, because the chart always sets it."""
+    return BATCH_BODY_BYTES if max_body_bytes == DEFAULT_BODY_BYTES else max_body_bytes
+
+
+class Budget:
+    """The bytes that all connections together may buffer beyond the usual body limit. Only the
+    worker's polling thread uses it."""
+
+    def __init__(self, size: int = BUFFERED_BYTES) -> None:
+        self.free = size
+
+
+PROCESS: Final = Budget()
