@@ -4,6 +4,7 @@
 #   docker compose -f images/compose.yaml start catalog-0   # let the replica rejoin
 #   docker compose -f images/compose.yaml down --volumes    # remove the store and its data
 # To use published images, set REGISTRY and VERSION and omit --build.
+# To run an empty shop, put EDITION=shop in images/.env before the first start.
 name: emporium
 
 x-replica: &replica
@@ -14,9 +15,10 @@ x-replica: &replica
       condition: service_completed_successfully
 
 x-settings: &settings
+  EMPORIUM_EDITION: ${EDITION:-bookstore}
   EMPORIUM_HOST: 0.0.0.0
   EMPORIUM_SECRET_FILE: /store/secret
-  EMPORIUM_OPERATOR_TOKEN_FILE: /store/operator-token
+  EMPORIUM_OPERATOR_TOKEN_FILE: /store/operator-token # sell-token and read-token are beside it
   EMPORIUM_CATALOG: catalog-0:8001,catalog-1:8001,catalog-2:8001
   EMPORIUM_ORDER: order-0:8011,order-1:8011,order-2:8011
   EMPORIUM_CACHE: cache-0:8031
@@ -42,7 +44,7 @@ x-frontend: &frontend
   pull_policy: never
 
 services:
-  # Generates the internal secret and operator token at first start, and makes the volume writable.
+  # Generates the internal secret and the tokens if they are missing, and makes the volume writable.
   secrets:
     image: ${REGISTRY:-localhost/emporium}/catalog:${VERSION:-0.2.0}
     build: {context: .., dockerfile: images/Dockerfile, target: catalog}
@@ -53,7 +55,7 @@ services:
       - |
         import os, pathlib, secrets
         store = pathlib.Path("/store")
-        for name in ("secret", "operator-token"):
+        for name in ("secret", "operator-token", "sell-token", "read-token"):
             if not (store / name).exists():
                 (store / name).write_text(secrets.token_hex(32))
             (store / name).chmod(0o400)

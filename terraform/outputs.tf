@@ -33,6 +33,16 @@ output "operator_token_command" {
   value       = "kubectl --namespace ${local.namespace} get secret ${local.secret_name} --output 'jsonpath={.data.operator-token}' | base64 --decode"
 }
 
+output "sell_token_command" {
+  description = "Command that prints the sell token, after `configure_kubectl`."
+  value       = "kubectl --namespace ${local.namespace} get secret ${local.secret_name} --output 'jsonpath={.data.sell-token}' | base64 --decode"
+}
+
+output "read_token_command" {
+  description = "Command that prints the read token, after `configure_kubectl`."
+  value       = "kubectl --namespace ${local.namespace} get secret ${local.secret_name} --output 'jsonpath={.data.read-token}' | base64 --decode"
+}
+
 output "backup_bucket" {
   description = "Name of the backup bucket, or null."
   value       = one(module.backup[*].bucket)

@@ -12,7 +12,8 @@
 #   monitoring.prometheusRule.leaderChanges, monitoring.prometheusRule.failingRequests,
 #   monitoring.prometheusRule.slowDiskSeconds, monitoring.prometheusRule.fullRefusals,
 #   monitoring.prometheusRule.freeVolume, monitoring.prometheusRule.runbooks, zoneSpread,
-#   networkPolicy.dnsPorts]
+#   networkPolicy.dnsPorts, secrets.sellTokenGeneration, secrets.readTokenGeneration,
+#   order.needsToken]
 # properties:
 #   global: {type: object, description: Set by Helm for subcharts; unused}
 # definitions:
@@ -85,8 +86,8 @@ fullnameOverride: ""
 # -- Cluster DNS domain
 clusterDomain: cluster.local
 
-# @schema {enum: [bookstore, stocks, toys]}
-# -- Store edition: `bookstore`, `stocks` or `toys`
+# @schema {enum: [shop, bookstore, stocks, toys]}
+# -- Store edition: `shop` for real sales, or `bookstore`, `stocks` or `toys`. It cannot change later
 edition: bookstore
 # @schema {pattern: "^[a-z0-9]*$"}
 # -- Response format of the edition's routes: `course` (if empty), `002` (stocks), `003` or `004`
@@ -229,7 +230,7 @@ journal:
   # @schema {minimum: 1, maximum: 10000}
   # -- Maximum events batched into one step and fsync
   stepEvents: 1024
-# -- Expose operator and fault injection routes without authentication. Use only for lessons on a
+# -- Open all routes, including fault injection, without authentication. Use only for lessons on a
 # private cluster
 faults: false
 # @schema {enum: [debug, info, warning, error]}
@@ -259,8 +260,9 @@ tls:
       group: cert-manager.io
 
 secrets:
-  # -- Existing Secret with `internal` (one or two lines, newest first) and `operator-token`. If
-  # empty, the chart generates one and keeps it across upgrades
+  # -- Existing Secret with `internal` (one or two lines, newest first) and `operator-token`, and
+  # optionally `sell-token` and `read-token`. If empty, the chart generates one and keeps it across
+  # upgrades
   existing: ""
   # @schema {minimum: 1, maximum: 1000000}
   # -- Increase to rotate the internal secret; follow the two steps in UPGRADING.md
@@ -270,6 +272,12 @@ secrets:
   # @schema {minimum: 1, maximum: 1000000}
   # -- Increase to rotate the operator token
   operatorTokenGeneration: 1
+  # @schema {minimum: 1, maximum: 1000000}
+  # -- Increase to rotate the sell token
+  sellTokenGeneration: 1
+  # @schema {minimum: 1, maximum: 1000000}
+  # -- Increase to rotate the read token
+  readTokenGeneration: 1
 
 # @schema {enum: [none, soft, nodes]}
 # -- Pod placement: `none`, `soft` (prefer separate nodes for a role's replicas) or `nodes` (require
@@ -486,8 +494,10 @@ order:
   port: 8011
   # @schema {$ref: '#/definitions/threads'}
   threads: 16
-  # -- Require an order's idempotency key or the operator token to read it
+  # -- Require an order's idempotency key or a token to read it. Always on in the `shop` edition
   private: false
+  # -- Require the sell or operator token to place an order. Always on in the `shop` edition
+  needsToken: false
   service:
     annotations: {}
   persistence:

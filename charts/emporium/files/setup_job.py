@@ -50,25 +50,29 @@ def update(path: str, seen: Json, metadata: Json, **fields: Json) -> None:
     request("PATCH", f"{path}?fieldManager=helm", body, "merge-patch+json")
 
 
-def secret_data(stored: dict[str, str], internal: list[str], token: str, marker: str) -> Json:
+def secret_data(stored: dict[str, str], internal: list[str], tokens: Json, marker: str) -> Json:
     """The merge patch that keeps or generates the wanted generations and removes the others.
 
-    The keys are those of templates/secrets.yaml, and `internal` is ordered newest first.
+    The keys are those of templates/secrets.yaml, and `internal` is ordered newest first. `tokens`
+    maps the key that pods mount to the key of its generation.
     """
     old = {key: base64.b64decode(value) for key, value in stored.items()}
-    generations = [key for key in old if key.startswith(("internal-", "operator-token-"))]
-    if not generations:  # a Secret that a user created under the chart's name
-        old |= zip(internal, old.get("internal", b"").splitlines(), strict=False)
-        old[token] = old.get("operator-token", b"")
-    new = {key: old.get(key) or secrets.token_hex(24).encode() for key in (*internal, token)}
-    new |= {"internal": b"\n".join(new[key] for key in internal), "operator-token": new[token]}
+    wanted = {"internal": internal} | {name: [key] for name, key in tokens.items()}
+    generations, new = [], {}
+    for name, keys in wanted.items():
+        found = [key for key in old if key.startswith(f"{name}-")]
+        if not found:  # a user may have supplied the value
+            old |= zip(keys, old.get(name, b"").splitlines(), strict=False)
+        generations += found
+        new |= {key: old.get(key) or secrets.token_hex(24).encode() for key in keys}
+        new[name] = b"\n".join(new[key] for key in keys)
     if marker:
         new[marker] = b"true"
     encoded = {key: base64.b64encode(value).decode() for key, value in new.items()}
     return dict.fromkeys(generations) | encoded
 
 
-def ensure_secret(metadata: Json, internal: list[str], token: str, marker: str) -> None:
+def ensure_secret(metadata: Json, internal: list[str], tokens: Json, marker: str) -> None:
     """Create the Secret if it is absent, and bring it to the wanted generations."""
     name = metadata["name"]
     path = f"/api/v1/namespaces/{metadata['namespace']}/secrets/{name}"
@@ -76,7 +80,7 @@ def ensure_secret(metadata: Json, internal: list[str], token: str, marker: str) 
     empty = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}}
     seen = request("PATCH", f"{path}?fieldManager=emporium", empty, "apply-patch+yaml")
     stored = seen.get("data", {})
-    data = secret_data(stored, internal, token, marker)
+    data = secret_data(stored, internal, tokens, marker)
     update(path, seen, metadata, data=data)
     changed = sorted(key for key in data if data[key] != stored.get(key))
     print(f"secret/{name}: {'updated ' + ', '.join(changed) if changed else 'unchanged'}")

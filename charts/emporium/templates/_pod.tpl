@@ -119,21 +119,41 @@ httpGet:
   emptyDir:
     medium: Memory
     sizeLimit: 16Mi
+{{- $secret := include "emporium.secretName" .root | quote }}
 - name: secrets
+  {{- if eq .role "client" }}
   secret:
-    secretName: {{ include "emporium.secretName" .root | quote }}
+    secretName: {{ $secret }}
     defaultMode: 0440
     items:
-      {{- if ne .role "client" }}
-      - key: internal
-        path: internal
-      {{- with include "emporium.rotationMarker" .root }}
-      - key: {{ . }}
-        path: rotated
-      {{- end }}
-      {{- end }}
       - key: operator-token
         path: operator-token
+  {{- else }}
+  projected:
+    defaultMode: 0440
+    sources:
+      - secret:
+          name: {{ $secret }}
+          items:
+            - key: internal
+              path: internal
+            {{- with include "emporium.rotationMarker" .root }}
+            - key: {{ . }}
+              path: rotated
+            {{- end }}
+            - key: operator-token
+              path: operator-token
+      {{- /* A user's Secret may lack these keys, and a rollback removes them from Helm's. Only the
+      setup Job may add them after a pod is created, so then the pod must wait. */}}
+      - secret:
+          name: {{ $secret }}
+          optional: {{ ne (include "emporium.secretOwner" .root) "job" }}
+          items:
+            - key: sell-token
+              path: sell-token
+            - key: read-token
+              path: read-token
+  {{- end }}
 {{- with include "emporium.tlsSecret" . }}
 - name: tls
   secret:

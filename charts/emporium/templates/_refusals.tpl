@@ -96,7 +96,7 @@ is allowed. A schema's patterns say neither; so it has types and choices, and th
 {{- $v := .Values -}}
 {{- $selector := keys (fromYaml (include "emporium.selector" (dict "root" . "role" "client"))) -}}
 {{- $labels := keys (fromYaml (include "emporium.storeLabels" .)) -}}
-{{- $annotations := list "kubectl.kubernetes.io/default-container" "emporium/secrets" "cluster-autoscaler.kubernetes.io/safe-to-evict" -}}
+{{- $annotations := list "kubectl.kubernetes.io/default-container" "emporium/secrets" "emporium/tokens" "cluster-autoscaler.kubernetes.io/safe-to-evict" -}}
 {{- include "emporium.checkKeys" (dict "path" "podLabels" "map" $v.podLabels "label" true "reserved" (concat $selector (list "statefulset.kubernetes.io/pod-name" "apps.kubernetes.io/pod-index" "controller-revision-hash"))) -}}
 {{- include "emporium.checkKeys" (dict "path" "annotations" "map" $v.annotations "label" false "reserved" list) -}}
 {{- include "emporium.checkKeys" (dict "path" "podAnnotations" "map" $v.podAnnotations "label" false "reserved" $annotations) -}}

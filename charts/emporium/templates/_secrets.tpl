@@ -20,7 +20,21 @@ the Job instead of reading the old secrets. Markers stay, because old pods may s
 {{- define "emporium.rotationMarker" -}}
 {{- $v := .Values.secrets -}}
 {{- $step := printf "%d-%t-%d" (int $v.generation) $v.acceptPrevious (int $v.operatorTokenGeneration) -}}
+{{- with include "emporium.scopedGenerations" . }}{{ $step = printf "%s-%s" $step . }}{{ end -}}
 {{- if and (ne $step "1-false-1") (eq (include "emporium.secretOwner" .) "job") -}}
 rotated-{{ $step }}
 {{- end -}}
+{{- end }}
+
+{{/* The generations of the sell and read tokens; empty before either is rotated. */}}
+{{- define "emporium.scopedGenerations" -}}
+{{- $both := printf "%d-%d" (int .Values.secrets.sellTokenGeneration) (int .Values.secrets.readTokenGeneration) -}}
+{{- if ne $both "1-1" }}{{ $both }}{{ end -}}
+{{- end }}
+
+{{/* The Secret key of each token's current generation, by the key that pods mount. */}}
+{{- define "emporium.tokenKeys" -}}
+operator-token: operator-token-{{ int .Values.secrets.operatorTokenGeneration }}
+sell-token: sell-token-{{ int .Values.secrets.sellTokenGeneration }}
+read-token: read-token-{{ int .Values.secrets.readTokenGeneration }}
 {{- end }}

@@ -45,6 +45,8 @@ EMPORIUM_FAILURE_TIMEOUT_MS: {{ int64 . | quote }}
 EMPORIUM_LEASE_MS: {{ int64 . | quote }}
 {{- end }}
 EMPORIUM_OPERATOR_TOKEN_FILE: /etc/emporium/secrets/operator-token
+{{- /* EMPORIUM_SELL_TOKEN_FILE and EMPORIUM_READ_TOKEN_FILE stay unset, because older images reject
+them. They default to the files beside the operator token. */}}
 {{- $scaled := and (eq .role "frontend") $v.frontend.autoscaling.enabled }}
 {{- if has .role (list "client" "frontend") }}
 EMPORIUM_FRONTEND: {{ include "emporium.addresses" (dict "root" .root "role" "frontend" "count" (ternary $v.frontend.autoscaling.maxReplicas 0 $scaled)) | quote }}
@@ -71,7 +73,10 @@ EMPORIUM_PATIENCE_MS: {{ int64 . | quote }}
 EMPORIUM_MAX_BODY_BYTES: {{ int64 $v.requests.maxBodyBytes | quote }}
 EMPORIUM_PURCHASE_RATE: {{ int64 $v.requests.purchaseRate | quote }}
 EMPORIUM_PURCHASE_RATE_BY: {{ $v.requests.purchaseRateBy | quote }}
-EMPORIUM_ORDERS_PRIVATE: {{ $v.order.private | quote }}
+EMPORIUM_ORDERS_PRIVATE: {{ or $v.order.private (eq $v.edition "shop") | quote }}
+{{- if $v.order.needsToken }}
+EMPORIUM_ORDERING_NEEDS_TOKEN: "true"
+{{- end }}
 EMPORIUM_FAULTS: {{ $v.faults | quote }}
 EMPORIUM_LOG_LEVEL: {{ $v.logLevel | quote }}
 EMPORIUM_OUTPUT_DIR: ""

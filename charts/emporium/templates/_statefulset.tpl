@@ -56,6 +56,9 @@ spec:
         kubectl.kubernetes.io/default-container: {{ .role | quote }}
         # A rotation replaces the pods, because settings are read once.
         emporium/secrets: {{ printf "%d %t %d" (int $v.secrets.generation) $v.secrets.acceptPrevious (int $v.secrets.operatorTokenGeneration) | quote }}
+        {{- with include "emporium.scopedGenerations" .root }}
+        emporium/tokens: {{ . | quote }}
+        {{- end }}
         {{- with mergeOverwrite (deepCopy ($v.podAnnotations | default dict)) ($own.podAnnotations | default dict) }}
         {{- include "emporium.strings" . | nindent 8 }}
         {{- end }}

@@ -12,8 +12,6 @@
 {{- $_ := set $kept $key $value }}
 {{- $lines = append $lines ($value | b64dec) }}
 {{- end }}
-{{- $tokenKey := printf "operator-token-%d" (int .Values.secrets.operatorTokenGeneration) }}
-{{- $token := get $there $tokenKey | default (randAlphaNum 48 | b64enc) }}
 apiVersion: v1
 kind: Secret
 metadata:
@@ -25,10 +23,12 @@ type: Opaque
 data:
   # One or two lines, newest first: what pods read.
   internal: {{ $lines | join "\n" | b64enc | quote }}
-  operator-token: {{ $token | quote }}
+  {{- range $token, $key := include "emporium.tokenKeys" . | fromYaml }}
+  {{- $_ := set $kept $key (get $there $key | default (randAlphaNum 48 | b64enc)) }}
+  {{ $token }}: {{ get $kept $key | quote }}
+  {{- end }}
   # The same by generation, for the next upgrade.
   {{- range $key, $value := $kept }}
   {{ $key }}: {{ $value | quote }}
   {{- end }}
-  {{ $tokenKey }}: {{ $token | quote }}
 {{- end }}

@@ -16,7 +16,7 @@
 {{- if and $v.secrets.acceptPrevious (lt (int $v.secrets.generation) 2) }}
 {{- fail "secrets.acceptPrevious is true, but secrets.generation is 1: it must be at least 2" }}
 {{- end }}
-{{- $dialects := index (dict "bookstore" (list "course") "stocks" (list "course" "002") "toys" (list "course" "003" "004")) $v.edition }}
+{{- $dialects := index (dict "shop" (list "course") "bookstore" (list "course") "stocks" (list "course" "002") "toys" (list "course" "003" "004")) $v.edition }}
 {{- if not (has ($v.dialect | default "course") $dialects) }}
 {{- fail (printf "dialect is %q: edition %s supports %s" $v.dialect $v.edition (join ", " $dialects)) }}
 {{- end }}
@@ -31,6 +31,14 @@
 {{- end }}
 {{- if and $v.tls.existingSecret $v.tls.certManager.enabled }}
 {{- fail (printf "tls.existingSecret is %q: it cannot be combined with tls.certManager.enabled" $v.tls.existingSecret) }}
+{{- end }}
+{{- if and (eq $v.edition "shop") $v.client.job.enabled (not $v.faults) }}
+{{- fail "client.job.enabled is true, but the job places test orders: in the shop edition it requires faults=true" }}
+{{- end }}
+{{- $installed := include "emporium.installed" (dict "root" . "role" "catalog") | fromJson }}
+{{- $edition := dig "env" "EMPORIUM_EDITION" $v.edition $installed }}
+{{- if and $installed.pods (ne (eq $edition "shop") (eq $v.edition "shop")) }}
+{{- fail (printf "edition is %s, but the installed store has edition %s, which cannot change. Set edition=%s, or upgrade with --reset-then-reuse-values" $v.edition $edition $edition) }}
 {{- end }}
 {{- include "emporium.checkTexts" . }}
 {{- include "emporium.checkMaps" . }}

@@ -22,6 +22,7 @@ tests:
           data:
             internal-1: Zmlyc3Q=
             operator-token-1: dG9rZW4=
+            sell-token-1: c2VsbA==
     asserts:
       - equal:
           path: data["internal"]
@@ -29,6 +30,20 @@ tests:
       - equal:
           path: data["operator-token"]
           value: dG9rZW4=
+      - equal:
+          path: data["sell-token"]
+          value: c2VsbA==
+      - matchRegex:
+          path: data["read-token"]
+          pattern: ^[A-Za-z0-9+/=]{64}$
+  - it: the sell token rotates alone
+    kubernetesProvider: *there
+    set:
+      secrets.sellTokenGeneration: 2
+    asserts:
+      - notEqual: {path: 'data["sell-token"]', value: c2VsbA==}
+      - notExists: {path: 'data["sell-token-1"]'}
+      - equal: {path: 'data["operator-token"]', value: dG9rZW4=}
   - it: a rotation puts a new secret before the one that all pods know
     kubernetesProvider: *there
     set:

@@ -111,6 +111,8 @@ def test_every_pod_gets_settings_that_it_accepts(name: str, tmp_path: Path) -> N
         ours = {key: text for key, text in environ.items() if key.startswith("EMPORIUM_")}
         found = settings.read(ours, role)
         assert found.role == role
+        if name == "shop":
+            assert (found.orders_private, found.ordering_needs_token) == (True, True)
         for group in ("catalog", "order"):
             hosts = [address.host for address in found.public(group)]
             assert [host.partition(".")[0][-2:] for host in hosts] == [

@@ -27,8 +27,9 @@ def run_job(documents, stored):
 def can_mount(documents, data):
     """Whether the Secret has every key that a replica mounts."""
     volumes = chart.pods(documents)["StatefulSet bookstore-emporium-order"]["volumes"]
-    (secret,) = [each["secret"] for each in volumes if "secret" in each]
-    return all(item["key"] in data for item in secret["items"])
+    (sources,) = [each["projected"]["sources"] for each in volumes if "projected" in each]
+    required = [each["secret"] for each in sources if not each["secret"].get("optional")]
+    return all(item["key"] in data for secret in required for item in secret["items"])
 
 
 def test_secrets_are_random_and_generated_once():
@@ -62,7 +63,27 @@ def test_new_pods_wait_for_each_rotation_step():
     old, both, new, last = states
     assert both["internal"].splitlines() == [new["internal"], old["internal"]]
     assert (new["operator-token"], new["internal"]) == (old["operator-token"], last["internal"])
-    assert not {*old.values()} & {*last.values()}
+    assert {*old.values()} & {*last.values()} == {old["sell-token"], old["read-token"]}
+
+
+@pytest.mark.parametrize("rank", ["sell", "read"])
+def test_a_scoped_token_rotates_alone(rank):
+    """New pods wait for it, and the old value is removed."""
+    old = run_job(chart.example("bookstore"), {})
+    documents = render(f"--set=secrets.{rank}TokenGeneration=2")
+    new = run_job(documents, old)
+    assert (can_mount(documents, old), can_mount(documents, new)) == (False, True)
+    assert {*old.values()} - {*new.values()} == {old[f"{rank}-token"]}
+
+
+def test_a_released_secret_keeps_working():
+    """The Job adds the missing tokens. Pods do not require them of a user's Secret."""
+    old = {"internal": b"a", "internal-1": b"a", "operator-token": b"b", "operator-token-1": b"b"}
+    documents = chart.example("bookstore")
+    new = run_job(documents, old)
+    assert old.items() < new.items()
+    assert (can_mount(documents, old), can_mount(documents, new)) == (False, True)
+    assert can_mount(render("--set=secrets.existing=mine"), old)
 
 
 def test_the_job_runs_wherever_a_frontend_can():

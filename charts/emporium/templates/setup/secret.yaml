@@ -20,7 +20,8 @@ parameters:
     {{- if $v.acceptPrevious }}
     - internal-{{ sub (int $v.generation) 1 }}
     {{- end }}
-  token: operator-token-{{ int $v.operatorTokenGeneration }}
+  tokens:
+    {{- include "emporium.tokenKeys" . | nindent 4 }}
   marker: {{ include "emporium.rotationMarker" . | quote }}
   metadata:
     name: {{ $name | quote }}

@@ -227,6 +227,7 @@ class CommonSettings:
         "",
         "file with the bearer token that places, confirms, cancels and reads orders",
         name="SELL_TOKEN_FILE",
+        default_text="sell-token beside the operator token file, if it has the same owner",
         secret=True,
         optional=True,
     )
@@ -235,6 +236,7 @@ class CommonSettings:
         "",
         "file with the bearer token that reads orders and the event feed",
         name="READ_TOKEN_FILE",
+        default_text="read-token beside the operator token file, if it has the same owner",
         secret=True,
         optional=True,
     )

@@ -10,9 +10,11 @@ The records are defined in `setting_records` and exported from here.
 
 from __future__ import annotations
 
+import contextlib
 import difflib
 from collections.abc import Mapping
 from itertools import combinations
+from pathlib import Path
 from typing import Any
 
 from emporium.ops.config.setting_kinds import (
@@ -88,11 +90,27 @@ def read(environ: Mapping[str, str], role: str = "") -> Settings:
     return _Reader(environ).read(role)
 
 
+def _adjacent_tokens(environ: Mapping[str, str]) -> dict[str, str]:
+    """Default the sell and read token files to those beside the operator's. The chart and Compose
+    rely on this, because older images exit on unknown settings. The owner must match, since other
+    users may be able to create files in that directory."""
+    operator = environ.get(SETTINGS["operator_tokens"].variable, "").strip()
+    found = {}
+    for rank in ("sell", "read") if operator else ():
+        variable = SETTINGS[f"{rank}_tokens"].variable
+        path = Path(operator).parent / f"{rank}-token"
+        with contextlib.suppress(OSError, ValueError):
+            trusted = path.lstat().st_uid == Path(operator).lstat().st_uid
+            if trusted and not environ.get(variable, "").strip() and not path.samefile(operator):
+                found[variable] = str(path)
+    return found
+
+
 class _Reader:
     """Reads one environment. `values` are the fields that are known so far."""
 
     def __init__(self, environ: Mapping[str, str]) -> None:
-        self._environ = environ
+        self._environ = {**environ, **_adjacent_tokens(environ)}
         self.values: dict[str, Any] = {}
 
     def read(self, role: str) -> Settings:
