@@ -23,7 +23,7 @@ from werkzeug.exceptions import HTTPException, MethodNotAllowed
 from werkzeug.routing import BaseConverter
 from werkzeug.wsgi import ClosingIterator
 
-from emporium.http import cross_site, documents
+from emporium.http import cross_site, documents, logged_keys
 from emporium.http.request_spans import ROUTE, TRACEPARENT, RequestSpans
 from emporium.http.web import CHANGES, KEY_HEADER, LONGEST_ID, Counted, Limits, refuse_foreign_pages
 from emporium.ops import errors
@@ -151,6 +151,7 @@ class Traced:
             return answer
         took = round(SYSTEM.now_ms() - started, 1)
         told = {"method": method, "route": environ.get(ROUTE, "other"), "status": status}
+        purchase = logged_keys.loggable(environ, purchase, status)
         line = partial(self._log, context, level, **told, ms=took, purchase=purchase)
         return ClosingIterator(answer, line)  # the client needn't wait for it
 

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 from flask import request
 
-from emporium.http import access, web
+from emporium.http import access, logged_keys, web
 from emporium.http.web import KEY_HEADER
 from emporium.ops import errors
 from emporium.ops.random_ids import new_request_id
@@ -24,15 +24,23 @@ def given(fields: Mapping[str, object]) -> str:
 
 
 def of_purchase(fields: Mapping[str, object], limits: web.Limits) -> str:
-    """The request id of a purchase, the caller's or a new one. Raises BadRequest, TooMany."""
-    request_id = given(fields) or new_request_id()
+    """The request id of a purchase, the caller's or a new one. Raises BadRequest, TooMany,
+    Unauthorized."""
+    access.require_to_order(limits, request.headers.get("Authorization"))
+    request_id = of_change(fields, limits)
     web.allow_purchase(limits, request_id)
     return request_id
 
 
+def of_change(fields: Mapping[str, object], limits: web.Limits) -> str:
+    """The caller's key or a new key, for a write whose key is not secret. Raises BadRequest."""
+    logged_keys.mark_public(request.environ, limits)
+    return given(fields) or new_request_id()
+
+
 def may_read(limits: web.Limits, shown: str, own: str) -> bool:
     """Whether a caller who has `shown` this request id may read the order whose `own` it is: by its
-    number alone unless orders are private, else with that id or as an operator."""
+    number alone unless orders are private, else with that id or any token."""
     if shown:
         return hmac.compare_digest(shown.encode(), own.encode())
     return not limits.orders_private or access.has(limits, access.READ)

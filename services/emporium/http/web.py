@@ -28,7 +28,7 @@ from emporium.contracts.edition import SHOP
 from emporium.contracts.text import RULE, is_text
 from emporium.http import access, cross_site, documents, request_queue
 from emporium.http.limits import Limits as Limits  # noqa: PLC0414 (a public name of this module)
-from emporium.http.rates import PurchaseRate
+from emporium.http.rates import ADDRESS, PurchaseRate
 from emporium.ops import errors
 from emporium.ops.config.settings import CommonSettings
 
@@ -90,11 +90,15 @@ def link_to_rest(path: str, **query: str) -> dict[str, str]:
 
 
 def allow_purchase(limits: Limits, request_id: str) -> None:
-    """Count a purchase of this caller; operators aren't counted. Raises TooMany above its rate."""
+    """Count a purchase of this caller. Operators are exempt. The sell token is exempt from a limit
+    by address, because a backend orders for all of its customers. Raises TooMany."""
     if (
         not limits.purchases.per_minute
         or request_queue.restarted()
         or (limits.operator_token and is_operator(limits))
+        or (
+            limits.sell_token and limits.purchases.by == ADDRESS and access.has(limits, access.SELL)
+        )
     ):
         return
     wait_ms = limits.purchases.charge(request.remote_addr or "", request_id)

@@ -43,6 +43,7 @@ paths:
         - $ref: "#/components/parameters/MaybeIdempotencyKey"
       responses: &bought
         "200": {$ref: "#/components/responses/Bought"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
         "422": {$ref: "#/components/responses/Problem"}
         "429": {$ref: "#/components/responses/Busy"}
         "503": {$ref: "#/components/responses/MaybeBought"}
@@ -91,7 +92,7 @@ components:
       description: The book
       content: {application/json: {schema: {$ref: "#/components/schemas/BookFound"}}}
     Bought:
-      description: Success, or Failed if the book is sold out or does not exist
+      description: Success, or Failed if the book is sold out, not on sale, limited per customer or does not exist
       content: {application/json: {schema: {$ref: "#/components/schemas/BookBought"}}}
     MaybeBought:
       description: The store is unavailable, or the outcome is unknown; retry with the returned request_id

@@ -30,7 +30,6 @@ from emporium.http import replica_routes, request_ids, web
 from emporium.http.web import KEY_HEADER
 from emporium.node.app import ReplicaDependencies
 from emporium.ops import errors
-from emporium.ops.random_ids import new_request_id
 
 RECOVER_MS: Final = 10_000.0
 _STOCK: Final = re.compile(r"[+-]?[0-9]{1,7}")
@@ -80,7 +79,7 @@ def _add_update(routes: Blueprint, dependencies: ReplicaDependencies) -> None:
     def update() -> Response:
         web.changes_something()
         web.require_operator(dependencies.limits)
-        change = _change(_update_fields())
+        change = _change(_update_fields(), dependencies.limits)
         answer, timings = dependencies.replica.ask(
             change, dependencies.timeout_ms, change.request_id
         )
@@ -109,7 +108,7 @@ def _update_fields() -> dict[str, object]:
     return web.json_body(*names)
 
 
-def _change(given: dict[str, object]) -> ChangeItem:
+def _change(given: dict[str, object], limits: web.Limits) -> ChangeItem:
     """The change that the fields say. Raises BadRequest."""
     item = item_number(given.get("item_number"))
     cost, stock = (str(given.get(name, AS_IT_IS)) for name in ("cost", "stock"))
@@ -128,4 +127,4 @@ def _change(given: dict[str, object]) -> ChangeItem:
         restock = int(stock)
     if price is None and restock is None:
         raise errors.BadRequest("cost", "cost or stock is required")
-    return ChangeItem(item, price, restock, request_ids.given(given) or new_request_id())
+    return ChangeItem(item, price, restock, request_ids.of_change(given, limits))

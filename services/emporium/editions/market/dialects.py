@@ -17,6 +17,7 @@ from emporium.contracts.catalog_requests import (
     STOCK_LIMIT,
     UNKNOWN_ITEM,
     ItemView,
+    Order,
     Sale,
 )
 from emporium.contracts.edition import COURSE
@@ -67,6 +68,21 @@ class Dialect:
     }
     dropped: Callable[[str, bool], object]
     """The answer to a request to drop the copy of an item; False: there was none."""
+
+    def rejection(self, reason: str) -> Reply:
+        """The response to a rejected write. Course clients know no other reasons than those in
+        `refused`, so the rest are reported as insufficient stock."""
+        return self.refused.get(reason, self.refused[OUT_OF_STOCK])
+
+
+def with_lines(document: Any, sale: Sale) -> Any:
+    """Add `lines` to the document of an order with several; its other fields describe the first."""
+    if isinstance(sale, Order) and len(sale.lines) > 1:
+        document.get("data", document)["lines"] = [
+            {"name": line.item, "price": money(line.price), "quantity": line.quantity}
+            for line in sale.lines
+        ]
+    return document
 
 
 # --- stocks ---

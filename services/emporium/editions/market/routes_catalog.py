@@ -21,7 +21,6 @@ from emporium.http import replica_routes, request_ids, web
 from emporium.http.web import KEY_HEADER
 from emporium.node.app import ReplicaDependencies
 from emporium.ops import errors
-from emporium.ops.random_ids import new_request_id
 
 
 def blueprint(dependencies: ReplicaDependencies, forms: Dialect) -> Blueprint:
@@ -63,7 +62,7 @@ def blueprint(dependencies: ReplicaDependencies, forms: Dialect) -> Blueprint:
         query = web.parameters("request_id")
         given = requests.body_fields(*requests.NAMES, "quantity")
         item, quantity = requests.item_name(given, forms.body_field), requests.quantity_of(given)
-        key = request_ids.given(query) or new_request_id()
+        key = request_ids.of_change(query, dependencies.limits)
         change = ChangeItem(item, None, sign * quantity, key)
         told, _ = dependencies.replica.ask(change, dependencies.timeout_ms, key)
         match told:
@@ -73,7 +72,7 @@ def blueprint(dependencies: ReplicaDependencies, forms: Dialect) -> Blueprint:
                 except errors.ServiceError as error:  # the stock has changed already
                     raise errors.OutcomeUnknown(key) from error
             case TakeRefused(reason=reason):
-                return reply(forms.refused[reason], {KEY_HEADER: key})
+                return reply(forms.rejection(reason), {KEY_HEADER: key})
             case TakeConflict():
                 raise errors.Conflict
             case _:

@@ -2,16 +2,23 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from typing import Final
+
 from flask import Blueprint, Response, request
 
+from emporium.contracts.catalog_requests import Order, Sale
 from emporium.contracts.limits import LAST_NUMBER, LINEARIZABLE
 from emporium.contracts.order_requests import OrderPage, OrdersSince, ReadOrder
 from emporium.editions.market import routes_requests as requests
-from emporium.editions.market.dialects import Dialect
+from emporium.editions.market.dialects import Dialect, with_lines
 from emporium.editions.market.routes_requests import reply
-from emporium.http import replica_routes, request_ids, web
+from emporium.http import access, replica_routes, request_ids, web
 from emporium.node.app import ReplicaDependencies
 from emporium.ops import errors
+
+PAGE_ORDERS: Final = 256
+PAGE_LINES: Final = 20_000  # bounds the memory of one response
 
 
 def blueprint(dependencies: ReplicaDependencies, forms: Dialect) -> Blueprint:
@@ -71,6 +78,19 @@ def _add_health(routes: Blueprint, dependencies: ReplicaDependencies, forms: Dia
         return reply((200, forms.ping(serving_replica(), request.environ["SERVER_PORT"])))
 
 
+def _fill_page(read: Callable[[int], OrderPage], after: int) -> tuple[list[Sale], bool]:
+    """The orders after number `after`, and whether more follow. Carts shorten the replica's pages,
+    and a client may take a short page for the last."""
+    orders: list[Sale] = []
+    lines, more = 0, True
+    while more and len(orders) < PAGE_ORDERS and lines < PAGE_LINES:
+        page = read(orders[-1].number if orders else after)
+        orders += page.orders[: PAGE_ORDERS - len(orders)]
+        lines += sum(len(each.lines) for each in page.orders if isinstance(each, Order))
+        more = bool(page.orders) and orders[-1].number < page.watermark
+    return orders, more
+
+
 def _add_orders(routes: Blueprint, dependencies: ReplicaDependencies, forms: Dialect) -> None:
     def orders_since(number: int) -> OrderPage:
         wanted = OrdersSince(number, LINEARIZABLE)
@@ -95,9 +115,11 @@ def _add_orders(routes: Blueprint, dependencies: ReplicaDependencies, forms: Dia
 
     def list_orders(given: dict[str, str]) -> Response:
         if dependencies.limits.orders_private:
-            web.require_operator(dependencies.limits)
-        page = orders_since(requests.order_number(given))
-        return reply((200, {str(sale.number): forms.missed(sale) for sale in page.orders}))
+            access.require(dependencies.limits, access.READ)
+        orders, more = _fill_page(orders_since, requests.order_number(given))
+        listed = {str(sale.number): with_lines(forms.missed(sale), sale) for sale in orders}
+        link = {"Link": f'</orders_since/{orders[-1].number}>; rel="next"'} if more else {}
+        return reply((200, listed), link)
 
     @routes.get("/query/<number>")
     def get_order(number: str) -> Response:

@@ -18,7 +18,7 @@ from emporium.contracts.order_requests import (
     PurchaseConflict,
     PurchaseRefused,
 )
-from emporium.editions.market.dialects import ORDER, Dialect, Reply
+from emporium.editions.market.dialects import ORDER, Dialect, Reply, with_lines
 from emporium.http import request_ids, web
 from emporium.http.web import JSON, KEY_HEADER
 from emporium.ops import errors
@@ -129,7 +129,7 @@ def purchased(
                 return Response(placed, 200, headers, content_type="text/html; charset=utf-8")
             return reply((200, placed), headers)
         case PurchaseRefused(reason=reason):
-            return reply(forms.refused[reason], headers)
+            return reply(forms.rejection(reason), headers)
         case PurchaseConflict():
             raise errors.Conflict
         case _:
@@ -141,7 +141,7 @@ def order_found(forms: Dialect, limits: web.Limits, answer: object, shown: str) 
     NotServing."""
     match answer:
         case OrderFound(sale=sale) if request_ids.may_read(limits, shown, sale.request_id):
-            return reply((200, forms.order(sale)))
+            return reply((200, with_lines(forms.order(sale), sale)))
         case OrderFound() | OrderMissing():
             return reply(forms.missing[ORDER])
         case _:

@@ -27,6 +27,7 @@ paths:
           application/x-www-form-urlencoded: {schema: {$ref: "#/components/schemas/Trade"}}
       responses: &placed
         "200": {$ref: "#/components/responses/OrderPlaced"}
+        "401": {$ref: "#/components/responses/RefusedToOthers"}
         "404": *wrong
         "415": *wrong
         "422": *wrong
@@ -164,6 +165,13 @@ components:
             name: {type: string}
             price: {type: number, minimum: 0}
             quantity: {type: integer, minimum: 0}
+    TradedLines:
+      type: array
+      description: Present if the order has several lines; its other fields describe the first
+      items:
+        type: object
+        required: [name, price, quantity]
+        properties: {name: {type: string}, price: {type: number}, quantity: {type: integer}}
     LeaderShown: {type: object, required: [leader], properties: {leader: {type: integer}}}
     NamedItem:
       type: object

@@ -21,6 +21,7 @@ components:
             name: {type: string}
             type: {type: string, enum: [buy, sell]}
             quantity: {type: integer}
+            lines: {$ref: "#/components/schemas/TradedLines"}
     CopyDropped:
       type: object
       required: [stock_name, message]

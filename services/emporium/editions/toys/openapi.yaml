@@ -20,6 +20,7 @@ components:
             number: {type: integer}
             name: {type: string}
             quantity: {type: integer}
+            lines: {$ref: "#/components/schemas/TradedLines"}
     CopyDropped:
       type: object
       required: [data, dropped]
