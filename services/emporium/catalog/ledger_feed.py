@@ -10,7 +10,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from emporium.contracts.catalog_requests import FollowLedger, LedgerPart
-from emporium.contracts.limits import FOLLOWED_MS, FOLLOWED_SALES
+from emporium.contracts.limits import FOLLOWED_BYTES, FOLLOWED_MS, FOLLOWED_SALES
+from emporium.ledger.records import payload_bytes
 from emporium.ledger.sales import Ledger
 from emporium.node.node import Context
 
@@ -25,6 +26,7 @@ class LedgerReader:
     sent: int
     last: int
     until: float
+    room_bytes: int = FOLLOWED_BYTES
 
 
 class LedgerFeed:
@@ -46,10 +48,11 @@ class LedgerFeed:
             if context.now > follower.until:
                 del self._followers[role, replica]  # after what is there now
             last = min(length, follower.last)
-            while follower.sent < last:
+            while follower.sent < last and follower.room_bytes > 0:
                 sales = ledger.after(follower.sent, last, PART_SALES)
                 context.push(role, replica, LedgerPart(follower.sent, sales, length, stamp))
                 follower.sent += len(sales)
+                follower.room_bytes -= sum(map(payload_bytes, sales))
 
     def stop(self) -> None:
         """Send nothing more: this replica doesn't lead."""

@@ -16,6 +16,7 @@ from emporium.catalog.inventory import add_hash, text_hash
 from emporium.catalog.pages import pages
 from emporium.catalog.refusals import KEEP_MS, MOST_AGED
 from emporium.contracts.catalog_requests import REASONS, ItemChanged, ItemMissing, TakeRefused
+from emporium.contracts.shop_requests import ALL_REASONS, Rejection
 from emporium.ledger.json_text import dump
 from emporium.replication import unsupported, wire
 from emporium.replication.state_machine import Section
@@ -88,14 +89,15 @@ class Outcomes:
 
 def _check(row: list[Any]) -> None:
     match row:
-        case [str(), int(), ["change", _, _, _], plain]:
+        case [str(), int(), ["change", _, _, _] | ["items", str()], plain]:
             try:
                 fact = wire.from_plain(plain)
             except wire.WireError as error:
                 raise wire.Unsupported(f"outcome of {row[0]!r}: {error}") from None
-            if not isinstance(fact, ItemChanged | ItemMissing | TakeRefused):
+            if not isinstance(fact, ItemChanged | ItemMissing | TakeRefused | Rejection):
                 raise unsupported.unknown("outcome", plain)
-            if isinstance(fact, TakeRefused) and fact.reason not in REASONS:
+            reasons = ALL_REASONS if isinstance(fact, Rejection) else REASONS
+            if isinstance(fact, TakeRefused | Rejection) and fact.reason not in reasons:
                 raise unsupported.unknown("rejection reason", fact.reason)
         case _:
             unsupported.check_fields("an outcome", row, 4)

@@ -8,13 +8,14 @@ whatever its settings are.
 A record has the digest of the request id as key, the stamp, a digest of the fingerprint and the
 reason. Two ids with the same 128 bit digest can't be told apart, nor two purchases under one id
 with the same 64 bit digest; the first is less likely than guessing another client's random id.
+
+From feature level 3 on, a record may continue with a line and a value, flagged in its reason.
 """
 
 from __future__ import annotations
 
 import base64
 import hashlib
-import json
 import struct
 from collections import deque
 from collections.abc import Container, Sequence
@@ -23,6 +24,8 @@ from typing import Final
 from emporium.catalog.inventory import add_hash
 from emporium.catalog.pages import pages
 from emporium.contracts.catalog_requests import REASONS
+from emporium.contracts.shop_requests import ALL_REASONS, Rejection
+from emporium.ledger.records import fingerprint_digest
 from emporium.replication import unsupported
 from emporium.replication.state_machine import Section
 
@@ -33,6 +36,8 @@ MOST_AGED: Final = 64
 """Deleted by one command, at most: after a quiet day very many are due at once."""
 _RECORD: Final = struct.Struct(">q8sB")  # stamp, digest of the fingerprint, position in REASONS
 _KEY_BYTES: Final = 16
+_DETAILED: Final = 0x80  # added to a position in ALL_REASONS
+_DETAILS: Final = struct.Struct(">hI")  # line, value; a multiple of 3 bytes (see `_text`)
 _ROW: Final = struct.Struct(f"{_KEY_BYTES + _RECORD.size}s")
 
 
@@ -66,7 +71,22 @@ class Refusals:
         if row is None:
             return None
         _, fingerprint, reason = _RECORD.unpack_from(row, _KEY_BYTES)
-        return fingerprint, REASONS[reason]
+        return fingerprint, ALL_REASONS[reason & ~_DETAILED]
+
+    def rejection(self, request_id: str) -> Rejection:
+        """The rejection of a key that has one."""
+        row = self._rows[_key(request_id)]
+        reason = row[_ROW.size - 1]
+        details = _DETAILS.unpack_from(row, _ROW.size) if reason & _DETAILED else (0, 0)
+        return Rejection(ALL_REASONS[reason & ~_DETAILED], *details)
+
+    def add_rejection(
+        self, request_id: str, stamp: int, fingerprint: Sequence[object], rejection: Rejection
+    ) -> None:
+        """Like `add`, with the line and the value."""
+        reason = _DETAILED | ALL_REASONS.index(rejection.reason)
+        record = _RECORD.pack(stamp, fingerprint_digest(fingerprint), reason)
+        self._add(_key(request_id) + record + _DETAILS.pack(rejection.line, rejection.value))
 
     def add(self, request_id: str, stamp: int, fingerprint: Sequence[object], reason: str) -> None:
         """Add a refusal. Stamps never go back, so that the first entry is the oldest."""
@@ -91,13 +111,17 @@ class Refusals:
         """Load the text of another table into this empty one. Raises ValueError, Unsupported."""
         self.deleted = deleted
         rows = base64.b64decode(text, validate=True)
-        if len(rows) % _ROW.size:
-            raise ValueError(f"refusals: {len(rows)} bytes are not a multiple of {_ROW.size}")
-        for (row,) in _ROW.iter_unpack(rows):
-            if row[-1] >= len(REASONS):
-                raise unsupported.unknown("rejection reason", row[-1])
-            self._add(row)
-        if len(self) * _ROW.size != len(rows):
+        start = count = 0
+        while start + _ROW.size <= len(rows):
+            reason = rows[start + _ROW.size - 1]
+            if reason & ~_DETAILED >= len(ALL_REASONS if reason & _DETAILED else REASONS):
+                raise unsupported.unknown("rejection reason", reason)
+            end = start + _ROW.size + (_DETAILS.size if reason & _DETAILED else 0)
+            self._add(rows[start:end])
+            start, count = end, count + 1
+        if start != len(rows):
+            raise ValueError(f"refusals: the last record of {len(rows)} bytes is incomplete")
+        if len(self) != count:
             raise ValueError("refusals: an idempotency key occurs twice")
 
     def _stamp(self, row: bytes) -> int:
@@ -107,11 +131,6 @@ class Refusals:
         self._rows[row[:_KEY_BYTES]] = row
         self._order.append(row)
         self.digest = add_hash(self.digest, _hash(row))
-
-
-def fingerprint_digest(fingerprint: Sequence[object]) -> bytes:
-    """An 8-byte digest of a request's fingerprint, which consists of strings and integers."""
-    return hashlib.blake2b(json.dumps(list(fingerprint)).encode(), digest_size=8).digest()
 
 
 def _text(rows: Sequence[bytes]) -> str:

@@ -15,12 +15,14 @@ from typing import Any
 
 from msgspec import structs
 
-from emporium.catalog.inventory import view_of
+from emporium.catalog.expirer import Expirer
+from emporium.catalog.fingerprints import KeyedRequest
 from emporium.catalog.ledger_feed import LedgerFeed
 from emporium.catalog.refusals import COST_BYTES
 from emporium.catalog.restocker import Restocker, RestockPlan
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts import limits
+from emporium.contracts import limits, shop_limits
+from emporium.contracts import shop_requests as shop
 from emporium.contracts.activity import ReplicaResynced, StockChecked
 from emporium.contracts.catalog_requests import (
     BUY,
@@ -73,7 +75,8 @@ OPEN_LIMIT = 4_096  # requests that wait for the log, the state or the leader
 LEAST_WAIT_MS = 1_000.0  # for the decision about a take that comes too late
 REFUSAL_BYTES = 64 << 20
 
-Query = QueryItem | QueryTopic | FindOutcome | AskLedgerLength
+PushedWrite = RequestTake | shop.SubmitOrder
+Query = QueryItem | QueryTopic | shop.SearchItems | FindOutcome | AskLedgerLength
 
 
 class CatalogService:
@@ -98,10 +101,16 @@ class CatalogService:
         self._newest_take: dict[tuple[str, int], int] = {}  # its number, by order group and replica
         self._restock = restock
         self._restocker = Restocker(restock, state, self._pending) if restock else None
+        self._expirer = Expirer(state, self._pending)
+        # Serial numbers of proposals: the newest, the newest applied, the newest change of a topic.
+        self._proposed = self._applied = self._topic_changed = 0
         self._handlers: dict[type, Handler] = {
             ChangeItem: self._change_or_forward,
             ForwardChange: self._forwarded_change,
             RegisterOrders: self._register,
+            shop.CreateItems: self._write_items,
+            shop.EditItems: self._write_items,
+            shop.SearchItems: self._read,
             QueryItem: self._read,
             QueryTopic: self._read,
             FindOutcome: self._read,
@@ -113,6 +122,7 @@ class CatalogService:
         self._push_handlers: dict[type, Callable[[Context, Pushed, Any], None]] = {
             FollowLedger: self._follow,
             RequestTake: self._requested_take,
+            shop.SubmitOrder: self._requested_take,
         }
 
     # --- node.node.Service ---
@@ -144,6 +154,7 @@ class CatalogService:
         waited too long. Restock when it is time."""
         if self._restocker is not None:
             self._restocker.tick(context)
+        self._expirer.tick(context)
         self._pending.tick(context)
         if context.leading:
             length = self._visible_length(context)
@@ -160,17 +171,21 @@ class CatalogService:
         """Return how much was sold and when last, how many refusals are kept, and which part of
         their memory they take."""
         refusals, ledger = self.state.refusals, self.state.ledger
-        last = ledger.after(ledger.length - 1, ledger.length, 1) if ledger.length else ()
+        last = self.state.ordering.book.placement(ledger.orders)
         return {
-            "sales": ledger.length,
-            "last_sale_timestamp_seconds": last[0].stamp / 1000 if last else 0.0,
+            "sales": ledger.orders,
+            "ledger_rows": ledger.length,
+            "items": len(self.state.inventory),
+            "open_holds": len(self.state.holds),
+            "holds_full_ratio": round(len(self.state.holds) / shop_limits.MAX_OPEN_HOLDS, 4),
+            "last_sale_timestamp_seconds": last.stamp / 1000 if last else 0.0,
             "refusals": len(refusals),
             "refusals_full_ratio": round(refusals.cost_bytes / self._refusal_bytes, 4),
         }
 
     def wake_at(self) -> float:
         """Return the next deadline, or the time of the next restock."""
-        due = self._pending.wake_at()
+        due = min(self._pending.wake_at(), self._expirer.due)
         return due if self._restocker is None else min(due, self._restocker.due)
 
     # --- takes, changes, registrations ---
@@ -204,6 +219,47 @@ class CatalogService:
             under_way[take.item] -= take.quantity
             if not under_way[take.item]:
                 del under_way[take.item]
+
+    def _order(self, context: Context, submitted: shop.SubmitOrder) -> Steps:
+        """Commit a cart, confirmation or cancellation. One that changes nothing is a read."""
+        request, ordering = submitted.request, self.state.ordering
+        if problem := shop_limits.problem(request):
+            return HeldReply(problem)
+        if context.leading and self._unchanged(request):
+            answer: Answer = yield ReadState(LINEARIZABLE)
+            if answer.status != fx.READY:
+                return unread(context, answer)
+            if outcome := self._unchanged(request):
+                return HeldReply(outcome, self._repeat_index(context))
+        if not context.leading or not self.state.has_events:
+            return not_leader(context)
+        keys: tuple[str, ...] = ()
+        if isinstance(request, shop.PlaceOrder):
+            if ordering.rejection(request) is None:
+                keys = ordering.keys(line.item for line in request.lines)
+            elif (wait_ms := self._room_in_ms(context)) > 0:
+                return HeldReply(Overloaded(max(wait_ms, RETRY_AFTER_MS)))
+        command = shop.OrderCommand(submitted, self._stamp(context))
+        return (yield from self._commit(context, command, request.request_id, keys))
+
+    def _unchanged(self, request: shop.PlaceOrder | shop.SettleOrder) -> object | None:
+        if isinstance(request, shop.PlaceOrder):
+            return self.state.known(request)
+        return self.state.ordering.settled(request)
+
+    def _write_items(self, context: Context, request: Request) -> HeldReply | Steps:
+        write: shop.CreateItems | shop.EditItems = request.payload
+        if problem := shop_limits.problem(write):
+            return HeldReply(problem)
+        if known := self._known(context, write):
+            return known
+        if isinstance(write, shop.EditItems) and any(
+            each.topic is not None for each in write.items
+        ):
+            self._topic_changed = self._proposed + 1
+        return self._commit(
+            context, shop.ItemCommand(write, self._stamp(context)), write.request_id
+        )
 
     def _room_in_ms(self, context: Context) -> int:
         """When there is room for another refusal; 0 or less: now. Refusals that are old enough
@@ -239,7 +295,7 @@ class CatalogService:
             return not_leader(context)
         return self._commit(context, Register(request.payload, self._stamp(context)), "")
 
-    def _known(self, context: Context, asked: TakeStock | ChangeItem) -> HeldReply | None:
+    def _known(self, context: Context, asked: KeyedRequest) -> HeldReply | None:
         """The reply that needs no entry: this replica doesn't lead, or the request id has an
         outcome."""
         if not context.leading:
@@ -256,9 +312,13 @@ class CatalogService:
             self.state.decode(text)  # once committed, an invalid command would stop every replica
         except (ValueError, wire.Unsupported) as error:
             return HeldReply(Malformed("command", str(error)))
-        answer: Answer = yield CommitCommand(text, keys)
+        self._proposed = serial = self._proposed + 1
+        # Behind an unapplied change of a topic, the keys are known only at apply (PROTOCOL 6.6).
+        early = keys if self._applied >= self._topic_changed else ()
+        answer: Answer = yield CommitCommand(text, early)
         match answer.status:
             case fx.DONE:
+                self._applied = serial
                 return self._decided(answer)
             case fx.NOT_LEADER:
                 return not_leader(context)
@@ -266,7 +326,7 @@ class CatalogService:
                 return HeldReply(Overloaded())
             case fx.TOO_LARGE:
                 return HeldReply(
-                    Malformed("command", "the command exceeds the log entry size limit")
+                    Malformed("command", "the command exceeds the log entry size limit of 1 MiB")
                 )
             case _:
                 return HeldReply(OutcomeUnknown(request_id))
@@ -289,13 +349,13 @@ class CatalogService:
         if context.leading:
             self._feed.follow(context, (pushed.role, pushed.replica), request)
 
-    def _requested_take(self, context: Context, pushed: Pushed, request: RequestTake) -> None:
+    def _requested_take(self, context: Context, pushed: Pushed, request: PushedWrite) -> None:
         """Take the stock. A new sale comes to the replica with the ledger, all else by itself.
 
         The order replica repeats a take under a higher number. So a number that isn't higher is a
         copy that the network made, and is dropped: one of the two might find room for it and the
         other none, and then the customer would hear "surely not done" of a sale."""
-        take = request.take
+        take = request.take if isinstance(request, RequestTake) else request
         sender = (take.order_group, pushed.replica)
         if request.number <= self._newest_take.get(sender, 0):
             return
@@ -303,7 +363,13 @@ class CatalogService:
         remaining_ms = min(take.deadline_stamp - self._stamp(context), TAKE_LIFE_MS)
         # A take that comes too late is decided, too: it is fenced, and told the newest stamp.
         deadline = context.now + max(remaining_ms, LEAST_WAIT_MS)
-        reply = HeldReply(Overloaded()) if self._pending.full else self._take(context, take)
+        reply: HeldReply | Steps
+        if self._pending.full:
+            reply = HeldReply(Overloaded())
+        elif isinstance(take, TakeStock):
+            reply = self._take(context, take)
+        else:
+            reply = self._order(context, take)
         to = (context, pushed, request)
         if isinstance(reply, HeldReply):
             self._decide(*to, reply)
@@ -311,16 +377,17 @@ class CatalogService:
             self._pending.run(context, self._decide_later(*to, reply), deadline)
 
     def _decide_later(
-        self, context: Context, pushed: Pushed, request: RequestTake, steps: Steps
+        self, context: Context, pushed: Pushed, request: PushedWrite, steps: Steps
     ) -> Background:
         reply = yield from steps
         if not isinstance(reply.payload, StockTaken):
             self._decide(context, pushed, request, reply)
 
     def _decide(
-        self, context: Context, pushed: Pushed, request: RequestTake, reply: HeldReply
+        self, context: Context, pushed: Pushed, request: PushedWrite, reply: HeldReply
     ) -> None:
-        decided = TakeDecided(request.number, request.take.request_id, reply.payload)
+        asked = request.take if isinstance(request, RequestTake) else request.request
+        decided = TakeDecided(request.number, asked.request_id, reply.payload)
         context.push(pushed.role, pushed.replica, decided, reply.index)
 
     def _visible_length(self, context: Context) -> int:
@@ -332,7 +399,7 @@ class CatalogService:
     def _read(self, context: Context, request: Request) -> Steps:
         """Reply to a query when the state may be read at its level."""
         query: Query = request.payload
-        level = query.read if isinstance(query, QueryItem | QueryTopic) else LINEARIZABLE
+        level = LINEARIZABLE if isinstance(query, FindOutcome | AskLedgerLength) else query.read
         problem = limits.level_problem(level)
         if problem is not None:
             return HeldReply(problem)
@@ -353,12 +420,17 @@ class CatalogService:
                 item = self.state.inventory.get(name)
                 if item is None:
                     return ItemMissing(name, applied)
-                return ItemFound(view_of(item, applied), item.bought + item.sold_back)
-            case QueryTopic():
-                page = self.state.inventory.page(query.topic, query.after, query.limit)
+                traded = item.bought - item.held + item.sold_back
+                return ItemFound(self.state.view(item, applied), traded)
+            case QueryTopic() | shop.SearchItems():
+                inventory, scope = self.state.inventory, (query.topic, query.after, query.limit)
+                if isinstance(query, QueryTopic):
+                    page = inventory.page(*scope)
+                else:
+                    page = inventory.search(query.text, *scope)
                 if page is None:
                     return Malformed("after", f"item {query.after} is not in this list")
-                views = [view_of(item, applied) for item in page[0]]
+                views = [self.state.view(item, applied) for item in page[0]]
                 return ItemList(query.topic, tuple(views), applied, page[1])
             case FindOutcome(request_id=request_id):
                 return self.state.outcome(request_id) or NoOutcome(request_id)
@@ -376,5 +448,5 @@ class CatalogService:
     def _digest(self, context: Context, _request: Request) -> HeldReply:
         state, ledger = self.state, self.state.ledger
         rule = (self._restock.below, self._restock.level) if self._restock else (0, 0)
-        own = (context.applied, state.digest(), ledger.length, ledger.chain)
+        own = (context.applied, state.digest(), ledger.orders, state.ordering.book.chain)
         return HeldReply(StateDigest(*own, state.inventory.text(), *rule))

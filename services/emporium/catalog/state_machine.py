@@ -5,7 +5,7 @@ gets it. `apply` depends on the log alone: even the time is the stamp of the com
 
 Invariants
 - A request id has one outcome: a sale for ever, a refusal or a change for 24 hours.
-- The number of a new sale is the length of the ledger + 1: no gap, no duplicate.
+- The number of a new sale is the number of orders + 1: no gap, no duplicate.
 - A fenced take changes nothing but the stamp. Its request id stays free.
 - The pieces of every item balance after every command (`inventory.py`).
 - The stamp never goes back.
@@ -19,12 +19,17 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from emporium.catalog.inventory import Inventory, Item, view_of
-from emporium.catalog.outcomes import Fingerprint, Outcomes
-from emporium.catalog.refusals import Refusals, fingerprint_digest
-from emporium.contracts import limits
+from emporium.catalog.cache_keys import cache_keys
+from emporium.catalog.fingerprints import KeyedRequest, fingerprint_of, located, ranked
+from emporium.catalog.holds import Holds
+from emporium.catalog.inventory import Inventory, Item, details_of, view_of
+from emporium.catalog.item_writes import ItemWrites
+from emporium.catalog.ordering import Ordering
+from emporium.catalog.outcomes import Outcomes
+from emporium.catalog.refusals import Refusals
+from emporium.contracts import limits, shop_limits
+from emporium.contracts import shop_requests as shop
 from emporium.contracts.activity import InitialItem, ItemUpdated
-from emporium.contracts.cache_requests import LISTS, item_key, topic_key
 from emporium.contracts.catalog_requests import (
     BUY,
     MOST_STOCK,
@@ -36,7 +41,9 @@ from emporium.contracts.catalog_requests import (
     ItemChanged,
     ItemMissing,
     ItemsRestocked,
+    ItemView,
     LedgerMismatch,
+    LedgerRecord,
     OrdersBehind,
     OrdersRegistered,
     Register,
@@ -50,13 +57,14 @@ from emporium.contracts.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
+from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.failures import Malformed, Overloaded
 from emporium.contracts.limits import DEADLINE, EPOCH, GROUP
 from emporium.ledger.checkpoints import Checkpoints
 from emporium.ledger.json_text import BadState, check_snapshot_layout, dump, load_object
+from emporium.ledger.records import caused_by, change_of, fingerprint_digest
 from emporium.ledger.sales import (
     Ledger,
-    fingerprint,
     first_chain,
     keys_of_rows,
     next_chain,
@@ -71,19 +79,14 @@ from emporium.replication.state_machine import Outcome, Section
 _VERSION = 3
 _SNAPSHOT_KEYS = {
     *("level", "version", "stamp", "orders", "items", "base", "sales", "deleted"),
-    *("sells_within_stock", "refusals", "outcomes"),
+    *("sells_within_stock", "refusals", "outcomes", "holds"),
 }
 _DATA_KEYS = {"level", "items", "ledger_chain", "sells_within_stock"}
 _ITEM_KEYS = ("item", "title", "topic", "price", "stock")
+_ITEM_DEFAULTS = {"on_sale": True, "limit_per_customer": 0}  # from feature level 3 on
 _OUTCOMES, _COMMA, _END = ("outcomes", '","outcomes":['), (",", ","), ("end", "]}")
+_HOLDS = ("holds", '],"holds":[')
 """Sections that are between the others."""
-
-
-def fingerprint_of(request: TakeStock | ChangeItem) -> Fingerprint:
-    """What the request id stands for. The same id with another fingerprint is a conflict."""
-    if isinstance(request, TakeStock):
-        return ("take", *fingerprint(request))
-    return ("change", request.item, request.price, request.restock)
 
 
 class CatalogState:
@@ -97,6 +100,8 @@ class CatalogState:
     ledger: Ledger
     refusals: Refusals
     outcomes: Outcomes
+    holds: Holds
+    ordering: Ordering
     order_group: str  # the registered one; empty before the first
     order_epoch: int  # of its newest leader that has registered or taken
     former_groups: list[str]  # registered before it; never again
@@ -109,6 +114,9 @@ class CatalogState:
             Change: self._apply_change,
             Register: self._apply_register,
             RestockItems: self._apply_restock,
+            shop.OrderCommand: self._apply_order,
+            shop.ItemCommand: self._apply_items,
+            shop.ExpireHolds: self._apply_expiry,
             SetLevel: self._apply_level,
             MigratedCommand: self._apply_migrated,
         }
@@ -130,8 +138,10 @@ class CatalogState:
                 unsupported.check_keys("data set", plain, _DATA_KEYS)
                 self._clear(plain.get("ledger_chain") or first_chain(data))
                 self.level = levels.of_document(plain)
-                self.inventory.load(_first_row(item) for item in plain["items"])
+                self.inventory.load(_first_row(item, self.level) for item in plain["items"])
                 self.sells_within_stock = _sells_within_stock(plain)
+                if self.has_events:
+                    self._item_writes.record_baseline(0, self.stamp)
         except (ValueError, TypeError, KeyError, LookupError, RuntimeError) as error:
             raise BadState(f"invalid catalog data: {error!r}") from error
         return tuple(
@@ -156,10 +166,10 @@ class CatalogState:
         outside the limits: a release with wider limits would have applied it."""
         record = unsupported.decode(command)
         name = type(record).__name__
-        if type(record) not in self._handlers:
+        if type(record) not in self._handlers or record.min_level > self.level:
             raise unsupported.unknown("catalog command", name)
         if problem := _limit_problem(record):
-            value = getattr(getattr(record, "request", record), problem.field)
+            value = getattr(getattr(record, "request", record), problem.field, "")
             raise wire.Unsupported(f"{name} with {problem.field} {value!r:.80}: {problem.reason}")
         return record
 
@@ -182,8 +192,10 @@ class CatalogState:
         }
         if self.sells_within_stock:
             plain["sells_within_stock"] = True
-        outcomes = [part for page in self.outcomes.pages(stored) for part in (_COMMA, page)]
-        tables = [*self.refusals.pages(stored), _OUTCOMES, *outcomes[1:], _END]
+        tables = [*self.refusals.pages(stored), _OUTCOMES, *_listed(self.outcomes.pages(stored))]
+        if self.holds:
+            tables += [_HOLDS, *_listed(self.holds.sections(stored))]
+        tables.append(_END)
         return f'{dump(plain)[:-1]},"refusals":"', tables
 
     def resume(self, head: str) -> None:
@@ -201,30 +213,50 @@ class CatalogState:
 
     # --- reads of the service and of the checks ---
 
+    @property
+    def has_events(self) -> bool:
+        """Whether the ledger's new rows are events."""
+        return self.level >= EVENTS_LEVEL
+
+    def view(self, item: Item, index: int) -> ItemView:
+        """The item as readers of this feature level see it at log index `index`."""
+        return details_of(item, index) if self.has_events else view_of(item, index)
+
     def digest(self) -> str:
         """A hash of the state, equal for equal states, in O(1)."""
         parts = [self.stamp, self.order_group, self.order_epoch, self.former_groups]
         sums = [self.ledger.length, self.ledger.chain, self.inventory.digest]
         sets = [self.refusals.digest, self.outcomes.digest, *levels.key_for(self.level).values()]
+        if self.holds:
+            sets.append(self.holds.digest)
         data = dump([*parts, *sums, *sets]).encode("utf-8", "surrogatepass")
         return hashlib.sha256(data).hexdigest()[:32]
 
-    def known(self, request: TakeStock | ChangeItem) -> object | None:
+    def known(self, request: KeyedRequest) -> object | None:
         """The outcome of the request's id; TakeConflict when that was used for another request;
         None for a new id."""
         sale = self.ledger.find(request.request_id)
         if sale is not None:
-            same = fingerprint_of(request) == ("take", *fingerprint(sale))
-            return StockTaken(sale) if same else TakeConflict()
+            same = caused_by(sale, fingerprint_of(request))
+            return self._repeated(request, sale) if same else TakeConflict()
         refused = self.refusals.find(request.request_id)
         if refused is not None:
             same = refused[0] == fingerprint_digest(fingerprint_of(request))
+            if same and isinstance(request, shop.PlaceOrder):
+                return located(self.refusals.rejection(request.request_id), request)
             return TakeRefused(refused[1]) if same else TakeConflict()
         found = self.outcomes.find(request.request_id)
         if found is None:
             return None
         used_for, fact = found
         return fact if used_for == fingerprint_of(request) else TakeConflict()
+
+    def _repeated(self, request: KeyedRequest, record: LedgerRecord) -> object:
+        if isinstance(request, shop.PlaceOrder):
+            return self.ordering.current(record)
+        if isinstance(request, shop.CreateItems | shop.EditItems):
+            return self._item_writes.written(record.number, len(request.items))
+        return StockTaken(record)
 
     def outcome(self, request_id: str) -> object | None:
         """The StockTaken or TakeRefused of the take under this id; None without one."""
@@ -239,11 +271,13 @@ class CatalogState:
         item = self.inventory.get(request.item)
         if item is None:
             return TakeRefused(UNKNOWN_ITEM)
+        if not item.on_sale or (item.limit_per_customer and request.side == BUY):
+            return TakeRefused(shop.CUSTOMER_REQUIRED if item.on_sale else shop.NOT_ON_SALE)
         if request.side == BUY:
             return TakeRefused(OUT_OF_STOCK) if item.stock < request.quantity else None
         if self._format_1_rules:
             return None
-        most = MOST_STOCK - item.stock
+        most = MOST_STOCK - item.stock - item.held
         if self.sells_within_stock:
             most = min(most, item.stock)
         return TakeRefused(STOCK_LIMIT) if request.quantity > most else None
@@ -253,8 +287,11 @@ class CatalogState:
         item = self.inventory.get(name)
         return () if item is None else _keys(item)
 
-    def _apply_level(self, _index: int, command: SetLevel) -> Outcome:
+    def _apply_level(self, index: int, command: SetLevel) -> Outcome:
+        had_events = self.has_events
         self.level = max(self.level, levels.checked(command.level))
+        if self.has_events and not had_events:
+            self._item_writes.record_baseline(index, self.stamp)
         return Outcome(command)
 
     def _apply_migrated(self, index: int, command: MigratedCommand) -> Outcome:
@@ -303,7 +340,7 @@ class CatalogState:
         self._record_refusal(request, refused)
         return Outcome(refused)
 
-    def _fence(self, request: TakeStock) -> str:
+    def _fence(self, request: TakeStock | shop.SubmitOrder) -> str:
         """Why the take is fenced (PROTOCOL 3.3); empty when it isn't."""
         if not self.order_group or request.order_group != self.order_group:
             return GROUP
@@ -320,14 +357,23 @@ class CatalogState:
         else:
             self.inventory.sell_back(item, request.quantity)
             stock_change = request.quantity
-        sale = self._next_sale(request, item.price)
-        self.ledger.append(index, sale)
+        sale: LedgerRecord
+        if self.has_events:
+            change = change_of(self._unchained_sale(request, item.price))
+            sale = self.ledger.add_event(index, self.stamp, change, request.request_id)
+        else:
+            sale = self._next_sale(request, item.price)
+            self.ledger.append(index, sale)
         updated = ItemUpdated(item.item, None, stock_change)
         return Outcome(StockTaken(sale), _keys(item), (updated,))
 
     def _next_sale(self, request: TakeStock, price: int) -> Sale:
-        sale = Sale(
-            number=self.ledger.length + 1,
+        sale = self._unchained_sale(request, price)
+        return replace(sale, chain=next_chain(self.ledger.chain, sale))
+
+    def _unchained_sale(self, request: TakeStock, price: int) -> Sale:
+        return Sale(
+            number=self.ledger.orders + 1,
             request_id=request.request_id,
             item=request.item,
             quantity=request.quantity,
@@ -336,10 +382,56 @@ class CatalogState:
             stamp=self.stamp,
             chain="",
         )
-        return replace(sale, chain=next_chain(self.ledger.chain, sale))
 
     def _record_refusal(self, request: TakeStock, refused: TakeRefused) -> None:
-        self.refusals.add(request.request_id, self.stamp, fingerprint_of(request), refused.reason)
+        stored = (request.request_id, self.stamp, fingerprint_of(request))
+        if self.has_events:  # the retry may come as a cart, which is told the available stock
+            cart = shop.PlaceOrder(
+                request.request_id, (shop.CartLine(request.item, request.quantity),)
+            )
+            found = self.ordering.rejection(cart) if request.side == BUY else None
+            self.refusals.add_rejection(*stored, found or shop.Rejection(refused.reason, 0))
+        else:
+            self.refusals.add(*stored, refused.reason)
+
+    # --- carts, holds and item batches ---
+
+    def _apply_order(self, index: int, command: shop.OrderCommand) -> Outcome:
+        request = command.submitted.request
+        self._advance(command.stamp)
+        if fence := self._fence(command.submitted):
+            return Outcome(TakeFenced(fence, self.stamp))
+        self.order_epoch = command.submitted.order_epoch
+        if isinstance(request, shop.SettleOrder):
+            return self.ordering.settle(index, self.stamp, request)
+        if known := self.known(request):
+            return Outcome(known)
+        fingerprint = fingerprint_of(request)
+        if rejection := self.ordering.rejection(request):
+            stored = ranked(rejection, request)
+            self.refusals.add_rejection(request.request_id, self.stamp, fingerprint, stored)
+            return Outcome(rejection)
+        return self.ordering.place(
+            index, self.stamp, request, fingerprint_digest(fingerprint).hex()
+        )
+
+    def _apply_expiry(self, index: int, command: shop.ExpireHolds) -> Outcome:
+        self._advance(command.stamp)
+        return self.ordering.expire(index, self.stamp)
+
+    def _apply_items(self, index: int, command: shop.ItemCommand) -> Outcome:
+        request = command.request
+        self._advance(command.stamp)
+        if known := self.known(request):
+            return Outcome(known)
+        fingerprint, rejection = fingerprint_of(request), self._item_writes.rejection(request)
+        if rejection is None:
+            digest = fingerprint_digest(fingerprint).hex()
+            return self._item_writes.write(index, self.stamp, request, digest)
+        if self.outcomes.full:
+            return Outcome(Overloaded(self.outcomes.next_free - self.stamp))
+        self.outcomes.add(request.request_id, self.stamp, fingerprint, rejection)
+        return Outcome(rejection)
 
     # --- the operator's changes ---
 
@@ -362,22 +454,26 @@ class CatalogState:
         stock = item.stock + (request.restock or 0)
         if stock < 0:
             return Outcome(TakeRefused(OUT_OF_STOCK))
-        if stock > max(MOST_STOCK, item.stock) and not self._format_1_rules:
+        if stock > max(MOST_STOCK - item.held, item.stock) and not self._format_1_rules:
             return Outcome(TakeRefused(STOCK_LIMIT))
         self.inventory.change(item, request.price, request.restock)
         updated = ItemUpdated(item.item, request.price, request.restock)
-        return Outcome(ItemChanged(view_of(item, index)), _keys(item), (updated,))
+        if self.has_events:
+            self._item_writes.record_changes(index, self.stamp, [item])
+        return Outcome(ItemChanged(self.view(item, index)), _keys(item), (updated,))
 
     # --- the automatic restock ---
 
-    def _apply_restock(self, _index: int, restock: RestockItems) -> Outcome:
+    def _apply_restock(self, index: int, restock: RestockItems) -> Outcome:
         self._advance(restock.stamp)
         items = self.inventory.below(restock.below)
         updates = []
         for item in items:
-            pieces = restock.level - item.stock
+            pieces = restock.level - item.stock - item.held
             self.inventory.change(item, None, pieces)
             updates.append(ItemUpdated(item.item, None, pieces))
+        if self.has_events:
+            self._item_writes.record_changes(index, self.stamp, items)
         keys = dict.fromkeys(key for item in items for key in _keys(item))
         return Outcome(ItemsRestocked(len(items)), tuple(keys), tuple(updates))
 
@@ -393,7 +489,7 @@ class CatalogState:
             return Outcome(TakeFenced(EPOCH, self.stamp))
         if not self.ledger.holds(request.watermark, request.chain):
             return Outcome(LedgerMismatch(self.ledger.length, self.ledger.chain))
-        if not same and request.watermark < self.ledger.length:
+        if not same and self.ledger.orders_at(request.watermark) < self.ledger.orders:
             return Outcome(OrdersBehind(self.ledger.length))
         self._accept(request)
         return Outcome(OrdersRegistered(self.stamp))
@@ -417,6 +513,9 @@ class CatalogState:
         self.ledger = Ledger(self.rows, base)
         self.refusals = Refusals()
         self.outcomes = Outcomes()
+        self.holds = Holds()
+        self.ordering = Ordering(self.inventory, self.ledger, self.holds)
+        self._item_writes = ItemWrites(self.inventory, self.ledger)
         self.order_group = ""
         self.order_epoch = 0
         self.former_groups = []
@@ -442,6 +541,7 @@ class CatalogState:
         refusals, outcomes = plain.get("deleted", (0, 0))  # not in a backup of version 2
         self.refusals.load(plain["refusals"], refusals)
         self.outcomes.load(plain["outcomes"], outcomes)
+        self.holds.load(plain.get("holds", ()))
 
 
 def data_set(
@@ -451,7 +551,7 @@ def data_set(
     items."""
     plain: dict[str, Any] = {
         **levels.key_for(level),
-        "items": [{name: getattr(item, name) for name in _ITEM_KEYS} for item in items],
+        "items": [_first_item(item) for item in items],
     }
     return dump(plain | ({"sells_within_stock": True} if sells_within_stock else {}))
 
@@ -462,6 +562,10 @@ def _limit_problem(command: wire.Record) -> Malformed | None:
             return limits.purchase_problem(command.request)
         case Change():
             return limits.change_problem(command.request)
+        case shop.OrderCommand():
+            return shop_limits.problem(command.submitted.request)
+        case shop.ItemCommand():
+            return shop_limits.problem(command.request)
         case RestockItems() if not 0 < command.below <= command.level <= MOST_STOCK:
             return Malformed("below", f"needs 1 to level, and level up to {MOST_STOCK}")
     return None
@@ -476,13 +580,26 @@ def _sells_within_stock(plain: dict[str, Any]) -> bool:
 
 def _keys(item: Item) -> tuple[str, ...]:
     """The keys of the copies that show the item (PROTOCOL 4.4)."""
-    return (item_key(item.item), topic_key(item.topic), LISTS)
+    return cache_keys([item])
 
 
-def _first_row(item: dict[str, Any]) -> list[Any]:
+def _listed(pages: Sequence[Section]) -> list[Section]:
+    """The pages with commas between them."""
+    return [part for page in pages for part in (_COMMA, page)][1:]
+
+
+def _first_item(item: InitialItem) -> dict[str, Any]:
+    details = [name for name, default in _ITEM_DEFAULTS.items() if getattr(item, name) != default]
+    return {name: getattr(item, name) for name in (*_ITEM_KEYS, *details)}
+
+
+def _first_row(item: dict[str, Any], level: int) -> list[Any]:
     stock, price = item["stock"], item["price"]
-    unsupported.check_keys("item", item, _ITEM_KEYS)
+    unsupported.check_keys(
+        "item", item, (*_ITEM_KEYS, *(_ITEM_DEFAULTS if level >= EVENTS_LEVEL else ()))
+    )
     if type(stock) is not int or type(price) is not int or price < 0:
         raise BadState(f"item {item['item']}: price and stock must be non-negative integers")
     names = [str(item["item"]), str(item["title"]), str(item["topic"])]
-    return [*names, price, stock, 0, 0, 0, stock]
+    details = [item.get(name, default) for name, default in _ITEM_DEFAULTS.items()]
+    return [*names, price, stock, 0, 0, 0, stock, 0, *details]

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from emporium.contracts.events import Line, OrderStatus
+from typing import TypeAlias
+
+from emporium.contracts.events import LedgerEvent, Line, OrderStatus
 from emporium.replication.wire import Int64, Record
 
 BUY, SELL = "buy", "sell"
@@ -48,6 +50,10 @@ class Sale(Record, frozen=True):
     chain: str
 
 
+LedgerRecord: TypeAlias = Sale | LedgerEvent
+"""A row of the ledger. Its `number` is the row's sequence number."""
+
+
 class Order(Sale, frozen=True):
     """An order with all its lines and its state. The fields of `Sale` describe its first line.
     `cart` is true if it was placed by PlaceOrder, whose key must stay secret. `expires_at` is 0
@@ -79,7 +85,7 @@ class TakeStock(Record, frozen=True):
 class StockTaken(Record, frozen=True):
     """The sale, new or repeated."""
 
-    sale: Sale
+    sale: LedgerRecord
 
 
 class TakeRefused(Record, frozen=True):
@@ -129,7 +135,7 @@ class LedgerPart(Record, frozen=True):
     """Sales that follow number `after`. `length` counts all sales."""
 
     after: Int64
-    sales: tuple[Sale, ...]
+    sales: tuple[LedgerRecord, ...]
     length: Int64
     stamp: Int64
 

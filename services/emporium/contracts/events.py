@@ -31,7 +31,7 @@ class Part(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=
 
 class Line(Part, frozen=True):
     """One item of an order, with its unit price in cents. `customer_units` counts this item in all
-    held and confirmed orders of the customer, as of the event."""
+    held and confirmed orders of the customer, as of the order's placement or release."""
 
     item: str
     quantity: Int64
@@ -64,6 +64,12 @@ class OrderChange(Record, frozen=True):
     placed_at: Int64
     expires_at: Int64
     lines: tuple[Line, ...]
+
+    @property
+    def sign(self) -> int:
+        """1 if the lines count as traded from now on, -1 if they no longer do, and 0 for the
+        confirmation of a hold."""
+        return -1 if self.state in RELEASED else 0 if self.previous else 1
 
 
 class ItemBatch(Record, frozen=True):

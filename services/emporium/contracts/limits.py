@@ -24,6 +24,7 @@ LEVELS = LINEARIZABLE, PRIMARY, LOCAL = "linearizable", "primary", "local"
 """The read levels: as PROTOCOL 1.9 and 4.3 say, the leader's state, the state of any replica."""
 TAKE_LIFE_MS = 30_000  # a take's deadline lies at most so far ahead (PROTOCOL 3.3)
 FOLLOWED_SALES = 512  # that the catalog sends to a replica which follows its ledger, unasked
+FOLLOWED_BYTES = 512 * 1024  # of their lines and items
 FOLLOWED_MS = 2_000.0  # for which it does so
 EPOCH, GROUP, DEADLINE = "epoch", "group", "deadline"  # why a take is fenced
 

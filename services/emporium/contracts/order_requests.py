@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from emporium.contracts.catalog_requests import Order, Sale
+from emporium.contracts.catalog_requests import LedgerRecord, Order, Sale
 from emporium.replication.wire import Int64, Record
 
 
@@ -90,7 +90,7 @@ class RecordSales(Record, frozen=True):
     """Record the orders of sales. `apply` accepts only the next ones of the same ledger. Outcome:
     SalesRecorded, or Unavailable from the first on that isn't next."""
 
-    sales: tuple[Sale, ...]
+    sales: tuple[LedgerRecord, ...]
 
 
 class SalesRecorded(Record, frozen=True):

@@ -7,21 +7,27 @@ the data set. A backup keeps the chain, so that a restored store continues the s
 The order group has the same structure, because its orders are the sales. It starts with an empty
 base and takes over the chain of sale 1.
 
-Each sale is a row of the state, as compact JSON: its fields, then the log index at which it was
-applied. The rows are on the disk; only their number and the newest chain hash stay in memory.
+Each record is a row of the state, as compact JSON: its fields, then the log index at which it was
+applied. From feature level 3 on, records are events, whose third field is a number (PROTOCOL 6.1).
+The rows are on the disk; only their number and the newest chain hash stay in memory.
 """
 
 from __future__ import annotations
 
 import contextlib
 import hashlib
+import re
 from collections.abc import Iterable, Sequence
 from typing import Any
 
 import msgspec
+from msgspec.structs import astuple, replace
 
-from emporium.contracts.catalog_requests import SIDES, Sale
+from emporium.contracts.catalog_requests import SIDES, LedgerRecord, Sale
+from emporium.contracts.events import ItemBatch, LedgerEvent, OrderChange
+from emporium.ledger import event_keys
 from emporium.ledger.json_text import BadState, dump
+from emporium.ledger.records import order_count
 from emporium.replication import unsupported
 from emporium.replication.rows import Rows
 from emporium.replication.wire import Unsupported
@@ -31,6 +37,10 @@ _SALE_FIELDS = 8  # in a row, before the log index
 _decode = msgspec.json.Decoder().decode  # several times as fast as `json`
 _Fields = tuple[int, str, str, int, str, int, int, str, int]
 _decode_fields = msgspec.json.Decoder(_Fields).decode
+_EventFields = tuple[int, str, int, int, str, OrderChange | ItemBatch, str, int]
+_decode_event = msgspec.json.Decoder(_EventFields).decode
+_event_start = re.compile(r'\[[0-9]+,"[^"\\]*(?:\\.[^"\\]*)*",([0-9]+),').match
+_PAGE_CHARACTERS = 128 * 1024
 _ANSWERS = 16  # of `visible` are kept; sales that come later don't change them
 _CHAIN_BEGINS = ',"'  # the hash is the last text of a row
 
@@ -45,11 +55,9 @@ def first_chain(text: str) -> str:
     return hashlib.sha256(data).hexdigest()[:_CHAIN_CHARACTERS]
 
 
-def next_chain(previous: str, sale: Sale) -> str:
+def next_chain(previous: str, sale: LedgerRecord) -> str:
     """The chain hash of `sale` after the hash `previous`. It doesn't depend on `sale.chain`."""
-    number, stamp = sale.number, sale.stamp
-    row = [number, sale.request_id, sale.item, sale.quantity, sale.side, sale.price, stamp]
-    return first_chain(previous + dump(row))
+    return first_chain(previous + dump(astuple(sale)[:-1]))
 
 
 def fingerprint(purchase: Any) -> tuple[str, int, str]:
@@ -65,7 +73,8 @@ def keys_of_rows(previous: str, texts: Sequence[str]) -> list[str]:
     that a ledger has written, and nothing has to be encoded."""
     keys, number, chain = [], 0, ""
     if previous:
-        number, *_, chain, _ = _fields(previous)
+        last = _sale(previous)
+        number, chain = last.number, last.chain
     for text in texts:
         number += 1
         begin, end = f'[{number},"', text.rfind(_CHAIN_BEGINS)
@@ -77,25 +86,28 @@ def keys_of_rows(previous: str, texts: Sequence[str]) -> list[str]:
             raise BadState(
                 f"the row after sale {number - 1} is not a valid record of sale {number}"
             )
-        keys.append(_fields(text)[1])
+        keys.append(_keys(_sale(text)))
         chain = hashed
     return keys
 
 
 def _check_extra_fields(number: int, text: str) -> None:
     """Raise Unsupported for a row with unknown fields, whose hash this release cannot verify."""
+    fields = _SALE_FIELDS if _event_start(text) else _SALE_FIELDS + 1
     with contextlib.suppress(msgspec.DecodeError, RecursionError):
-        unsupported.check_fields(f"sale {number}", _decode(text), _SALE_FIELDS + 1)
+        unsupported.check_fields(f"sale {number}", _decode(text), fields)
 
 
-def _fields(text: str) -> _Fields:
+def _sale(text: str) -> LedgerRecord:
     """Decode a row whose checksum or hash has been verified. Raises Unsupported."""
     try:
+        if _event_start(text):
+            return LedgerEvent(*_decode_event(text)[:-1])
         fields = _decode_fields(text)
     except msgspec.DecodeError as error:
         raise Unsupported(f"unknown layout of the sale {text!r:.60}: {error}") from None
     check_side(fields[0], fields[4])
-    return fields
+    return Sale(*fields[:-1])
 
 
 def check_side(number: int, side: str) -> None:
@@ -107,45 +119,52 @@ def check_side(number: int, side: str) -> None:
 def _first_hash(text: str) -> str:
     """The hash in the row of sale 1: nothing is known that it follows. Raises BadState."""
     try:
-        return str(_decode(text)[_SALE_FIELDS - 1])
+        return str(_decode(text)[-2 if _event_start(text) else _SALE_FIELDS - 1])
     except (msgspec.DecodeError, LookupError, TypeError) as error:
         raise BadState(f"cannot decode the row of sale 1: {error}") from None
 
 
-def row_of(index: int, sale: Sale) -> str:
+def row_of(index: int, sale: LedgerRecord) -> str:
     """The row of a sale that was applied at log index `index`."""
-    row = [sale.number, sale.request_id, sale.item, sale.quantity, sale.side, sale.price]
-    return dump([*row, sale.stamp, sale.chain, index])
+    return dump([*astuple(sale), index])
 
 
 def row_for_new_group(text: str) -> str:
     """The row of a sale for another group, in whose log its index means nothing. Raises
     Unsupported."""
-    _fields(text)
+    _sale(text)
     return f"{text[: text.rindex(',')]},0]"
 
 
-def _sale(text: str) -> Sale:
-    return Sale(*_fields(text)[:-1])
+def _keys(record: LedgerRecord) -> str:
+    if isinstance(record, Sale):
+        return record.request_id
+    return event_keys.indexed(record.request_id, record.change)
 
 
 class Ledger:
-    """Sales by number (from 1) and by request id. Equal ledgers give equal rows and chains."""
+    """Records by sequence number (from 1) and by key. Equal ledgers give equal rows and chains."""
 
     def __init__(self, rows: Rows, base: str = "") -> None:
         """Begin without a sale."""
         rows.clear()
         self.base = self.chain = base
+        self.orders = 0  # the newest order's number
         self._rows = rows
         self._last_index = 0  # log index at which the newest sale was applied
         self._visible: dict[int, int] = {}  # the last answers of `visible`, by index
 
     @property
     def length(self) -> int:
-        """The number of sales, which is the newest sale's number."""
+        """The number of rows."""
         return self._rows.length
 
-    def fits(self, sale: Sale) -> bool:
+    @property
+    def rows(self) -> Rows:
+        """The underlying rows, for lookups by secondary key."""
+        return self._rows
+
+    def fits(self, sale: LedgerRecord) -> bool:
         """Whether `sale` is the next one of this ledger and has a new request id."""
         if sale.number != self.length + 1 or self.find(sale.request_id) is not None:
             return False
@@ -153,16 +172,43 @@ class Ledger:
             return bool(sale.chain)
         return sale.chain == next_chain(self.chain, sale)
 
-    def append(self, index: int, sale: Sale) -> None:
+    def append(self, index: int, sale: LedgerRecord) -> None:
         """Add `sale`, which `fits` and was applied at log index `index`."""
-        self._rows.append(sale.request_id, row_of(index, sale))
+        self._rows.append(_keys(sale), row_of(index, sale))
+        self.orders = order_count(sale)
         self.chain, self._last_index = sale.chain, index
 
-    def sale(self, number: int) -> Sale | None:
+    def add_event(
+        self,
+        index: int,
+        stamp: int,
+        change: OrderChange | ItemBatch,
+        key: str = "",
+        fingerprint: str = "",
+    ) -> LedgerEvent:
+        """Append the next event, which log entry `index` caused."""
+        number = self.length + 1
+        orders = max(self.orders, change.number) if isinstance(change, OrderChange) else self.orders
+        key = key or event_keys.of_row(number)
+        event = LedgerEvent(number, key, orders, stamp, fingerprint, change, "")
+        event = replace(event, chain=next_chain(self.chain, event))
+        self.append(index, event)
+        return event
+
+    def record(self, number: int) -> LedgerRecord:
+        """The record in row `number`. Raises LookupError."""
+        return _sale(self._rows.text(number))
+
+    def orders_at(self, number: int) -> int:
+        """The number of orders in the first `number` rows. Raises LookupError."""
+        event = _event_start(self._rows.text(number)) if number else None
+        return int(event[1]) if event else number
+
+    def sale(self, number: int) -> LedgerRecord | None:
         """The sale of this number."""
         return _sale(self._rows.text(number)) if 0 < number <= self.length else None
 
-    def find(self, request_id: str) -> Sale | None:
+    def find(self, request_id: str) -> LedgerRecord | None:
         """The sale under this request id."""
         for text in self._rows.find(request_id):
             sale = _sale(text)
@@ -170,9 +216,11 @@ class Ledger:
                 return sale
         return None
 
-    def after(self, number: int, last: int, limit: int) -> tuple[Sale, ...]:
-        """At most `limit` sales with numbers above `number`, up to `last`."""
-        return tuple([_sale(text) for text in self._rows.after(number, last, limit)])
+    def after(self, number: int, last: int, limit: int) -> tuple[LedgerRecord, ...]:
+        """At most `limit` sales with numbers above `number`, up to `last`. Large events
+        shorten the page."""
+        size = None if self.orders == self.length else _PAGE_CHARACTERS
+        return tuple([_sale(text) for text in self._rows.after(number, last, limit, size)])
 
     def visible(self, visible_index: int) -> int:
         """The number of the newest sale whose log index is at most `visible_index`."""
@@ -188,20 +236,21 @@ class Ledger:
         """The log indexes grow with the numbers. What is asked for is nearly always among the
         newest sales, which are in memory: look there first, then by halves."""
         high, step = self.length, 1  # sale `high` is above the index
-        while high > step and self._index_of(high - step) > index:
+        while high > step and self.index_of(high - step) > index:
             high, step = high - step, 2 * step
         low = max(high - step, 0)
         while high - low > 1:
             middle = (low + high) // 2
-            if self._index_of(middle) <= index:
+            if self.index_of(middle) <= index:
                 low = middle
             else:
                 high = middle
         return low
 
-    def _index_of(self, number: int) -> int:
+    def index_of(self, number: int) -> int:
         """The log index at which sale `number` was applied."""
-        return _fields(self._rows.text(number))[-1]
+        text = self._rows.text(number)
+        return int(text[text.rindex(",") + 1 : -1])
 
     def chain_at(self, number: int) -> str | None:
         """The chain hash after sale `number`; None when the ledger is shorter."""
@@ -223,12 +272,13 @@ class Ledger:
         """Go on after the first `length` sales of the table, the last of which has the hash
         `chain`. Raises BrokenLedger when the table has others."""
         self._rows.resume(length)
-        last = _fields(self._rows.text(length)) if length else None
+        last = self.sale(length)
         first = self.sale(1)
         begins = first is None or not self.base or first.chain == next_chain(self.base, first)
-        if chain != (last[-2] if last else self.base) or not begins:
+        if chain != (last.chain if last else self.base) or not begins:
             raise BrokenLedger(f"the {length} stored sales do not match the snapshot")
-        self.chain, self._last_index = chain, last[-1] if last else 0
+        self.chain, self._last_index = chain, self.index_of(length) if last else 0
+        self.orders = self.orders_at(length)
 
     def load(self, rows: Iterable[list[Any]]) -> None:
         """Load the rows of a backup into this empty ledger. Their log indexes are those of another

@@ -11,13 +11,18 @@ import math
 from collections import deque
 from typing import Final
 
+from emporium.contracts import shop_requests as shop
 from emporium.contracts.catalog_requests import ChangeItem, QueryItem, QueryTopic
 from emporium.contracts.failures import Overloaded
 from emporium.contracts.order_requests import Purchase, ReadOrder
 from emporium.node.node import Context, Service
 from emporium.replication.effects import Answer, CallReply, Event, Pushed, Request, Seen
 
-DELAYED: Final = (QueryItem, QueryTopic, ChangeItem, Purchase, ReadOrder)
+DELAYED: Final = (
+    *(QueryItem, QueryTopic, ChangeItem, Purchase, ReadOrder),
+    *(shop.SearchItems, shop.CreateItems, shop.EditItems),
+    *(shop.PlaceOrder, shop.SettleOrder, shop.ListOrders),
+)
 """The requests that clients cause, each with one access to one of the two stores."""
 WAITING_LIMIT: Final = 4_096
 

@@ -21,6 +21,8 @@ from typing import TYPE_CHECKING, Any, Final
 from emporium.contracts.carried_trace import CarriedTrace
 from emporium.contracts.catalog_requests import Change, LedgerPart, RequestTake, Take, TakeDecided
 from emporium.contracts.order_requests import RecordSales
+from emporium.contracts.shop_requests import ItemCommand, OrderCommand, SubmitOrder
+from emporium.ledger.records import order_count, places_order
 from emporium.node.node import Node
 from emporium.ops import errors
 from emporium.ops.telemetry import logs
@@ -98,7 +100,7 @@ class TracedNode:
                 for message in messages:
                     if isinstance(message, CarriedTrace) and sampled(message.context):
                         _keep(self._contexts, message.request_id, message.context)
-                    elif isinstance(message, RequestTake):
+                    elif isinstance(message, RequestTake | SubmitOrder):
                         self._requested(message)
             case Received(envelope=envelope) if isinstance(envelope.message, Appended):
                 for append in self._appends if envelope.message.accepted else ():
@@ -107,8 +109,9 @@ class TracedNode:
             case FromLeaseHolder(message=Invalidated(holder=holder, index=index)):
                 _end(self._invalidations, (holder, index))
 
-    def _requested(self, request: RequestTake) -> None:
-        request_id = request.take.request_id
+    def _requested(self, request: RequestTake | SubmitOrder) -> None:
+        asked = request.take if isinstance(request, RequestTake) else request.request
+        request_id = asked.request_id
         if request_id in self._contexts:
             _end(self._requests, request_id)  # it comes again: the first span has no other end
             self._begin(request_id, request, self._contexts[request_id], request_id)
@@ -169,12 +172,14 @@ class TracedNode:
         for messages in effects.pushes.values():
             for message in tuple(messages):
                 match message:
-                    case RequestTake(take=take) if take.request_id in self._contexts:
+                    case RequestTake(take=take) | SubmitOrder(request=take) if (
+                        take.request_id in self._contexts
+                    ):
                         carried = CarriedTrace(take.request_id, self._contexts[take.request_id])
                         messages.insert(messages.index(message), carried)
                     case LedgerPart(sales=sales):
-                        for sale in sales:
-                            _end(self._requests, sale.request_id, order=sale.number)
+                        for sale in filter(places_order, sales):
+                            _end(self._requests, sale.request_id, order=order_count(sale))
                     case TakeDecided(request_id=request_id, outcome=outcome):
                         self._answered(request_id, outcome)
         for reply in effects.replies:
@@ -213,8 +218,10 @@ def _request_ids(entry: Entry) -> Iterable[str]:
     except wire.WireError:  # the state machine reports it if the entry commits
         return ()
     match command:
-        case Take(request=request) | Change(request=request):
+        case Take(request=request) | Change(request=request) | ItemCommand(request=request):
             return (request.request_id,)
+        case OrderCommand(submitted=submitted):
+            return (submitted.request.request_id,)
         case RecordSales(sales=sales):
             return [sale.request_id for sale in sales]
         case _:

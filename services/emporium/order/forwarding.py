@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from emporium.contracts.failures import OutcomeUnknown, Overloaded, Unavailable
 from emporium.contracts.order_requests import OrdersSince, Purchase, ReadOrder
+from emporium.contracts.shop_requests import ListOrders, PlaceOrder, ReadFeed, SettleOrder
 from emporium.node.node import Context
 from emporium.node.pending_requests import (
     CallReplica,
@@ -26,6 +27,8 @@ from emporium.node.pending_requests import (
 BUFFER_MS = 1_000.0  # as long as a leadership transfer may queue (PROTOCOL 2.4)
 BUFFER_LIMIT = 1_024
 
+Forwardable = Purchase | PlaceOrder | SettleOrder | ReadOrder | OrdersSince | ListOrders | ReadFeed
+
 
 class Forwarding:
     """Requests on their way to the leading replica of this group."""
@@ -34,7 +37,7 @@ class Forwarding:
         self._buffered = 0
 
     def forward(
-        self, context: Context, request: Purchase | ReadOrder | OrdersSince, deadline: float
+        self, context: Context, request: Forwardable, deadline: float
     ) -> Generator[Need, Any, HeldReply | None]:
         """Return the leader's reply; None when this replica has become the leader."""
         if not _leader_known(context):
@@ -61,7 +64,7 @@ def _leader_known(context: Context) -> bool:
     return context.leading or context.leader not in (-1, context.replica)
 
 
-def _unanswered(request: Purchase | ReadOrder | OrdersSince) -> OutcomeUnknown | Unavailable:
-    if isinstance(request, Purchase):
+def _unanswered(request: Forwardable) -> OutcomeUnknown | Unavailable:
+    if isinstance(request, Purchase | PlaceOrder | SettleOrder):
         return OutcomeUnknown(request.request_id)
     return Unavailable("the leader gave no answer")

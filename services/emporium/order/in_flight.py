@@ -28,6 +28,7 @@ class InFlightPurchase:
     taken: bool = False  # the sale is here and waits for its order
     called_at: float = 0.0
     catalog_ms: float = 0.0
+    numbers: list[int] = field(default_factory=list)  # of all its takes
 
 
 @dataclass(slots=True)

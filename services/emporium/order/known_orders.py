@@ -1,13 +1,17 @@
 """The orders that a replica may show.
 
-An order never changes, so any replica that has it may show it (PROTOCOL 3.2). With `sold` a sale of
-the catalog's ledger is an order: the leader knows the newest ones before its group has recorded
-them.
+An order's lines never change, so any replica may show them (PROTOCOL 3.2). With `sold`, the leader
+knows the newest rows of the ledger before its group has recorded them.
 """
 
 from __future__ import annotations
 
-from emporium.contracts.catalog_requests import Sale
+from collections.abc import Iterator
+from itertools import chain, islice
+
+from emporium.contracts.catalog_requests import LedgerRecord, Sale
+from emporium.ledger.order_book import OrderBook, first_page
+from emporium.ledger.records import order_count, places_order, sale_of
 from emporium.order.sequencer import SaleSequencer
 from emporium.order.state_machine import OrderState
 
@@ -27,17 +31,17 @@ class KnownOrders:
 
     @property
     def newest(self) -> int:
-        """The number up to which every order is known; 0 before the first."""
+        """The number up to which every row is known; 0 before the first."""
         recorded = self._state.watermark
         return max(recorded, self._sequencer.reach) if self.sold else recorded
 
-    def sale(self, number: int) -> Sale | None:
-        """The order of this number."""
+    def sale(self, number: int) -> LedgerRecord | None:
+        """The row with this sequence number."""
         sale = self._state.orders.sale(number)
         return self._sequencer.sale(number) if sale is None and self.sold else sale
 
-    def find(self, request_id: str) -> Sale | None:
-        """The order under this request id."""
+    def find(self, request_id: str) -> LedgerRecord | None:
+        """The row under this request id."""
         sale = self._state.orders.find(request_id)
         if sale is not None or not self.sold:
             return sale
@@ -45,10 +49,26 @@ class KnownOrders:
         # A former leader may still buffer a sale whose number its successor recorded differently.
         return sale if sale is not None and sale.number > self._state.watermark else None
 
+    @property
+    def count(self) -> int:
+        """The newest order's number."""
+        newest = self._sequencer.sale(self.newest) if self.newest > self._state.watermark else None
+        return self._state.orders.orders if newest is None else order_count(newest)
+
+    def order(self, number: int) -> Sale | None:
+        """The order of this number, as it was placed."""
+        return next(iter(self.after(number - 1, 1)), None) if number > 0 else None
+
     def after(self, number: int, limit: int) -> tuple[Sale, ...]:
-        """At most `limit` orders with numbers above `number`."""
-        watermark = self._state.watermark
-        sales = self._state.orders.after(number, watermark, limit)
-        first, last = max(number, watermark) + 1, min(self.newest, max(number, 0) + limit)
-        more = [self._sequencer.sale(each) for each in range(first, last + 1)]
-        return (*sales, *(sale for sale in more if sale is not None))
+        """At most `limit` orders with numbers above `number`, as they were placed."""
+        recorded = OrderBook(self._state.orders).placements(number, limit)
+        newer = (
+            each for each in self.unrecorded(0) if places_order(each) and order_count(each) > number
+        )
+        page, _ = first_page(islice(chain(recorded, newer), limit), limit)
+        return tuple(map(sale_of, page))
+
+    def unrecorded(self, after: int) -> Iterator[LedgerRecord]:
+        """The known rows above `after` that the group has not recorded yet."""
+        numbers = range(max(after, self._state.watermark) + 1, self.newest + 1)
+        return filter(None, map(self._sequencer.sale, numbers))

@@ -19,17 +19,18 @@ from emporium.contracts.catalog_requests import (
     FollowLedger,
     LedgerMismatch,
     LedgerPart,
+    LedgerRecord,
     NoOutcome,
     OrdersBehind,
     OrdersRegistered,
     RegisterOrders,
-    Sale,
     StockTaken,
     TakeFenced,
     TakeRefused,
 )
 from emporium.contracts.failures import NotLeader
-from emporium.contracts.limits import EPOCH, FOLLOWED_SALES
+from emporium.contracts.limits import EPOCH, FOLLOWED_BYTES, FOLLOWED_SALES
+from emporium.ledger.records import payload_bytes
 from emporium.node.node import Context
 from emporium.node.pending_requests import Background, CallReplica, PendingRequests
 from emporium.order.catalog_watch import CatalogWatch
@@ -67,7 +68,7 @@ class LedgerFollower:
     def _begin(self, now: float) -> None:
         self.registered = False
         self.mismatch = ""  # why the orders fit no ledger; empty when they do
-        self._conflict: Sale | None = None  # the sale that caused the mismatch
+        self._conflict: LedgerRecord | None = None  # the sale that caused the mismatch
         self._unchecked = False  # the catalog's leader has changed since the registration
         self._behind = 0  # the watermark without which registering is in vain
         self._group = ""  # that of the catalog which has registered this leader
@@ -75,6 +76,7 @@ class LedgerFollower:
         self._register_at = self._follow_at = now
         self._asked_at = now  # when the ledger was last asked for
         self._after = 0  # and after which sale
+        self._received_bytes = 0  # since then
 
     def start(self, context: Context) -> None:
         """Begin a leadership."""
@@ -91,7 +93,7 @@ class LedgerFollower:
         """Register once more: the catalog has fenced a take for its group."""
         self.registered = False
 
-    def contradicted(self, context: Context, sale: Sale) -> None:
+    def contradicted(self, context: Context, sale: LedgerRecord) -> None:
         """Raise the mismatch for a sale that contradicts the orders' hash chain."""
         self._conflict, self._call = sale, None
         reason = f"the catalog's sale {sale.number} contradicts the orders"
@@ -119,7 +121,7 @@ class LedgerFollower:
         if self._may_follow() and context.now >= self._follow_at:
             self._asked_at = context.now
             self._follow_at = context.now + RENEW_MS
-            self._after = self._fetch_after()
+            self._after, self._received_bytes = self._fetch_after(), 0
             context.push("catalog", self._watch.leader, FollowLedger(self._after))
 
     def wake_at(self) -> float:
@@ -135,7 +137,7 @@ class LedgerFollower:
         rebuilt = self._state.watermark >= self._behind
         return (self._unchecked or not self.registered) and self._call is None and rebuilt
 
-    def _recheck(self, context: Context, conflict: Sale) -> Background:
+    def _recheck(self, context: Context, conflict: LedgerRecord) -> Background:
         """Ask whether the catalog still has the contradicting sale. A registration cannot tell,
         because it compares the ledgers only up to the newest order."""
         self._call = call = object()
@@ -227,8 +229,13 @@ class LedgerFollower:
         self._watch.observe_stamp(part.stamp)
         sequencer = self._recorder.sequencer
         missing = part.after > sequencer.reach
+        new = [sale for sale in part.sales if sale.number > sequencer.reach]
+        self._received_bytes += sum(map(payload_bytes, new))
         self._sales_observed(context, *part.sales)
         if missing:
             self.fetch_missing(context)
-        elif sequencer.reach >= self._after + FOLLOWED_SALES // 2:
+        elif (
+            sequencer.reach >= self._after + FOLLOWED_SALES // 2
+            or self._received_bytes >= FOLLOWED_BYTES // 2
+        ):
             self._follow_at = context.now

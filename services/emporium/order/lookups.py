@@ -17,8 +17,8 @@ from emporium.contracts.catalog_requests import (
     AskLedgerLength,
     FindOutcome,
     LedgerLength,
+    LedgerRecord,
     NoOutcome,
-    Sale,
     StockTaken,
     TakeRefused,
 )
@@ -33,6 +33,7 @@ from emporium.contracts.order_requests import (
     PurchaseFound,
     ReadOrder,
 )
+from emporium.ledger.records import order_count, places_order
 from emporium.node.node import Context
 from emporium.node.pending_requests import (
     CallReplica,
@@ -74,7 +75,7 @@ class OrderLookups:
         watch: CatalogWatch,
         registration: Registration,
         forwarding: Forwarding,
-        sale_observed: Callable[[Context, Sale], None],
+        sale_observed: Callable[[Context, LedgerRecord], None],
     ) -> None:
         self._orders = orders
         self._watch = watch
@@ -89,8 +90,7 @@ class OrderLookups:
         problem = level_problem(query.read)
         if problem is not None:
             return HeldReply(problem)
-        found = self._found(query)
-        if isinstance(found, OrderFound):
+        if isinstance(query, ReadOrder) and isinstance(found := self._found(query), OrderFound):
             return HeldReply(found)
         return (
             self._read_here(context, query)
@@ -101,8 +101,8 @@ class OrderLookups:
     def _found(self, query: ReadOrder | OrdersSince) -> OrderFound | OrderMissing | OrderPage:
         if isinstance(query, OrdersSince):
             orders = self._orders.after(query.after, PAGE_ORDERS)
-            return OrderPage(orders, self._orders.newest)
-        sale = self._orders.sale(query.number)
+            return OrderPage(orders, self._orders.count)
+        sale = self._orders.order(query.number)
         return OrderMissing(query.number) if sale is None else OrderFound(sale)
 
     def _read_here(self, context: Context, query: ReadOrder | OrdersSince) -> Steps:
@@ -114,14 +114,22 @@ class OrderLookups:
 
     def _read_all(self, context: Context, request: Request) -> Steps:
         """Reply when this leader has every sale that anybody may have been told of."""
-        query: ReadOrder | OrdersSince = request.payload
+        reply = yield from self.catch_up(context, request)
+        return reply or HeldReply(self._found(request.payload))
+
+    def catch_up(
+        self, context: Context, request: Request
+    ) -> Generator[Need, Any, HeldReply | None]:
+        """Return None once this replica leads and has the whole ledger. Otherwise return the
+        leader's reply, or a failure."""
+        query = request.payload
         if not context.leading:
             forwarded = yield from self._forwarding.forward(context, query, request.deadline)
             if forwarded is not None:
                 return forwarded
         if not (yield from self._reach_ledger(context, request.deadline)):
-            return self._behind(context)
-        return HeldReply(self._found(query))
+            return self.behind(context)
+        return None
 
     # --- the ledger ---
 
@@ -133,11 +141,11 @@ class OrderLookups:
         def registered() -> bool:
             return registration.registered or bool(registration.mismatch) or not context.leading
 
-        yield from self._wait(context, registered, deadline)
+        yield from self.wait(context, registered, deadline)
         if not registration.registered:
             return False
         length = yield from self._ledger_length(context, deadline)
-        yield from self._wait(
+        yield from self.wait(
             context, lambda: orders.newest >= length or not context.leading, deadline
         )
         return context.leading and orders.newest >= length
@@ -154,7 +162,7 @@ class OrderLookups:
                 yield WaitForStep(again)
         return inf
 
-    def _wait(
+    def wait(
         self, context: Context, condition: Callable[[], bool], deadline: float
     ) -> Generator[Need, Any, None]:
         """Wait for a condition until the deadline, or not at all where too many wait."""
@@ -164,7 +172,8 @@ class OrderLookups:
                 yield WaitForStep(deadline)
             self._waiting -= 1
 
-    def _behind(self, context: Context) -> HeldReply:
+    def behind(self, context: Context) -> HeldReply:
+        """The failure of a read that could not catch up."""
         if not context.leading:
             return not_leader(context)
         reason = self._registration.mismatch or "the catalog's ledger can't be read now"
@@ -199,11 +208,11 @@ class OrderLookups:
         # Nothing is "unknown" because a question had no answer: the order may have been shown.
         return _recorded(sale) if sale else HeldReply(Unavailable("the catalog can't be asked now"))
 
-    def _order_of(self, context: Context, sale: Sale, deadline: float) -> Steps:
+    def _order_of(self, context: Context, sale: LedgerRecord, deadline: float) -> Steps:
         """Reply once a sale that the catalog returned has joined this replica's hash chain."""
         orders, registration = self._orders, self._registration
         self._sale_observed(context, sale)
-        yield from self._wait(
+        yield from self.wait(
             context, lambda: orders.newest >= sale.number or bool(registration.mismatch), deadline
         )
         order = orders.find(sale.request_id)
@@ -213,5 +222,7 @@ class OrderLookups:
         return _recorded(order)
 
 
-def _recorded(sale: Sale) -> HeldReply:
-    return HeldReply(PurchaseFound(RECORDED, sale.number, ""))
+def _recorded(sale: LedgerRecord) -> HeldReply:
+    if not places_order(sale):  # the key of an item batch
+        return HeldReply(PurchaseFound(UNKNOWN, 0, ""))
+    return HeldReply(PurchaseFound(RECORDED, order_count(sale), ""))

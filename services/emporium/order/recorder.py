@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from emporium.contracts.catalog_requests import Sale
+from emporium.contracts.catalog_requests import LedgerRecord
+from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.order_requests import RecordSales, SalesRecorded
 from emporium.node.node import Context
 from emporium.node.pending_requests import Background, CommitCommand, PendingRequests
@@ -20,9 +21,9 @@ from emporium.replication.effects import Answer
 AGAIN_MS = 50.0  # pause after a proposal that failed
 BATCH_SALES = 128  # in one entry
 
-Recorded = Callable[[Context, Sale, int], None]
+Recorded = Callable[[Context, LedgerRecord, int], None]
 """The order of a sale is in the state, at this index."""
-Interrupted = Callable[[Context, Sale], None]
+Interrupted = Callable[[Context, LedgerRecord], None]
 """The leadership ended before the answer to the proposal."""
 
 
@@ -46,6 +47,7 @@ class SaleRecorder:
         self._interrupted = interrupted
         self._pause_ms = pause_ms
         self._stopped = True
+        self._events = False  # may be proposed only after this group's SetLevel
         self._forget()
 
     def start(self) -> None:
@@ -71,8 +73,17 @@ class SaleRecorder:
         elif self._propose_at == float("inf"):
             self._propose_at = context.now + self._pause_ms
 
+    def hurry(self, context: Context) -> None:
+        """End the pause in this step: a read needs the waiting sales."""
+        if self._propose_at < float("inf"):
+            self._propose_at = context.now
+
     def tick(self, context: Context) -> None:
         """Propose when the pause is over: that for others, or that after a failure."""
+        if not self._events and self._state.level >= EVENTS_LEVEL:
+            self._events = True
+            if not self._stopped:
+                self._propose(context)
         if context.now >= self._propose_at:
             self._propose(context)
         if context.now >= self._again_at:
@@ -94,11 +105,15 @@ class SaleRecorder:
         """After a failure, wait until all answers are here: else later sales would be refused again
         and again, because an earlier one is missing."""
         self._propose_at = float("inf")
-        while not self._failed and (sales := self.sequencer.ready(BATCH_SALES)):
+        while not self._failed and (
+            sales := self.sequencer.ready(BATCH_SALES, events=self._events)
+        ):
             self.proposed.update(sale.request_id for sale in sales)
             self._pending.run(context, self._record(context, self.proposed, sales), float("inf"))
 
-    def _record(self, context: Context, proposed: set[str], sales: Sequence[Sale]) -> Background:
+    def _record(
+        self, context: Context, proposed: set[str], sales: Sequence[LedgerRecord]
+    ) -> Background:
         answer: Answer = yield CommitCommand(wire.encode(RecordSales(tuple(sales))))
         if proposed is not self.proposed:  # of an earlier leadership
             return

@@ -12,11 +12,13 @@ never more than BUFFER_LIMIT.
 
 from __future__ import annotations
 
-from emporium.contracts.catalog_requests import Sale
+from emporium.contracts.catalog_requests import LedgerRecord, Sale
+from emporium.ledger.records import payload_bytes
 from emporium.ledger.sales import check_side, next_chain
 
 BUFFER_LIMIT = 1_024
 IN_FLIGHT_LIMIT = 256  # sales proposed and not yet recorded
+BATCH_BYTES = 64 * 1024  # of lines and items, after which an entry is full
 
 
 class SaleSequencer:
@@ -27,13 +29,13 @@ class SaleSequencer:
 
     def restart(self, watermark: int, chain: str) -> None:
         """Empty the buffer and go on after sale `watermark`, whose chain hash is `chain`."""
-        self._buffer: dict[int, Sale] = {}
+        self._buffer: dict[int, LedgerRecord] = {}
         self._numbers: dict[str, int] = {}  # those of the buffer, by request id
         self.recorded = self.proposed = self.reach = watermark
         self.reach_chain = chain
-        self._conflict: Sale | None = None
+        self._conflict: LedgerRecord | None = None
 
-    def add(self, sale: Sale) -> bool:
+    def add(self, sale: LedgerRecord) -> bool:
         """Add a sale. False: it is known, of another ledger, or the buffer has no room."""
         known = self._buffer.get(self._numbers.get(sale.request_id, sale.number))
         if known is not None and known != sale:
@@ -48,11 +50,11 @@ class SaleSequencer:
         self._extend_reach()
         return sale.number in self._buffer
 
-    def reject(self, sale: Sale) -> None:
+    def reject(self, sale: LedgerRecord) -> None:
         """Note a sale that contradicts the chain or another buffered sale."""
         self._conflict = self._conflict or sale
 
-    def take_conflict(self) -> Sale | None:
+    def take_conflict(self) -> LedgerRecord | None:
         """The first sale rejected since the last call. After a conflict, the sales beyond the gap
         are dropped, because they may come from the same ledger."""
         conflict, self._conflict = self._conflict, None
@@ -61,19 +63,26 @@ class SaleSequencer:
                 self._drop(number)
         return conflict
 
-    def sale(self, number: int) -> Sale | None:
+    def sale(self, number: int) -> LedgerRecord | None:
         """The sale of this number, if it follows the recorded ones without a gap."""
         return self._buffer.get(number) if number <= self.reach else None
 
-    def find(self, request_id: str) -> Sale | None:
+    def find(self, request_id: str) -> LedgerRecord | None:
         """The sale under this request id, if it follows the recorded ones without a gap."""
         return self.sale(self._numbers.get(request_id, 0))
 
-    def ready(self, limit: int = IN_FLIGHT_LIMIT) -> list[Sale]:
-        """Return the next sales to propose, each once, at most `limit`."""
+    def ready(self, limit: int = IN_FLIGHT_LIMIT, *, events: bool = True) -> list[LedgerRecord]:
+        """Return the next sales to propose, each once, at most `limit`. Without `events`, stop
+        at the first event."""
         last = min(self.reach, self.recorded + IN_FLIGHT_LIMIT, self.proposed + limit)
-        sales = [self._buffer[number] for number in range(self.proposed + 1, last + 1)]
-        self.proposed = max(self.proposed, last)
+        sales, size = [], 0
+        while self.proposed < last and size < BATCH_BYTES:
+            sale = self._buffer[self.proposed + 1]
+            if not events and not isinstance(sale, Sale):
+                break
+            sales.append(sale)
+            size += payload_bytes(sale)
+            self.proposed += 1
         return sales
 
     def record(self, number: int, chain: str) -> None:
@@ -102,7 +111,8 @@ class SaleSequencer:
                 self._drop(sale.number)
                 self.reject(sale)
                 return
-            check_side(sale.number, sale.side)  # before it is acknowledged or proposed
+            if isinstance(sale, Sale):
+                check_side(sale.number, sale.side)  # before it is acknowledged or proposed
             self.reach, self.reach_chain = sale.number, sale.chain
 
     def _drop(self, number: int) -> None:
@@ -110,7 +120,7 @@ class SaleSequencer:
         if sale is not None:
             self._numbers.pop(sale.request_id, None)
 
-    def _fits(self, sale: Sale) -> bool:
+    def _fits(self, sale: LedgerRecord) -> bool:
         """Whether `sale` follows `reach` in the same ledger. Sale 1 fits any base."""
         if not self.reach_chain:
             return bool(sale.chain)

@@ -25,12 +25,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from math import inf
 
+from emporium.contracts import shop_limits
+from emporium.contracts import shop_requests as shop
 from emporium.contracts.activity import ReplicaResynced
 from emporium.contracts.catalog_requests import (
     SIDES,
     LedgerPart,
+    LedgerRecord,
     RequestTake,
-    Sale,
     StockTaken,
     TakeConflict,
     TakeDecided,
@@ -58,6 +60,9 @@ from emporium.contracts.order_requests import (
     PurchaseRefused,
     ReadOrder,
 )
+from emporium.ledger import event_keys
+from emporium.ledger.order_book import OrderBook
+from emporium.ledger.records import caused_by, order_count, sale_of
 from emporium.ledger.sales import fingerprint
 from emporium.node.node import Context
 from emporium.node.pending_requests import (
@@ -80,6 +85,8 @@ from emporium.order.ledger_follower import LedgerFollower
 from emporium.order.lookups import OrderLookups
 from emporium.order.recorder import SaleRecorder
 from emporium.order.state_machine import OrderState
+from emporium.order.state_reads import StateReads
+from emporium.order.submissions import Submissions
 from emporium.replication.effects import (
     Answer,
     CallReply,
@@ -132,7 +139,18 @@ class OrderService:
         self._lookups = OrderLookups(
             self._orders, self.watch, self._follower, self._forwarding, self._sales_observed
         )
+        self._submissions = Submissions(
+            *(self._pending, self._orders, self.watch, self._follower),
+            next_number=self._next_number,
+            leader_changed=self._look_again,
+        )
+        reads = StateReads(state, self._lookups, self._recorder)
         self._handlers: dict[type, Handler] = {
+            shop.PlaceOrder: self._submit,
+            shop.SettleOrder: self._submit,
+            shop.ListOrders: reads.list_orders,
+            shop.ReadFeed: reads.read_current,
+            shop.AwaitFeed: reads.await_feed,
             Purchase: self._purchase,
             ReadOrder: self._lookups.read,
             OrdersSince: self._lookups.read,
@@ -164,7 +182,9 @@ class OrderService:
         for message in pushed.messages if self._leadership is not None else ():
             if isinstance(message, LedgerPart):
                 self._follower.observe(context, message)
-            elif isinstance(message, TakeDecided):
+            elif isinstance(message, TakeDecided) and not self._submissions.decided(
+                context, message
+            ):
                 self._decided(context, message)
 
     def seen(self, context: Context, seen: Seen) -> None:
@@ -179,6 +199,7 @@ class OrderService:
         self._pending.tick(context)
         for in_flight in self._in_flight.due(context.now):
             self._take(context, in_flight)
+        self._submissions.tick(context)
         self._recorder.tick(context)
         self._follower.tick(context)
 
@@ -195,16 +216,18 @@ class OrderService:
         first, last = self._missed_entries
         orders = self.state.orders
         return {
-            "sales": self.state.watermark,
-            "unrecorded_sales": self._orders.newest - self.state.watermark,
+            "sales": orders.orders,
+            "ledger_rows": orders.length,
+            "unrecorded_sales": self._orders.count - orders.orders,
             "answers_when_sold": self._orders.sold,
-            "missed_orders": orders.visible(last) - orders.visible(first - 1),
+            "missed_orders": orders.orders_at(orders.visible(last))
+            - orders.orders_at(orders.visible(first - 1)),
             "ledger_mismatch": bool(self._follower.mismatch),
         }
 
     def wake_at(self) -> float:
         """Return the next deadline, repeat, or question to the catalog."""
-        parts = (self._pending, self._in_flight, self._recorder, self._follower)
+        parts = (self._pending, self._in_flight, self._submissions, self._recorder, self._follower)
         return min(part.wake_at() for part in parts)
 
     # --- leaderships ---
@@ -227,6 +250,7 @@ class OrderService:
         leadership still commits what it has proposed."""
         self._recorder.stop()
         self._follower.stop()
+        self._submissions.retry_all(context)
         proposed = self._recorder.proposed
         entries = self._in_flight.by_id.values()
         self._give_up(context, [one for one in entries if one.purchase.request_id not in proposed])
@@ -238,7 +262,7 @@ class OrderService:
             else:
                 self._finish(context, in_flight, OutcomeUnknown(in_flight.purchase.request_id))
 
-    def _interrupted(self, context: Context, sale: Sale) -> None:
+    def _interrupted(self, context: Context, sale: LedgerRecord) -> None:
         """The leadership is over, and whether the order of `sale` is committed isn't known here."""
         in_flight = self._in_flight.by_id.get(sale.request_id)
         if in_flight is not None:
@@ -282,6 +306,14 @@ class OrderService:
             self._log_order(context, reply.payload)
         return reply
 
+    def _submit(self, context: Context, request: Request) -> Steps:
+        """Serve a cart, a confirmation or a cancellation."""
+        write: shop.PlaceOrder | shop.SettleOrder = request.payload
+        if problem := shop_limits.problem(write):
+            return HeldReply(problem)
+        reply = yield from self._forwarding.forward(context, write, request.deadline)
+        return reply or (yield from self._submissions.submit(context, write, request.deadline))
+
     def _log_order(self, context: Context, payload: object) -> None:
         """Log a new order at the replica that took the purchase from the client."""
         if isinstance(payload, OrderRecorded) and not payload.repeated:
@@ -296,15 +328,19 @@ class OrderService:
             return
         if in_flight.attempts == 0:
             in_flight.called_at = context.now
-        self._takes += 1
-        number = (context.epoch << 32) + self._takes  # no earlier leadership had it
+        number = self._next_number(context)
         in_flight.attempts += 1
         in_flight.first = min(in_flight.first, number)
         in_flight.newest = number
+        in_flight.numbers.append(number)
         in_flight.tried = self.watch.number
         self._in_flight.repeat(in_flight, context.now + REPEAT_MS)
         take = self._take_request(context, in_flight)
         context.push("catalog", self.watch.leader, RequestTake(number, take))
+
+    def _next_number(self, context: Context) -> int:
+        self._takes += 1
+        return (context.epoch << 32) + self._takes  # no earlier leadership had it
 
     def _decided(self, context: Context, decided: TakeDecided) -> None:
         """What came of a take: no new sale."""
@@ -315,6 +351,8 @@ class OrderService:
         in_flight = self._in_flight.by_id.get(decided.request_id)
         if in_flight is None or in_flight.taken or decided.number < in_flight.first:
             return  # over, or of an earlier purchase under this id
+        if decided.number not in in_flight.numbers:
+            return  # of a cart under the same key
         if isinstance(outcome, TakeRefused):
             self._finish(context, in_flight, PurchaseRefused(outcome.reason))
         elif isinstance(outcome, TakeConflict):
@@ -377,13 +415,14 @@ class OrderService:
         """The catalog has a newer leader: repeat there at once what is under way at the old one.
         An answer that still comes from the old one is used if it brings a sale."""
         self._follower.look_again(context)
+        self._submissions.retry_all(context)
         for in_flight in self._in_flight.by_id.values():
             if not in_flight.taken:
                 self._in_flight.repeat(in_flight, context.now)
 
     # --- from the sale to the reply ---
 
-    def _sales_observed(self, context: Context, *sales: Sale) -> None:
+    def _sales_observed(self, context: Context, *sales: LedgerRecord) -> None:
         """Add sales of the ledger to the sequence, whichever purchases they belong to."""
         if self._leadership is None:
             return
@@ -399,7 +438,7 @@ class OrderService:
                 in_flight.taken, in_flight.catalog_ms = True, context.now - in_flight.called_at
                 self._in_flight.repeat(in_flight, inf)
         if self._orders.sold:
-            for joined in self._orders.after(reach, sequencer.reach - reach):
+            for joined in list(self._orders.unrecorded(reach)):
                 self._show(context, joined)
         self._recorder.flush(context)
         if (conflict := sequencer.take_conflict()) is not None:
@@ -407,13 +446,13 @@ class OrderService:
         elif sales and sales[0].number > sequencer.reach:
             self._follower.fetch_missing(context)
 
-    def _contradicts_orders(self, sale: Sale) -> bool:
+    def _contradicts_orders(self, sale: LedgerRecord) -> bool:
         """Whether a different recorded order has the sale's number or idempotency key."""
         if sale.number <= self.state.watermark:
             return self.state.orders.sale(sale.number) != sale
         return self.state.orders.find(sale.request_id) is not None
 
-    def _stop_selling(self, context: Context, conflict: Sale) -> None:
+    def _stop_selling(self, context: Context, conflict: LedgerRecord) -> None:
         """Raise the ledger mismatch, and end the purchases that have no sale in the chain."""
         self._follower.contradicted(context, conflict)
         for key, in_flight in list(self._in_flight.by_id.items()):
@@ -423,15 +462,18 @@ class OrderService:
                     context, in_flight, OutcomeUnknown(key) if in_flight.attempts else unsent
                 )
 
-    def _show(self, context: Context, sale: Sale, index: int = 0) -> None:
+    def _show(self, context: Context, sale: LedgerRecord, index: int = 0) -> None:
         """Reply to all who wait for the order of `sale`, which is in the state at `index`."""
         in_flight = self._in_flight.by_id.get(sale.request_id)
         if in_flight is None:
             return
         timings = (("catalog", in_flight.catalog_ms),) if in_flight.taken else ()
         self._in_flight.close(in_flight)
+        # A retry at a new leader can meet an order that has been cancelled since.
+        released = event_keys.of_transition(order_count(sale), released=True)
+        old = self._recorder.sequencer.find(released) is not None
         for position, waiter in enumerate(in_flight.waiters):
-            answer = _answer_for(in_flight.purchase, sale, repeated=position > 0)
+            answer = _answer_for(in_flight.purchase, sale, repeated=old or position > 0)
             self._pending.resume(context, waiter, HeldReply(answer, index, timings))
 
     def _finish(self, context: Context, in_flight: InFlightPurchase, payload: object) -> None:
@@ -446,15 +488,15 @@ class OrderService:
 
     def _digest(self, context: Context, _request: Request) -> HeldReply:
         state = self.state
-        items = state.pieces_text()
+        items, chain = state.pieces_text(), OrderBook(state.orders).chain
         return HeldReply(
-            OrderDigest(context.applied, state.digest(), state.watermark, state.chain, items)
+            OrderDigest(context.applied, state.digest(), state.orders.orders, chain, items)
         )
 
 
 def _answer_for(
-    purchase: Purchase, sale: Sale, *, repeated: bool
+    purchase: Purchase, sale: LedgerRecord, *, repeated: bool
 ) -> OrderRecorded | PurchaseConflict:
-    if fingerprint(purchase) != fingerprint(sale):
+    if not caused_by(sale, ("take", *fingerprint(purchase))):
         return PurchaseConflict()
-    return OrderRecorded(sale, repeated)
+    return OrderRecorded(sale_of(sale), repeated)

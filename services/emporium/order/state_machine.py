@@ -12,11 +12,13 @@ import hashlib
 from collections.abc import Container, Sequence
 from typing import Any
 
-from emporium.contracts.catalog_requests import BUY, Sale
+from emporium.contracts.catalog_requests import BUY, LedgerRecord, Sale
+from emporium.contracts.events import EVENTS_LEVEL, OrderChange
 from emporium.contracts.failures import Unavailable
 from emporium.contracts.order_requests import RecordSales, SalesRecorded
 from emporium.ledger.checkpoints import Checkpoints
 from emporium.ledger.json_text import BadState, check_snapshot_layout, dump, load_object
+from emporium.ledger.records import change_of
 from emporium.ledger.sales import Ledger, check_side, keys_of_rows
 from emporium.migrations import commands
 from emporium.replication import levels, unsupported, wire
@@ -50,7 +52,7 @@ class OrderState:
 
     @property
     def watermark(self) -> int:
-        """The newest order number; 0 before the first."""
+        """The number of recorded ledger rows."""
         return self.orders.length
 
     @property
@@ -89,7 +91,10 @@ class OrderState:
         if not isinstance(record, RecordSales):
             raise unsupported.unknown("order command", type(record).__name__)
         for sale in record.sales:
-            check_side(sale.number, sale.side)
+            if isinstance(sale, Sale):
+                check_side(sale.number, sale.side)
+            elif self.level < EVENTS_LEVEL:
+                raise unsupported.unknown(f"record at feature level {self.level}:", sale)
         for sale in record.sales:
             if self.orders.sale(sale.number) != sale and not self._record(index, sale):
                 reason = f"order {self.watermark + 1} of the ledger is next, not sale {sale.number}"
@@ -137,7 +142,7 @@ class OrderState:
         items = sorted(self._pieces.items())
         return dump({item: {"bought": row[0], "sold_back": row[1]} for item, row in items})
 
-    def _record(self, index: int, sale: Sale) -> bool:
+    def _record(self, index: int, sale: LedgerRecord) -> bool:
         """Whether the sale was the next one, and has its order now."""
         if not self._accepts(sale):
             return False
@@ -145,14 +150,17 @@ class OrderState:
         self._count(sale)
         return True
 
-    def _accepts(self, sale: Sale) -> bool:
+    def _accepts(self, sale: LedgerRecord) -> bool:
         """Whether `sale` is the next one of the same ledger and has a new request id."""
         return self.orders.fits(sale)
 
-    def _count(self, sale: Sale) -> None:
+    def _count(self, sale: LedgerRecord) -> None:
         self.stamp = max(self.stamp, sale.stamp)
-        pieces = self._pieces.setdefault(sale.item, [0, 0])
-        pieces[0 if sale.side == BUY else 1] += sale.quantity
+        change = change_of(sale)
+        if isinstance(change, OrderChange) and change.sign:
+            for line in change.lines:
+                pieces = self._pieces.setdefault(line.item, [0, 0])
+                pieces[0 if change.side == BUY else 1] += change.sign * line.quantity
 
     def _clear(self, base: str) -> None:
         self.checkpoints = Checkpoints(self.digest)

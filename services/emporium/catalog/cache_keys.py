@@ -1,0 +1,18 @@
+"""The cache entries that a change of items invalidates (PROTOCOL 4.3)."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from emporium.catalog.inventory import Item
+from emporium.contracts.cache_requests import LISTS, item_key, topic_key
+
+
+def list_keys(items: Sequence[Item]) -> tuple[str, ...]:
+    """The keys of the lists that contain the items."""
+    return (*dict.fromkeys([topic_key(item.topic) for item in items]), LISTS) if items else ()
+
+
+def cache_keys(items: Sequence[Item]) -> tuple[str, ...]:
+    """The keys of the items and of their lists."""
+    return (*[item_key(item.item) for item in items], *list_keys(items))

@@ -1,0 +1,44 @@
+"""Proposes the expiry of holds at the catalog's leader (PROTOCOL 6.3)."""
+
+from __future__ import annotations
+
+import math
+from typing import Final
+
+from emporium.catalog.state_machine import CatalogState
+from emporium.contracts.shop_requests import ExpireHolds
+from emporium.node.node import Context
+from emporium.node.pending_requests import Background, CommitCommand, PendingRequests
+from emporium.replication import wire
+from emporium.replication.effects import DONE, Answer
+
+MIN_INTERVAL_MS: Final = 20.0
+"""Between two scans, so that holds with close expiry times share an entry."""
+
+
+class Expirer:
+    """Keeps at most one ExpireHolds in flight, so a backlog cannot crowd out purchases. `due` is
+    when the next `tick` is needed."""
+
+    def __init__(self, state: CatalogState, pending: PendingRequests) -> None:
+        self.due = math.inf
+        self._state, self._pending = state, pending
+        self._not_before = -math.inf
+
+    def tick(self, context: Context) -> None:
+        """Start expiring if a hold has run out."""
+        holds = self._state.holds
+        if not context.leading or not holds:
+            self.due = math.inf
+            return
+        self.due = max(context.now + (holds.earliest - context.clock), self._not_before)
+        if self.due <= context.now:
+            self.due = self._not_before = math.inf
+            self._pending.run(context, self._expire(context), math.inf)
+
+    def _expire(self, context: Context) -> Background:
+        while context.leading and self._state.holds.due(stamp := context.clock, 1):
+            answer: Answer = yield CommitCommand(wire.encode(ExpireHolds(stamp)))
+            if answer.status != DONE:
+                break
+        self.due = self._not_before = context.now + MIN_INTERVAL_MS

@@ -1,0 +1,123 @@
+"""Creating and editing items, and the events that record it (PROTOCOL 6.6)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Final, cast
+
+from msgspec.structs import replace
+
+from emporium.catalog.cache_keys import cache_keys, list_keys
+from emporium.catalog.inventory import Inventory, Item, details_of
+from emporium.contracts import shop_limits
+from emporium.contracts.activity import ItemUpdated
+from emporium.contracts.catalog_requests import MOST_STOCK, OUT_OF_STOCK, STOCK_LIMIT, UNKNOWN_ITEM
+from emporium.contracts.events import BASELINE, CHANGED, CREATED, ItemBatch, ItemState
+from emporium.contracts.shop_requests import (
+    ITEM_EXISTS,
+    ITEM_LIMIT,
+    CreateItems,
+    EditItems,
+    ItemsWritten,
+    Rejection,
+)
+from emporium.ledger import event_keys
+from emporium.ledger.records import change_of
+from emporium.ledger.sales import Ledger
+from emporium.replication.state_machine import Outcome
+
+ROW_CHARACTERS: Final = 32 * 1024
+"""A larger batch continues in the next row, so that every row fits in a log entry."""
+_NUMBER_CHARACTERS: Final = 40  # per item, besides its strings
+
+
+class ItemWrites:
+    """Applies batches of item changes, all or none."""
+
+    def __init__(self, inventory: Inventory, ledger: Ledger) -> None:
+        self._inventory, self._ledger = inventory, ledger
+
+    def rejection(self, request: CreateItems | EditItems) -> Rejection | None:
+        """Why the batch would be rejected now."""
+        if isinstance(request, EditItems):
+            return self._edit_rejection(request)
+        for position, new in enumerate(request.items):
+            if self._inventory.get(new.item) is not None:
+                return Rejection(ITEM_EXISTS, position)
+        if len(self._inventory) + len(request.items) > shop_limits.MAX_ITEMS:
+            return Rejection(ITEM_LIMIT, value=shop_limits.MAX_ITEMS)
+        return None
+
+    def _edit_rejection(self, request: EditItems) -> Rejection | None:
+        for position, edit in enumerate(request.items):
+            item = self._inventory.get(edit.item)
+            if item is None:
+                return Rejection(UNKNOWN_ITEM, position)
+            stock = item.stock + (edit.restock or 0) if edit.stock is None else edit.stock
+            if stock < 0:
+                return Rejection(OUT_OF_STOCK, position, item.stock)
+            if stock > max(MOST_STOCK - item.held, item.stock):
+                return Rejection(STOCK_LIMIT, position, MOST_STOCK)
+        return None
+
+    def write(
+        self, index: int, stamp: int, request: CreateItems | EditItems, fingerprint: str
+    ) -> Outcome:
+        """Apply a batch that has no `rejection`."""
+        inventory, updates = self._inventory, []
+        if isinstance(request, CreateItems):
+            items = [inventory.create(new) for new in request.items]
+            keys = list_keys(items)  # a missing item is never cached
+        else:
+            items = [inventory[edit.item] for edit in request.items]
+            former_lists = list_keys(items)
+            for item, edit in zip(items, request.items, strict=True):
+                before = item.stock
+                inventory.edit(item, edit)
+                if edit.price is not None or item.stock != before:
+                    updates.append(ItemUpdated(item.item, edit.price, item.stock - before or None))
+            keys = tuple(dict.fromkeys((*cache_keys(items), *former_lists)))
+        key = request.request_id
+        for states in _rows(item.state() for item in items):
+            batch = ItemBatch(CREATED if isinstance(request, CreateItems) else CHANGED, states)
+            self._ledger.add_event(index, stamp, batch, key, fingerprint)
+            key = fingerprint = ""
+        written = ItemsWritten(tuple(details_of(item, index) for item in items), repeated=False)
+        return Outcome(written, keys, tuple(updates))
+
+    def written(self, sequence: int, count: int) -> ItemsWritten:
+        """The response to a retry of the batch of `count` items that starts at row `sequence`."""
+        index = self._ledger.index_of(sequence)
+        states: list[ItemState] = []
+        while len(states) < count:
+            states += cast("ItemBatch", change_of(self._ledger.record(sequence))).items
+            sequence += 1
+        return ItemsWritten(tuple(details_of(state, index) for state in states), repeated=True)
+
+    def record_changes(self, index: int, stamp: int, items: Iterable[Item]) -> None:
+        """Add the events for items that another command has changed."""
+        for states in _rows(item.state() for item in items):
+            self._ledger.add_event(index, stamp, ItemBatch(CHANGED, states))
+
+    def record_baseline(self, index: int, stamp: int) -> None:
+        """Add the first events. The feed shows them before any earlier sales, so their stock
+        leaves those sales out."""
+        items = self._inventory.all()
+        unsold = (replace(item.state(), stock=item.initial + item.restocked) for item in items)
+        *rows, last = list(_rows(unsold)) or [()]
+        for states in rows:
+            self._ledger.add_event(index, stamp, ItemBatch(BASELINE, states))
+        self._ledger.add_event(index, stamp, ItemBatch(BASELINE, last), event_keys.BASELINE_END)
+
+
+def _rows(states: Iterable[ItemState]) -> Iterator[tuple[ItemState, ...]]:
+    row: list[ItemState] = []
+    size = 0
+    for state in states:
+        row.append(state)
+        size += _NUMBER_CHARACTERS + len(state.item) + len(state.title) + len(state.topic)
+        if size >= ROW_CHARACTERS:
+            yield tuple(row)
+            row, size = [], 0
+    if row:
+        yield tuple(row)

@@ -1,0 +1,48 @@
+"""The public event feed: the ledger's rows, with the baseline moved to the front (PROTOCOL 6.5).
+
+An upgraded store wrote its baseline after its earlier sales, but a consumer needs an item before
+the orders for it. With three sales and two baseline rows:
+
+    position  1  2  3  4  5  6 ...
+    row       4  5  1  2  3  6 ...
+
+A cursor carries the hash of the newest row that its position depends on.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from emporium.contracts.failures import Unavailable
+from emporium.contracts.shop_requests import CursorInvalid, FeedEntry, FeedPage, ReadFeed
+from emporium.ledger import event_keys
+from emporium.ledger.order_book import PAGE_BYTES
+from emporium.ledger.records import change_of, order_count, payload_bytes
+from emporium.ledger.sales import Ledger
+
+PAGE_ROWS: Final = 256
+
+
+def read_feed(ledger: Ledger, query: ReadFeed) -> FeedPage | CursorInvalid | Unavailable:
+    """The next page after the query's cursor."""
+    baseline = ledger.find(event_keys.BASELINE_END)
+    if baseline is None:
+        return Unavailable("the feed's baseline has not been recorded yet")
+    position, end, sales = query.position, baseline.number, order_count(baseline)
+    if position < 0 or (position and ledger.chain_at(max(position, end)) != query.chain):
+        return CursorInvalid()
+    entries: list[FeedEntry] = []
+    size = 0
+    while position < ledger.length and len(entries) < PAGE_ROWS and size < PAGE_BYTES:
+        if position < end - sales:
+            after, last = position + sales, end
+        elif position < end:
+            after, last = position - (end - sales), sales
+        else:
+            after, last = position, ledger.length
+        for record in ledger.after(after, last, PAGE_ROWS - len(entries)):
+            position += 1
+            size += payload_bytes(record)
+            entries.append(FeedEntry(position, record.stamp, change_of(record)))
+    chain = ledger.record(max(position, end)).chain
+    return FeedPage(tuple(entries), position, chain, ledger.length)

@@ -1,0 +1,133 @@
+"""Orders, their states and their customers, read from the ledger's rows (PROTOCOL 6.1).
+
+Nothing here is kept in memory, so the cost does not grow with the number of orders or customers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from emporium.contracts.catalog_requests import LedgerRecord, Order
+from emporium.contracts.events import HELD, OrderChange
+from emporium.ledger import event_keys
+from emporium.ledger.records import (
+    change_of,
+    order_change_of,
+    order_count,
+    order_of,
+    payload_bytes,
+    places_order,
+)
+from emporium.ledger.sales import Ledger
+
+PAGE_BYTES: Final = 128 * 1024
+
+
+def first_page(records: Iterable[LedgerRecord], limit: int) -> tuple[list[LedgerRecord], bool]:
+    """Up to `limit` records, fewer if they are large, and whether more follow."""
+    page: list[LedgerRecord] = []
+    size = 0
+    for record in records:
+        if len(page) >= limit or size >= PAGE_BYTES:
+            return page, True
+        page.append(record)
+        size += payload_bytes(record)
+    return page, False
+
+
+class OrderBook:
+    """Queries by order number and by customer."""
+
+    def __init__(self, ledger: Ledger) -> None:
+        self._ledger = ledger
+
+    @property
+    def chain(self) -> str:
+        """The ledger's hash at the newest order."""
+        placed = self.placement(self._ledger.orders)
+        return self._ledger.base if placed is None else placed.chain
+
+    def placement(self, number: int) -> LedgerRecord | None:
+        """The record that placed order `number`."""
+        ledger = self._ledger
+        return ledger.record(self._locate(number)) if 0 < number <= ledger.orders else None
+
+    def latest(self, placed: LedgerRecord) -> LedgerRecord:
+        """The record that gave an order its current state."""
+        ledger, change = self._ledger, order_change_of(placed)
+        found = ledger.find(event_keys.of_transition(change.number, released=True))
+        if found is None and change.state == HELD:
+            found = ledger.find(event_keys.of_transition(change.number, released=False))
+        return found or placed
+
+    def order(self, number: int) -> Order | None:
+        """The order in its current state."""
+        placed = self.placement(number)
+        return None if placed is None else self._current(placed)
+
+    def page(self, after: int, limit: int, customer: str = "") -> tuple[tuple[Order, ...], bool]:
+        """The orders with numbers above `after`, and whether more follow."""
+        found = self._placed_by(customer, after) if customer else self.placements(after, limit + 1)
+        page, more = first_page(found, limit)
+        return tuple(map(self._current, page)), more
+
+    def placements(self, after: int, count: int) -> Iterator[LedgerRecord]:
+        """The records that placed the next `count` orders."""
+        ledger, number = self._ledger, max(after, 0)
+        last = min(number + count, ledger.orders)
+        while number < last:
+            for record in ledger.after(self._locate(number + 1) - 1, ledger.length, last - number):
+                if places_order(record):
+                    number = order_count(record)
+                    yield record
+
+    def customer_units(self, customer: str, items: Iterable[str]) -> dict[str, int]:
+        """The customer's units of each item in held and confirmed orders."""
+        units, rows = dict.fromkeys(items, 0), self._ledger.rows
+        key = event_keys.of_customer(customer)
+        if not customer or next(rows.matching_numbers(key), None) is None:
+            return units
+        decoded: dict[int, dict[str, int]] = {}
+        for item in units:
+            for number in rows.matching_numbers(event_keys.of_units(key, item), newest_first=True):
+                if number not in decoded:
+                    decoded[number] = self._units_in(number, customer)
+                if item in decoded[number]:
+                    units[item] = decoded[number][item]
+                    break
+        return units
+
+    def _units_in(self, sequence: int, customer: str) -> dict[str, int]:
+        change = change_of(self._ledger.record(sequence))
+        if not isinstance(change, OrderChange) or change.customer != customer:
+            return {}
+        lines = change.lines if change.sign else ()
+        return {line.item: line.customer_units for line in lines}
+
+    def _placed_by(self, customer: str, after: int) -> Iterator[LedgerRecord]:
+        ledger = self._ledger
+        if after >= ledger.orders:
+            return
+        start = self._locate(after) if after > 0 else 0
+        for number in ledger.rows.matching_numbers(event_keys.of_customer(customer), after=start):
+            record = ledger.record(number)
+            if places_order(record) and order_change_of(record).customer == customer:
+                yield record
+
+    def _current(self, placed: LedgerRecord) -> Order:
+        return order_of(placed, order_change_of(self.latest(placed)).state)
+
+    def _locate(self, number: int) -> int:
+        """The row of an existing order, by binary search on the rows' order counts. A row adds at
+        most one order, so each probe also excludes as many rows as it misses by."""
+        ledger = self._ledger
+        low, high = number, number + ledger.length - ledger.orders
+        while low < high:
+            middle = (low + high) // 2
+            missing = number - ledger.orders_at(middle)
+            if missing > 0:
+                low = middle + missing
+            else:
+                high = middle + missing
+        return low

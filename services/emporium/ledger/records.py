@@ -1,0 +1,89 @@
+"""Uniform access to the two kinds of ledger records: sales, and from level 3 on events."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Sequence
+from typing import Final, Literal, cast
+
+import msgspec
+
+from emporium.contracts.catalog_requests import LedgerRecord, Order, Sale
+from emporium.contracts.events import CONFIRMED, ItemBatch, Line, OrderChange, OrderStatus
+
+_MAX_LINE_BYTES: Final = 110
+
+
+def change_of(record: LedgerRecord) -> OrderChange | ItemBatch:
+    """What the record changed. A sale is a confirmed order with one line."""
+    if not isinstance(record, Sale):
+        return record.change
+    lines = (Line(record.item, record.quantity, record.price),)
+    side = cast("Literal['buy', 'sell']", record.side)
+    return OrderChange(record.number, CONFIRMED, "", side, "", record.stamp, 0, lines)
+
+
+def order_change_of(record: LedgerRecord) -> OrderChange:
+    """`change_of` a record that is known to concern an order."""
+    return cast("OrderChange", change_of(record))
+
+
+def places_order(record: LedgerRecord) -> bool:
+    """Whether the record is a new order."""
+    return isinstance(record, Sale) or (
+        isinstance(record.change, OrderChange) and not record.change.previous
+    )
+
+
+def order_count(record: LedgerRecord) -> int:
+    """The number of orders up to and including the record."""
+    return record.number if isinstance(record, Sale) else record.orders
+
+
+def order_of(placed: LedgerRecord, state: OrderStatus | None = None) -> Order:
+    """The order that a record placed, in `state` or else in its initial state."""
+    change = order_change_of(placed)
+    details = (change.lines, change.customer, state or change.state, change.expires_at)
+    return Order(*_sale_fields(placed), *details, cart=bool(_stored_fingerprint(placed)))
+
+
+def sale_of(placed: LedgerRecord) -> Sale:
+    """The order that a record placed, for requests that predate events."""
+    if isinstance(placed, Sale):
+        return placed
+    return order_of(placed) if placed.fingerprint else Sale(*_sale_fields(placed))
+
+
+def _sale_fields(placed: LedgerRecord) -> tuple[int, str, str, int, str, int, int, str]:
+    change = order_change_of(placed)
+    line = change.lines[0]
+    terms = (line.item, line.quantity, change.side, line.price)
+    return (change.number, placed.request_id, *terms, placed.stamp, placed.chain)
+
+
+def _stored_fingerprint(record: LedgerRecord) -> str:
+    return "" if isinstance(record, Sale) else record.fingerprint
+
+
+def fingerprint_digest(fingerprint: Sequence[object]) -> bytes:
+    """An 8-byte digest of a request's fingerprint, which consists of strings and integers."""
+    return hashlib.blake2b(json.dumps(list(fingerprint)).encode(), digest_size=8).digest()
+
+
+def caused_by(record: LedgerRecord, fingerprint: tuple[object, ...]) -> bool:
+    """Whether a record under a client's key resulted from a request with this fingerprint."""
+    if stored := _stored_fingerprint(record):
+        return stored == fingerprint_digest(fingerprint).hex()
+    change = order_change_of(record)
+    return fingerprint == ("take", change.lines[0].item, change.lines[0].quantity, change.side)
+
+
+def payload_bytes(record: LedgerRecord) -> int:
+    """An upper bound on the size of the record's lines or items. The rest has a small fixed limit,
+    so batches bound it by count."""
+    if isinstance(record, Sale):
+        return 0
+    if isinstance(record.change, OrderChange):
+        return _MAX_LINE_BYTES * len(record.change.lines)
+    return len(msgspec.json.encode(record.change))
