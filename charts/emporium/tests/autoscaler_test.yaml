@@ -44,6 +44,7 @@ tests:
     template: frontend/statefulset.yaml
     kubernetesProvider:
       scheme:
+        v1/Secret: {gvr: {version: v1, resource: secrets}, namespaced: true}
         apps/v1/StatefulSet:
           gvr: {group: apps, version: v1, resource: statefulsets}
           namespaced: true

@@ -37,7 +37,7 @@ tests:
       edition: garden
     asserts:
       - failedTemplate:
-          errorPattern: at '/edition'.* must be one of 'bookstore', 'stocks', 'toys'
+          errorPattern: at '/edition'.* must be one of 'shop', 'bookstore', 'stocks', 'toys'
   - it: an edition answers in its own dialects
     set:
       edition: toys

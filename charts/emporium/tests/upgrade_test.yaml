@@ -59,6 +59,16 @@ kubernetesProvider:
               - name: catalog
                 image: mirror.example/emporium/catalog:0.1.0
                 env: [{name: EMPORIUM_REVISION}]
+    - apiVersion: apps/v1
+      kind: StatefulSet
+      metadata: {name: bookstore-emporium-catalog, namespace: shop}
+      spec:
+        replicas: 3.0
+        template:
+          spec:
+            containers:
+              - name: catalog
+                env: [{name: EMPORIUM_REVISION}, {name: EMPORIUM_EDITION, value: shop}]
 tests:
   - it: c35b047 must be stopped first
     template: validate.yaml
@@ -102,3 +112,19 @@ tests:
     set: {upgrade.finalize: true, image.tag: 0.1.0}
     asserts:
       - hasDocuments: {count: 0}
+  - it: a shop does not fall back to the default edition
+    template: validate.yaml
+    release: {namespace: shop}
+    asserts:
+      - failedTemplate: {errorPattern: "edition=shop"}
+  - it: a shop can be upgraded
+    template: validate.yaml
+    release: {namespace: shop}
+    set: {edition: shop}
+    asserts:
+      - hasDocuments: {count: 0}
+  - it: the test job does not run against a real shop
+    template: validate.yaml
+    set: {edition: shop, client.job.enabled: true}
+    asserts:
+      - failedTemplate: {errorPattern: "faults=true"}

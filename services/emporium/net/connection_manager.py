@@ -18,6 +18,7 @@ import threading
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
+from emporium.contracts.edition import SHOP
 from emporium.contracts.failures import LevelTooLow
 from emporium.net.connector import Connector
 from emporium.net.faults import FaultTable
@@ -267,7 +268,11 @@ def credentials_from(settings: CommonSettings) -> Credentials:
     """The secrets and TLS contexts of the settings."""
     tls = settings.tls
     files = (tls.cert_file, tls.key_file, tls.ca_file) if tls is not None else None
-    return credentials_of(settings.secrets, files)
+    secrets = settings.secrets
+    if settings.edition == SHOP:
+        # Frontends enforce access, so a frontend started without the edition must not connect.
+        secrets = tuple(f"{SHOP}\n{secret}" for secret in secrets or ("",))
+    return credentials_of(secrets, files)
 
 
 def build_connections(

@@ -10,6 +10,9 @@ from msgspec.structs import replace
 
 from emporium.contracts.cache_requests import CopiesDropped, DropCopies
 from emporium.contracts.catalog_requests import ItemFound, QueryItem
+from emporium.contracts.catalog_requests import Order
+from emporium.contracts.events import Line
+from emporium.contracts.order_requests import OrderPage
 from emporium.editions import find_edition
 from emporium.editions.market.dialects import DIALECTS
 from emporium.editions.market.routes_requests import MESSAGES
@@ -181,3 +184,17 @@ def test_an_operator_drops_the_copies_of_every_cache_process() -> None:
     answer = behind.client.post("/invalidate/1", headers=OPERATOR)
     assert told(answer)[1]["dropped"] is True
     assert asked == [("cache", each, DropCopies("1")) for each in (0, 1)]
+
+
+@pytest.mark.parametrize(("lines", "count"), [(2, 256), (2_000, 10)])
+def test_short_pages_of_carts_are_joined(lines, count):
+    """A response ends at 256 orders or at its line limit, and links to the rest."""
+    client, replica = replica_of("order")
+    cart = ("Tux", 1, "buy", 1, 0, "", (Line("Tux", 1, 1),) * lines, "ann", "held", 1, True)
+    orders = [Order(number, KEY, *cart) for number in range(1, 301)]
+    replica.ask = lambda query, _: (OrderPage(tuple(orders[query.after :][:5]), 300), {})
+    page = client.get("/orders_since/0")
+    assert list(page.json) == [str(number + 1) for number in range(count)]
+    assert len(page.json["1"]["lines"]) == lines
+    assert f"</orders_since/{count}>" in page.headers["Link"]
+    assert "Link" not in client.get("/orders_since/295").headers

@@ -1,0 +1,92 @@
+"""Token files, and the defaults of the shop edition."""
+
+import os
+from itertools import combinations
+
+import pytest
+from flask import Flask
+
+from emporium.http import web
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.net.connection_manager import credentials_from
+from emporium.ops.config.settings import read
+from emporium.ops.errors import SettingsError, TooMany
+
+
+@pytest.fixture
+def folder(tmp_path):
+    """A data directory with all tokens."""
+    made = StoreFolder(tmp_path)
+    made.make_secrets()
+    return made
+
+
+def settings_of(folder, **more):
+    """The settings of a frontend that is given only the operator's token file."""
+    given = {"OPERATOR_TOKEN_FILE": folder.token_file, **more}
+    return read({f"EMPORIUM_{name}": str(value) for name, value in given.items()}, "frontend")
+
+
+def test_tokens_beside_the_operators_are_optional(folder):
+    """An explicit file takes precedence."""
+    folder.read_token_file.unlink()
+    found = settings_of(folder)
+    assert found.sell_tokens == (folder.sell_token_file.read_text().strip(),)
+    assert found.read_tokens == ()
+    explicit = settings_of(folder, SELL_TOKEN_FILE=folder.secret_file)
+    assert explicit.sell_tokens == (folder.secret_file.read_text().strip(),)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="changing a file's owner requires root")
+def test_another_users_file_grants_nothing(folder):
+    """The operator's token may be in a shared directory."""
+    os.chown(folder.sell_token_file, 1, 1)
+    assert settings_of(folder).sell_tokens == ()
+
+
+@pytest.mark.parametrize(("higher", "lower"), [*combinations(("operator", "sell", "read"), 2)])
+def test_equal_tokens_are_rejected(folder, higher, lower):
+    """Both the process and the launcher name the file."""
+    folder.token_files[lower].write_text(folder.token_files[higher].read_text())
+    with pytest.raises(SettingsError, match=f"{lower}-token"):
+        settings_of(folder)
+    with pytest.raises(LocalError, match=f"{lower}-token"):
+        folder.make_secrets()
+
+
+def test_an_existing_directory_gets_the_missing_tokens(folder):
+    """The operator's token is kept."""
+    operator = folder.token()
+    folder.sell_token_file.unlink()
+    folder.read_token_file.unlink()
+    folder.make_secrets()
+    assert folder.token() == operator
+    assert {path.stat().st_mode & 0o777 for path in folder.token_files.values()} == {0o600}
+
+
+@pytest.mark.parametrize("with_secret", [False, True])
+def test_a_frontend_of_another_edition_cannot_join_a_shop(folder, with_secret):
+    """It would accept anonymous orders and publish their keys."""
+    secret = folder.secret_file if with_secret else ""
+    shop, toys, bookstore = (
+        set(credentials_from(settings_of(folder, EDITION=name, SECRET_FILE=secret)).secrets)
+        for name in ("shop", "toys", "bookstore")
+    )
+    assert toys == bookstore
+    assert not shop & bookstore
+
+
+def test_a_backend_is_rate_limited_only_by_key(folder):
+    """All of its customers share its address."""
+
+    def order_twice(by):
+        limits = web.limits_of(settings_of(folder, PURCHASE_RATE=1, PURCHASE_RATE_BY=by))
+        headers = {"Authorization": f"Bearer {limits.sell_token}"}
+        with Flask(__name__).test_request_context(headers=headers):
+            web.allow_purchase(limits, "ann:1")
+            web.allow_purchase(limits, "ann:2")
+
+    order_twice("address")
+    with pytest.raises(TooMany):
+        order_twice("key")
