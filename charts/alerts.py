@@ -18,7 +18,11 @@ VALUES: Final = {
         **dict.fromkeys(("leading", "outside", "clock_ahead", "unsendable_messages_total"), 0),
         "group_voters": 3,
     },
-    ("catalog",): {"refusals_full_ratio": 0, "last_sale_timestamp_seconds": 60},
+    ("catalog",): {
+        "holds_full_ratio": 0,
+        "refusals_full_ratio": 0,
+        "last_sale_timestamp_seconds": 60,
+    },
     ("order",): {"ledger_mismatch": 0},
 }
 Series = Mapping[str, str]
@@ -105,6 +109,7 @@ FAULTS: Final[tuple[tuple[str, Series], ...]] = (
     ("LedgerMismatch", {series("ledger_mismatch", "order", 0): constant(1)}),
     ("ReplicaDiverged", {diverged(1): constant(1)}),
     ("", {diverged(1): f"1x{MINUTES - 10} 0x10"}),  # the replica was rebuilt
+    ("HoldsNearLimit", {series("holds_full_ratio", "catalog", 0): constant(0.9)}),
     ("RefusalsFill", {series("refusals_full_ratio", "catalog", 0): constant(0.9)}),
     (
         "MessageUnsendable",

@@ -10,7 +10,7 @@ from emporium.contracts.shop_requests import ExpireHolds
 from emporium.node.node import Context
 from emporium.node.pending_requests import Background, CommitCommand, PendingRequests
 from emporium.replication import wire
-from emporium.replication.effects import DONE, Answer
+from emporium.replication.effects import Answer
 
 MIN_INTERVAL_MS: Final = 20.0
 """Between two scans, so that holds with close expiry times share an entry."""
@@ -22,6 +22,7 @@ class Expirer:
 
     def __init__(self, state: CatalogState, pending: PendingRequests) -> None:
         self.due = math.inf
+        self.expired = 0
         self._state, self._pending = state, pending
         self._not_before = -math.inf
 
@@ -39,6 +40,7 @@ class Expirer:
     def _expire(self, context: Context) -> Background:
         while context.leading and self._state.holds.due(stamp := context.clock, 1):
             answer: Answer = yield CommitCommand(wire.encode(ExpireHolds(stamp)))
-            if answer.status != DONE:
+            if not isinstance(answer.fact, int):
                 break
+            self.expired += answer.fact
         self.due = self._not_before = context.now + MIN_INTERVAL_MS

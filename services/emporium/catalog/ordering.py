@@ -131,7 +131,7 @@ class Ordering:
         return self._outcome(_result(placed, event, repeated=False), [order_change_of(event)])
 
     def expire(self, index: int, stamp: int) -> Outcome:
-        """Expire a bounded number of the holds that have run out."""
+        """Expire a bounded number of the holds that have run out. The fact is their count."""
         changes, lines = [], 0
         for number in self._holds.due(stamp, MAX_EXPIRED_HOLDS):
             placed = cast("LedgerRecord", self.book.placement(number))
@@ -139,7 +139,7 @@ class Ordering:
             lines += len(changes[-1].lines)
             if lines >= MAX_EXPIRED_LINES:
                 break
-        return self._outcome(None, changes)
+        return self._outcome(len(changes), changes)
 
     def keys(self, items: Iterable[str]) -> tuple[str, ...]:
         """The cache entries that an order of these items invalidates."""

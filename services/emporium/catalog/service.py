@@ -52,6 +52,7 @@ from emporium.contracts.catalog_requests import (
     TakeStock,
 )
 from emporium.contracts.checkpoint_requests import AskCheckpoints, CheckpointReport
+from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED
 from emporium.contracts.failures import RETRY_AFTER_MS, Malformed, OutcomeUnknown, Overloaded
 from emporium.contracts.limits import LINEARIZABLE, LOCAL, TAKE_LIFE_MS
 from emporium.node.node import Context
@@ -102,6 +103,7 @@ class CatalogService:
         self._restock = restock
         self._restocker = Restocker(restock, state, self._pending) if restock else None
         self._expirer = Expirer(state, self._pending)
+        self._settled: Counter[str] = Counter()  # confirmations and cancellations, by result
         # Serial numbers of proposals: the newest, the newest applied, the newest change of a topic.
         self._proposed = self._applied = self._topic_changed = 0
         self._handlers: dict[type, Handler] = {
@@ -177,6 +179,9 @@ class CatalogService:
             "ledger_rows": ledger.length,
             "items": len(self.state.inventory),
             "open_holds": len(self.state.holds),
+            "holds_confirmed": self._settled[CONFIRMED],
+            "holds_expired": self._settled[EXPIRED] + self._expirer.expired,
+            "orders_cancelled": self._settled[CANCELLED],
             "holds_full_ratio": round(len(self.state.holds) / shop_limits.MAX_OPEN_HOLDS, 4),
             "last_sale_timestamp_seconds": last.stamp / 1000 if last else 0.0,
             "refusals": len(refusals),
@@ -240,7 +245,11 @@ class CatalogService:
             elif (wait_ms := self._room_in_ms(context)) > 0:
                 return HeldReply(Overloaded(max(wait_ms, RETRY_AFTER_MS)))
         command = shop.OrderCommand(submitted, self._stamp(context))
-        return (yield from self._commit(context, command, request.request_id, keys))
+        reply = yield from self._commit(context, command, request.request_id, keys)
+        match request, reply.payload:
+            case shop.SettleOrder(), shop.OrderResult(order=order, repeated=False):
+                self._settled[order.state] += 1
+        return reply
 
     def _unchanged(self, request: shop.PlaceOrder | shop.SettleOrder) -> object | None:
         if isinstance(request, shop.PlaceOrder):

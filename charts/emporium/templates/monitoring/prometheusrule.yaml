@@ -63,6 +63,9 @@
   (dict "name" "EmporiumReplicaDiverged" "for" "30s" "severity" "critical"
     "expr" (printf "max by (namespace, member) (emporium_replica_diverged{%s,role=\"frontend\"}) == 1" $ns)
     "summary" "The state of {{ $labels.member }} differs from its group's at the same log index")
+  (dict "name" "EmporiumHoldsNearLimit" "for" "1m" "severity" "warning"
+    "expr" (printf "emporium_holds_full_ratio{%s,role=\"catalog\"} > 0.8" $ns)
+    "summary" "Open holds are at {{ $value | humanizePercentage }} of their limit")
   (dict "name" "EmporiumRefusalsFill" "for" "1m" "severity" "warning"
     "expr" (printf "emporium_refusals_full_ratio{%s,role=\"catalog\"} > %v" $ns $own.fullRefusals)
     "summary" "{{ $value | humanizePercentage }} of the memory for rejected purchases is in use on {{ $labels.role }}-{{ $labels.id }}")
