@@ -10,8 +10,11 @@ from typing import Any, Final
 GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
     "Run a store": {"store": ("up", "status", "down"), "replicas": ("restart", "logs")},
     "Manage items and orders": {
-        "shop": ("items", "orders", "restock", "price"),
+        "shop": ("items", "orders", "restock", "price", "add-item", "edit-item"),
+        "item_import": ("import",),
         "item_files": ("check-items",),
+        "checkout": ("buy", "confirm", "cancel"),
+        "events": ("events",),
     },
     "Manage data and replicas": {
         "data": ("backup", "restore", "verify", "export"),

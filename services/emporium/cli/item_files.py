@@ -6,10 +6,10 @@ import argparse
 import sys
 from pathlib import Path
 
+from emporium.cli import shop_output
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
 from emporium.contracts.catalog_requests import MOST_STOCK
-from emporium.contracts.prices import format_price
 from emporium.editions import DEFAULT
 from emporium.editions.files import FileError, items_as_lines
 from emporium.editions.item_files import reader
@@ -30,7 +30,7 @@ def register(commands: Commands) -> None:
     parser.add_argument(
         "--output",
         metavar="FILE",
-        help="write the items to this new file as UTF-8 init lines (default: print a table)",
+        help="write the items to this new, normalized item file (default: print a table)",
     )
     parser.set_defaults(run=check_items)
 
@@ -74,14 +74,21 @@ def _column(text: str) -> tuple[str, str]:
         raise argparse.ArgumentTypeError(f"expected FIELD=NAME: {error}") from None
 
 
-def read_item_file(arguments: argparse.Namespace, topic: str) -> ItemFile:
+def read_item_file(
+    arguments: argparse.Namespace, topic: str, *, is_import: bool = False
+) -> ItemFile:
     """Read the file that the command line names. Raises LocalError."""
     columns = dict(arguments.column)
     for field, name in arguments.column:
         if columns[field] != name:
             raise CommandLineError(f"--column {field} is both {name!r} and {columns[field]!r}")
     options = ReadOptions(
-        topic, columns, arguments.stock, arguments.decimal_mark or "", arguments.encoding or ""
+        topic,
+        columns,
+        arguments.stock,
+        arguments.decimal_mark or "",
+        arguments.encoding or "",
+        is_import,
     )
     try:
         return reader.read(arguments.items, options)
@@ -95,11 +102,7 @@ def check_items(arguments: argparse.Namespace, console: Console) -> int:
     if arguments.output:
         write_new(Path(arguments.output), items_as_lines(found.items))
     else:
-        rows = [
-            (each.item, str(each.stock), format_price(each.price), each.topic, each.title)
-            for each in found.items
-        ]
-        console.table(("item", "stock", "price", "topic", "title"), rows)
+        shop_output.print_items(console, found.items, ("topic", "title"))
     Console(sys.stderr).line("\n".join(found.summary()))
     return 0
 

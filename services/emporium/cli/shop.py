@@ -1,40 +1,56 @@
-"""`items`, `orders`, `restock`, `price`: list and change what a running store sells."""
+"""The commands that list a running store's items and orders, and add or change one item."""
 
 from __future__ import annotations
 
 import argparse
-import contextlib
 import dataclasses
 import json
-from collections.abc import Iterator
+from collections import deque
 from typing import Any
+from urllib.parse import urlencode
 
+from emporium.cli import shop_output
 from emporium.cli.console import Console
-from emporium.cli.options import Commands, add_data, add_json, folder_of
+from emporium.cli.options import Commands, add_json
+from emporium.cli.store_client import (
+    add_store_options,
+    idempotency_key,
+    nonempty_text,
+    operator_of,
+)
+from emporium.client.catalog import item_from
 from emporium.client.http_client import Client, StoreError
+from emporium.contracts.catalog_requests import MOST_STOCK
+from emporium.contracts.limits import LAST_NUMBER
 from emporium.contracts.prices import format_price
 from emporium.editions.money import LARGEST_CENTS, text_as_cents
-from emporium.local.errors import LocalError
-from emporium.local.launcher import Launcher
+from emporium.local.errors import CommandLineError, LocalError
 from emporium.ops.config.arguments import whole_number
 
 MOST_PIECES = 1_000_000
 MOST_SHOWN = 100_000
-DEADLINE_S = 10.0
 PAGE = 256
+_ITEM_FIELDS = ("price", "stock", "title", "topic", "on_sale", "limit_per_customer")
 
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
     items = commands.add_parser("items", help="list items with their stock and price")
-    add_data(items)
+    add_store_options(items)
     items.add_argument(
         "--topic", default="", help="list only the items of this topic (default: all topics)"
     )
+    items.add_argument(
+        "--search",
+        type=nonempty_text,
+        default=None,
+        metavar="WORDS",
+        help="list only items with all these words in their ID, title or topic (default: all)",
+    )
     add_json(items)
     items.set_defaults(run=show_items)
-    orders = commands.add_parser("orders", help="list the most recent orders")
-    add_data(orders)
+    orders = commands.add_parser("orders", help="list the most recent orders, or show one order")
+    add_store_options(orders)
     orders.add_argument(
         "--last",
         type=whole_number(1, MOST_SHOWN),
@@ -42,10 +58,29 @@ def register(commands: Commands) -> None:
         metavar="N",
         help="number of orders to list (default: 20)",
     )
+    selection = orders.add_mutually_exclusive_group()
+    selection.add_argument(
+        "number",
+        type=whole_number(1, LAST_NUMBER),
+        nargs="?",
+        metavar="NUMBER",
+        help="show this order with its lines (default: list orders)",
+    )
+    selection.add_argument(
+        "--customer",
+        type=nonempty_text,
+        metavar="ID",
+        help="list only this customer's orders (default: all customers)",
+    )
+    orders.add_argument(
+        "--key",
+        type=idempotency_key,
+        help="idempotency key of order NUMBER, instead of a token (default: none)",
+    )
     add_json(orders)
     orders.set_defaults(run=show_orders)
     restock = commands.add_parser("restock", help="adjust an item's stock (negative to reduce it)")
-    add_data(restock)
+    add_store_options(restock)
     restock.add_argument("item", metavar="ITEM", help="item ID, as listed by `emporium items`")
     restock.add_argument(
         "pieces",
@@ -56,33 +91,51 @@ def register(commands: Commands) -> None:
     add_json(restock)
     restock.set_defaults(run=restock_item)
     price = commands.add_parser("price", help="set an item's price")
-    add_data(price)
+    add_store_options(price)
     price.add_argument("item", metavar="ITEM", help="item ID, as listed by `emporium items`")
-    price.add_argument("cents", type=_cents, metavar="AMOUNT", help="the new price, such as 12.50")
+    price.add_argument("cents", type=cents, metavar="AMOUNT", help="the new price, such as 12.50")
     add_json(price)
     price.set_defaults(run=set_price)
+    add = commands.add_parser("add-item", help="add an item to a running store")
+    _add_item_fields(add, is_new=True)
+    add.set_defaults(run=add_item)
+    edit = commands.add_parser("edit-item", help="change an item, or start or stop selling it")
+    _add_item_fields(edit, is_new=False)
+    edit.set_defaults(run=edit_item)
 
 
-def _cents(text: str) -> int:
+def _add_item_fields(parser: argparse.ArgumentParser, *, is_new: bool) -> None:
+    def option(name: str, meaning: str, initial: str, **options: Any) -> None:
+        default = initial if is_new else "unchanged"
+        text = f"{meaning} (default: {default})" if default else meaning
+        parser.add_argument(name, required=not default, help=text, **options)
+
+    add_store_options(parser)
+    units = whole_number(0, MOST_STOCK)
+    parser.add_argument("item", type=nonempty_text, metavar="ITEM", help="item ID")
+    option("--price", "unit price, such as 12.50", "", type=cents, metavar="AMOUNT")
+    option("--stock", "units that can be bought, excluding held units", "", type=units, metavar="N")
+    option("--title", "name shown to customers", "the ID")
+    option("--topic", "category", "none")
+    option("--on-sale", "whether it can be bought", "yes", action=argparse.BooleanOptionalAction)
+    option(
+        "--limit-per-customer",
+        "maximum units per customer; 0 for no limit",
+        "0",
+        type=units,
+        metavar="N",
+    )
+    add_json(parser)
+
+
+def cents(text: str) -> int:
+    """The argument type of a price."""
     try:
         return text_as_cents(text)
     except ValueError:
         raise argparse.ArgumentTypeError(
             f"{text!r} must be an amount such as 12.50, from 0 to {format_price(LARGEST_CENTS)}"
         ) from None
-
-
-@contextlib.contextmanager
-def operator_of(arguments: argparse.Namespace) -> Iterator[Client]:
-    """A client of the running store, with the operator's token. Raises LocalError, also for a
-    StoreError inside the block."""
-    folder = folder_of(arguments)
-    frontends = [each.url for each in Launcher.running(folder).plan.of("frontend")]
-    try:
-        with Client(frontends, token=folder.token(), retry_s=DEADLINE_S, direct=True) as client:
-            yield client
-    except StoreError as error:
-        raise LocalError(str(error)) from None
 
 
 def operate(
@@ -103,9 +156,7 @@ def _orders(store: Client, count: int) -> list[dict[str, Any]]:
     before = 0
     while len(found) < count:
         limit = min(PAGE, count - len(found))
-        page = store.get(f"/v1/ledger?before={before}&limit={limit}")
-        if "orders" not in page:
-            raise StoreError(f"cannot list the orders: {page.get('detail')}")
+        page = _page(store, f"/v1/ledger?before={before}&limit={limit}")
         found += page["orders"]
         if not page["next"]:
             break
@@ -113,28 +164,80 @@ def _orders(store: Client, count: int) -> list[dict[str, Any]]:
     return found
 
 
+def _orders_of(store: Client, customer: str, count: int) -> list[dict[str, Any]]:
+    """A customer's newest orders, newest first. Raises StoreError."""
+    newest: deque[dict[str, Any]] = deque(maxlen=count)
+    after: int | None = 0
+    while after is not None:
+        page = _page(store, f"/v1/orders?{urlencode({'customer': customer, 'after': after})}")
+        newest.extendleft(page["orders"])
+        after = page.get("next")
+    return list(newest)
+
+
+def _page(store: Client, path: str) -> dict[str, Any]:
+    page = store.get(path)
+    if "orders" not in page:
+        raise StoreError(f"cannot list the orders: {page.get('detail')}")
+    return page
+
+
 def show_items(arguments: argparse.Namespace, console: Console) -> int:
     """Print all items, page by page."""
     with operator_of(arguments) as store:
-        items = store.items(arguments.topic)
+        items = store.search(getattr(arguments, "search", None) or "", arguments.topic)
     if arguments.json:
         console.line(json.dumps([dataclasses.asdict(each) for each in items], indent=1))
         return 0
-    rows = [[each.item, str(each.stock), format_price(each.price), each.title] for each in items]
-    console.table(("item", "stock", "price", "title"), rows)
+    shop_output.print_items(console, items)
     return 0
 
 
 def show_orders(arguments: argparse.Namespace, console: Console) -> int:
     """Print the newest orders, the newest first."""
+    number, customer, key = map(vars(arguments).get, ("number", "customer", "key"))
+    if number:
+        return _show_order(arguments, console)
+    if key:
+        raise CommandLineError("--key needs an order NUMBER")
     with operator_of(arguments) as store:
-        orders = _orders(store, arguments.last)
+        last = arguments.last
+        orders = _orders_of(store, customer, last) if customer else _orders(store, last)
     if arguments.json:
         console.line(json.dumps(orders, indent=1))
         return 0
-    names = ("number", "item", "quantity", "side", "price", "committed_at", "request_id")
-    shown = [each | {"price": format_price(each["price"])} for each in orders]
-    console.table(names, [[str(each[name]) for name in names] for each in shown])
+    shop_output.print_orders(console, orders)
+    return 0
+
+
+def _show_order(arguments: argparse.Namespace, console: Console) -> int:
+    with operator_of(arguments) as store:
+        order = store.order(arguments.number, request_id=arguments.key or "")
+    if order is None:
+        hint = "a private order needs its --key or a --token-file" if arguments.url else ""
+        raise LocalError(f"order {arguments.number} was not found", hint)
+    shop_output.print_order(console, order, as_json=arguments.json)
+    return 0
+
+
+def add_item(arguments: argparse.Namespace, console: Console) -> int:
+    """Create an item, and print it."""
+    fields = {name: getattr(arguments, name) for name in _ITEM_FIELDS}
+    with operator_of(arguments) as store:
+        item = store.create_item(arguments.item, **fields)
+    shop_output.print_item(console, item, as_json=arguments.json)
+    return 0
+
+
+def edit_item(arguments: argparse.Namespace, console: Console) -> int:
+    """Change an item, and print it."""
+    fields = {name: getattr(arguments, name) for name in _ITEM_FIELDS}
+    if all(value is None for value in fields.values()):
+        options = ", ".join(f"--{name.replace('_', '-')}" for name in fields)
+        raise CommandLineError(f"nothing to change; pass at least one of {options}")
+    with operator_of(arguments) as store:
+        item = item_from(store.change(arguments.item, **fields))
+    shop_output.print_item(console, item, as_json=arguments.json)
     return 0
 
 

@@ -12,12 +12,14 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from emporium.contracts.activity import InitialItem
+from emporium.contracts.csv_table import csv_lines
 from emporium.contracts.edition import ConfiguredProcess
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.drafts import ReadOptions
 from emporium.editions.item_files.init_lines import init_line
 from emporium.editions.money import cents_as_text
 from emporium.editions.text_files import BLANKS, FileError, read_text
+from emporium.ledger.tables import for_spreadsheet
 
 __all__ = [
     "MOST_ITEMS",
@@ -60,8 +62,25 @@ def items_as_table(items: Iterable[InitialItem]) -> str:
 
 
 def items_as_lines(items: Iterable[InitialItem]) -> str:
-    """The items as an init file, which `parse_items` reads."""
-    return "".join([f"{init_line(item)}\n" for item in items])
+    """The items as an init file, which `parse_items` reads. Init lines cannot express `on_sale` or
+    a limit, so items that use either are written as a table."""
+    items = tuple(items)
+    if all(each.on_sale and not each.limit_per_customer for each in items):
+        return "".join([f"{init_line(item)}\n" for item in items])
+    header = ("id", "title", "topic", "price", "stock", "on_sale", "limit_per_customer")
+    rows = (
+        (
+            each.item,
+            for_spreadsheet(each.title),
+            for_spreadsheet(each.topic),
+            cents_as_text(each.price),
+            each.stock,
+            str(each.on_sale).lower(),
+            each.limit_per_customer or "",
+        )
+        for each in items
+    )
+    return csv_lines([header, *rows])
 
 
 # --- processes ---

@@ -12,6 +12,8 @@ Synonyms = Mapping[str, Sequence[str]]
 """For each field, ranks of space-separated column keys. The first rank with a match wins, and two
 matches in one rank are ambiguous."""
 
+SALE_RULES: Final[Synonyms] = {"on_sale": ("onsale",), "limit_per_customer": ("limitpercustomer",)}
+"""Optional columns of every kind of table."""
 SYNONYMS: Final[Synonyms] = {
     "id": (
         "sku variantsku itemsku productsku sellersku skunumber",
@@ -57,6 +59,7 @@ SYNONYMS: Final[Synonyms] = {
         "genre",
         "department",
     ),
+    **SALE_RULES,
 }
 FIELDS: Final = tuple(SYNONYMS)
 _CURRENCY: Final = re.compile(rf"(?i:\bin )?{CURRENCY}")
@@ -97,14 +100,19 @@ def positions(
     chosen: Mapping[str, str],
     synonyms: Synonyms,
     values: Callable[[int], tuple[str, ...]],
+    *,
+    needs_price: bool = True,
 ) -> dict[str, int]:
     """The position of each field that has a column. `values` reads a column. Raises
     ValueError."""
     found = {
         field: _one(header, field, _named(header, name), name) for field, name in chosen.items()
     }
-    rest = ["" if index in found.values() else name for index, name in enumerate(header)]
-    for field, ranks in synonyms.items():
+    rest = [
+        "" if index in found.values() or may_mean_discounted(name) else name
+        for index, name in enumerate(header)
+    ]
+    for field, ranks in {**synonyms, **SALE_RULES}.items():
         if field not in found and (matches := _matches(rest, ranks)):
             found[field] = _one(header, field, _rivals(field, matches, values))
     if "id" not in found and "title" in found:
@@ -114,8 +122,11 @@ def positions(
             found["id"] = _one(header, "id", matches)
     if not {"id", "title"} & found.keys():
         raise _missing(header, "title")
+    ordered = {field: found[field] for field in FIELDS if field in found}
     if "price" not in found:
-        raise _missing(header, "price")
+        if needs_price or len(found) == 1:
+            raise _missing(header, "price")
+        return ordered
     if "price" not in chosen and key_of(header[found["price"]]) in {"cost", "listprice"}:
         others = {index for index, name in enumerate(rest) if _PRICE_WORDS.search(name.lower())}
         _one(header, "price", sorted({found["price"], *others}))
@@ -123,7 +134,12 @@ def positions(
         raise ValueError(
             f"{header[found['price']]}: prices must be amounts such as 10.50, not cents"
         )
-    return {field: found[field] for field in FIELDS if field in found}
+    return ordered
+
+
+def may_mean_discounted(name: str) -> bool:
+    """Shops use "On sale" for a reduced price, so only the spelling `on_sale` is unambiguous."""
+    return key_of(name) == "onsale" and name.casefold() != "on_sale"
 
 
 def _matches(header: Sequence[str], ranks: Sequence[str]) -> list[int]:

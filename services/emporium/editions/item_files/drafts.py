@@ -22,6 +22,7 @@ class ReadOptions:
     stock: int | None = None  # replaces the stock of every item
     decimal_mark: str = ""  # "." or ","; empty: as the file's other numbers show
     encoding: str = ""  # empty: detected
+    is_import: bool = False  # into a running store, whose items need no price column
 
 
 class FileCell(NamedTuple):
@@ -44,6 +45,9 @@ class CellError(ValueError):
         super().__init__(in_a_line(f"{cell.line}: {column}{cause}"))
 
 
+NO_CELL: Final = FileCell("", 0, "")
+
+
 class Draft(NamedTuple):
     """An item before validation. An empty stock or topic gets the default."""
 
@@ -52,6 +56,19 @@ class Draft(NamedTuple):
     price: FileCell
     topic: FileCell
     title: FileCell
+    on_sale: FileCell = NO_CELL
+    limit_per_customer: FileCell = NO_CELL
+    held: FileCell = NO_CELL
+    other_names: tuple[str, ...] = ()
+
+
+class ItemSource(NamedTuple):
+    """What an import needs to know about an item's row."""
+
+    line: int
+    given: tuple[str, ...]  # the fields whose values are not defaults
+    held: int  # units that the row lists separately from its stock
+    other_ids: tuple[str, ...]  # ids that an earlier version of the row may have had
 
 
 @dataclass(slots=True)
@@ -64,6 +81,7 @@ class ItemFile:
     columns: dict[str, str] = field(default_factory=dict)
     skipped: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
     warnings: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
+    sources: list[ItemSource] = field(default_factory=list)  # one for each item of an import
 
     def summary(self) -> list[str]:
         """The report for the user."""

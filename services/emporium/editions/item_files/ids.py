@@ -5,6 +5,8 @@ from __future__ import annotations
 import hashlib
 import re
 import unicodedata
+from collections.abc import Iterable
+from contextlib import suppress
 from typing import Final
 
 from emporium.contracts.limits import ITEM_ID
@@ -25,6 +27,15 @@ def id_of(cell: FileCell) -> FileCell:
     if _ROUNDED.fullmatch(text):
         raise CellError(cell, f"a spreadsheet has rounded {text!r}; format the column as text")
     return cell.holding(text if ITEM_ID.fullmatch(text) else _derived(text))
+
+
+def ids_of(names: Iterable[str]) -> tuple[str, ...]:
+    """The ids of the names that `id_of` accepts."""
+    ids = []
+    for name in names:
+        with suppress(CellError):
+            ids.append(id_of(FileCell(name, 0, "")).text)
+    return tuple(ids)
 
 
 def _derived(name: str) -> str:

@@ -65,13 +65,13 @@ def _draft(text: str, separator: str, line: int, report: ItemFile) -> Draft:
         raise CellError(FileCell(text, line, ""), f"expected {FORM}")
     raw = [field.strip(BLANKS) for field in match.groups()]
     raw[-1] = raw[-1].rstrip(BLANKS + separator)  # spreadsheets pad short rows
-    draft = Draft(
-        *(
-            FileCell(_value(text, separator), line, name)
-            for text, name in zip(raw, FIELDS, strict=True)
-        )
-    )
-    for cell in draft:
+    cells = [
+        FileCell(_value(text, separator), line, name)
+        for text, name in zip(raw, FIELDS, strict=True)
+    ]
+    item, stock, price, topic, title = cells
+    draft = Draft(item, stock, price, topic, title)
+    for cell in cells:
         if not cell.text:
             raise CellError(cell, f"the value is missing; expected {FORM}")
     if separator == ",":

@@ -16,7 +16,7 @@ _VARIANT: Final = ("variationname", "variantname", "variation", "variant")
 def drafts(sheet: Sheet) -> Iterator[Draft]:
     """The items of the table. Raises CellError."""
     sheet.find_columns("table")
-    return (_draft(sheet, row) for row in item_rows(sheet))
+    return (sheet.completed(row, _draft(sheet, row)) for row in item_rows(sheet))
 
 
 def _draft(sheet: Sheet, row: SheetRow) -> Draft:

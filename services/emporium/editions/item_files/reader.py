@@ -8,18 +8,34 @@ from itertools import islice
 from pathlib import Path
 from typing import Final
 
+from emporium.contracts import shop_limits
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.limits import ITEM_ID, LONGEST_TITLE, LONGEST_TOPIC
 from emporium.contracts.text import RULE, is_text
-from emporium.editions.item_files import amounts, init_lines, plain_table, shopify, woocommerce
+from emporium.editions.item_files import (
+    amounts,
+    init_lines,
+    plain_table,
+    sale_rules,
+    shopify,
+    woocommerce,
+)
 from emporium.editions.item_files.columns import fields_in
-from emporium.editions.item_files.drafts import CellError, Draft, FileCell, ItemFile, ReadOptions
+from emporium.editions.item_files.drafts import (
+    CellError,
+    Draft,
+    FileCell,
+    ItemFile,
+    ItemSource,
+    ReadOptions,
+)
+from emporium.editions.item_files.ids import ids_of
 from emporium.editions.item_files.sheet import MAX_CELL_CHARACTERS, SEPARATORS, Sheet, rows_of
 from emporium.editions.text_files import FileError, read_text
 
 MAX_ITEMS: Final = 100_000
 MAX_TITLE_ROWS: Final = 50
-_NO_STOCK: Final = "missing stock is read as 0; see --stock N and --column stock=NAME"
+NO_STOCK: Final = "missing stock is read as 0; see --stock N and --column stock=NAME"
 _EMPTY_ROW: Final = f'{SEPARATORS}" \r'
 
 
@@ -37,8 +53,11 @@ def parse(text: str, name: str, options: ReadOptions) -> ItemFile:
     csv.field_size_limit(max(csv.field_size_limit(), MAX_CELL_CHARACTERS))
     report = ItemFile(name)
     lines = text.removeprefix("\ufeff").split("\n")
+    limit = shop_limits.MAX_ITEMS if options.is_import else MAX_ITEMS
     try:
-        drafts = list(islice(_drafts(lines, options, report), MAX_ITEMS + 1))
+        drafts = list(islice(_drafts(lines, options, report), limit + 1))
+        if len(drafts) > limit:
+            raise CellError(drafts[-1].item, f"the file has more than {limit} items")
         report.items = tuple(_validated(drafts, options, report))
     except CellError as error:
         raise FileError(f"{name}:{error}") from None
@@ -98,13 +117,12 @@ def _table(
 def _validated(
     drafts: list[Draft], options: ReadOptions, report: ItemFile
 ) -> Iterator[InitialItem]:
-    if len(drafts) > MAX_ITEMS:
-        raise CellError(drafts[-1].item, f"the file has more than {MAX_ITEMS} items")
     amounts.check_one_currency(draft.price for draft in drafts)
     numbers = (cell.text for draft in drafts for cell in (draft.price, draft.stock))
     mark = options.decimal_mark or amounts.decimal_mark(numbers)
     first_lines: dict[str, int] = {}
-    for item, stock, price, topic, title in drafts:
+    for draft in drafts:
+        item, stock, price, topic, title = draft[:5]
         if not ITEM_ID.fullmatch(item.text):
             raise CellError(
                 item,
@@ -114,17 +132,41 @@ def _validated(
         if (first := first_lines.setdefault(item.text, item.line)) != item.line:
             raise CellError(item, f"duplicate id {item.text} (also on line {first})")
         quantity = options.stock
-        if quantity is None and not stock.text.strip():
-            report.warnings[_NO_STOCK].append(stock.line)
-        elif quantity is None:
+        if quantity is None and stock.text.strip():
             quantity = amounts.stock_of(stock, mark)
+        if options.is_import:
+            report.sources.append(_source(draft, options, mark, report))
+        elif quantity is None:
+            report.warnings[NO_STOCK].append(stock.line)
         yield InitialItem(
             item.text,
             quantity or 0,
-            amounts.price_of(price, mark),
+            amounts.price_of(price, mark) if price.column else 0,
             _text(topic.holding(topic.text or options.topic), LONGEST_TOPIC),
             _text(title, LONGEST_TITLE),
+            sale_rules.on_sale_of(draft.on_sale),
+            sale_rules.limit_of(draft.limit_per_customer, mark),
         )
+
+
+def _source(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> ItemSource:
+    # A title that only repeats the id's cell is a default. Init lines report no columns.
+    in_title_column = not report.columns or draft.title.column == report.columns.get("title")
+    given = {
+        "title": in_title_column and draft.title != draft.item,
+        "topic": draft.topic.text,
+        "price": draft.price.column,
+        "stock": options.stock is not None or draft.stock.text.strip(),
+        "on_sale": draft.on_sale.text.strip(),
+        "limit_per_customer": draft.limit_per_customer.column,
+    }
+    has_held = options.stock is None and amounts.readings(draft.held.text)
+    return ItemSource(
+        draft.item.line,
+        tuple(filter(given.get, given)),
+        amounts.stock_of(draft.held, mark) if has_held else 0,
+        ids_of(draft.other_names),
+    )
 
 
 def _text(cell: FileCell, longest: int) -> str:

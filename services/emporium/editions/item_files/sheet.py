@@ -9,8 +9,21 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from emporium.editions.item_files.amounts import could_be_one_number, readings
-from emporium.editions.item_files.columns import SYNONYMS, Synonyms, key_of, positions
-from emporium.editions.item_files.drafts import CellError, FileCell, ItemFile, ReadOptions
+from emporium.editions.item_files.columns import (
+    SYNONYMS,
+    Synonyms,
+    key_of,
+    may_mean_discounted,
+    positions,
+)
+from emporium.editions.item_files.drafts import (
+    NO_CELL,
+    CellError,
+    Draft,
+    FileCell,
+    ItemFile,
+    ReadOptions,
+)
 from emporium.editions.text_files import BLANKS
 from emporium.ledger.tables import from_spreadsheet
 
@@ -73,13 +86,37 @@ class Sheet:
     def find_columns(self, kind: str, synonyms: Synonyms = SYNONYMS) -> None:
         """Assign the columns to fields, and check that no row is shifted against them."""
         try:
-            self.fields = positions(self.header, self.options.columns, synonyms, self._values)
+            self.fields = positions(
+                self.header,
+                self.options.columns,
+                synonyms,
+                self._values,
+                needs_price=not self.options.is_import,
+            )
         except ValueError as error:
             raise CellError(FileCell("", self._line, ""), str(error)) from None
         self.report.kind = kind
         self.report.columns = {field: self.header[at] for field, at in self.fields.items()}
         self._check_long_rows()
         self._check_currency_column()
+        if "price" not in self.fields:
+            self.report.warnings[
+                "no price column, so prices are kept; see --column price=NAME"
+            ] = []
+        if "on_sale" not in self.fields:
+            for name in filter(may_mean_discounted, self.header):
+                advice = f'if it means that the item can be bought, pass --column on_sale="{name}"'
+                self.report.warnings[f"column {name} is ignored; {advice}"] = []
+
+    def completed(self, row: SheetRow, draft: Draft, *other_names: str) -> Draft:
+        """The draft with the row's optional columns."""
+        indexes = (
+            self.fields.get("on_sale"),
+            self.fields.get("limit_per_customer"),
+            self.keys.get("held"),
+        )
+        on_sale, limit, held = (NO_CELL if at is None else self._cell(row, at) for at in indexes)
+        return Draft(*draft[:5], on_sale, limit, held, other_names)
 
     def field(self, row: SheetRow, field: str) -> FileCell:
         """The row's value of a field; empty if the field has no column."""
@@ -115,7 +152,7 @@ class Sheet:
         padded = len({len(row.cells) for row in self.rows}) == 1 and not all(
             map(self._split_number, self.rows)
         )
-        last = max(self.fields["price"], self.fields.get("stock", 0))
+        last = max(self.fields.get("price", 0), self.fields.get("stock", 0))
         shortest = min(
             (len(row.cells) for row in self.rows if len(row.cells) > last), default=width
         )
@@ -143,7 +180,9 @@ class Sheet:
         if self._separator != ",":
             return None
         stock = self.fields.get("stock", -1)
-        for index in reversed(range(min(max(self.fields["price"], stock) + 1, len(row.cells) - 1))):
+        for index in reversed(
+            range(min(max(self.fields.get("price", 0), stock) + 1, len(row.cells) - 1))
+        ):
             left, right = row.cells[index : index + 2]
             if could_be_one_number(left, right, 0 if index == stock else 2):
                 return FileCell(f"{left},{right}", row.line, self.header[index])

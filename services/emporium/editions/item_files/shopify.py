@@ -60,11 +60,13 @@ def drafts(sheet: Sheet) -> Iterator[Draft]:
         title = title if title.text else handle
         if item.text and skus[item.text] > 1:
             report.warnings["the SKU is not unique, so it is not the id"].append(row.line)
+        names = (" ".join([handle.text or title.text, *options]), item.text)
         if not item.text or skus[item.text] > 1:
-            item = handle.holding(" ".join([handle.text or title.text, *options]))
+            item = handle.holding(names[0])
         if options:
             title = title.holding(f"{title.text} - {' / '.join(options)}")
-        yield Draft(id_of(item), without_backorders(sheet, row), price, topic, title)
+        draft = Draft(id_of(item), without_backorders(sheet, row), price, topic, title)
+        yield sheet.completed(row, draft, *names)
 
 
 def _is_published(sheet: Sheet, product: SheetRow) -> bool:

@@ -59,7 +59,8 @@ def drafts(sheet: Sheet) -> Iterator[Draft]:
             title = _title(sheet, row, parent)
             names = (sheet.field(row, "id"), sheet.column(row, "id"))
             item = next((cell for cell in names if cell.text), title)
-            yield Draft(id_of(item), _stock(sheet, row), price, _topic(sheet, row, parent), title)
+            draft = Draft(id_of(item), _stock(sheet, row), price, _topic(sheet, row, parent), title)
+            yield sheet.completed(row, draft, names[1].text)
 
 
 def _type(sheet: Sheet, row: SheetRow) -> str:

@@ -1,0 +1,128 @@
+"""Compares an item file with a store's items, and lists the writes that an import needs."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from emporium.client.catalog import ReadItem
+from emporium.contracts.activity import InitialItem
+from emporium.contracts.catalog_requests import MOST_STOCK
+from emporium.contracts.limits import QUANTITY_LIMIT
+from emporium.contracts.shop_limits import MAX_ITEMS
+from emporium.editions.item_files.drafts import ItemFile, ItemSource
+from emporium.editions.item_files.reader import NO_STOCK
+from emporium.local.errors import LocalError
+
+
+class ItemWrite(NamedTuple):
+    """The new values of an item. `before` is None for a new item."""
+
+    item: str
+    values: dict[str, Any]
+    before: ReadItem | None = None
+
+    def request(self) -> dict[str, Any]:
+        """The item in a batch request. Stock is sent as a difference where the API allows it, so
+        that units sold since the comparison do not return to the stock."""
+        fields = {"item": self.item, **self.values}
+        difference = fields["stock"] - self.before.stock if self.before and "stock" in fields else 0
+        if 0 < abs(difference) <= QUANTITY_LIMIT:
+            del fields["stock"]
+            fields["restock"] = difference
+        return fields
+
+
+@dataclass(slots=True)
+class ImportPlan:
+    """The result of the comparison. `warnings` maps causes to lines of the file."""
+
+    writes: list[ItemWrite] = field(default_factory=list)
+    stock_kept: int = 0
+    not_in_file: int = 0
+    warnings: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
+
+
+def plan_import(file: ItemFile, stored: Mapping[str, ReadItem], *, set_stock: bool) -> ImportPlan:
+    """Raises LocalError if the file cannot be imported completely."""
+    if set_stock and not any("stock" in source.given for source in file.sources):
+        raise LocalError(
+            f"{file.name} has no stock for --set-stock", "pass --column stock=NAME or --stock N"
+        )
+    ids = _stable_ids(file, stored)
+    unlisted = stored.keys() - ids
+    unlisted_titles = {stored[each].title.casefold() for each in unlisted}
+    plan = ImportPlan(not_in_file=len(unlisted))
+    if (count := len(ids) + len(unlisted)) > MAX_ITEMS:
+        raise LocalError(f"the store would have {count:,} items; the limit is {MAX_ITEMS:,}")
+    for item_id, item, source in zip(ids, file.items, file.sources, strict=True):
+        before = stored.get(item_id)
+        if before is None and "price" not in source.given:
+            raise LocalError(
+                f"{file.name}:{source.line}: item {item_id} is new, but the file has no price",
+                "correct the id, add a price column, or pass --column price=NAME",
+            )
+        if item.stock + source.held > MOST_STOCK:
+            raise LocalError(f"{file.name}:{source.line}: stock and held exceed {MOST_STOCK:,}")
+        values = _changes(item, source, before) if before else _initial_values(item)
+        if before and not set_stock and values.pop("stock", None) is not None:
+            plan.stock_kept += 1
+        if values:
+            plan.writes.append(ItemWrite(item_id, values, before))
+        held = before.held if before and set_stock and "stock" in source.given else 0
+        is_namesake = not before and item.title.casefold() in unlisted_titles
+        warnings = {
+            NO_STOCK: not before and "stock" not in source.given,
+            "a new item has the title of an existing item with another id": is_namesake,
+            "the item keeps the id from an earlier import": item_id != item.item,
+            "more units are held than the file lists": held > item.stock + source.held,
+        }
+        for cause in filter(warnings.get, warnings):
+            plan.warnings[cause].append(source.line)
+    return plan
+
+
+def _stable_ids(file: ItemFile, stored: Mapping[str, ReadItem]) -> list[str]:
+    """The id of each row. In a shop's export, an id changes when the product gets an SKU or its SKU
+    is reused. Such a row keeps the id that the store has, or its stock would be added twice."""
+    ids = [item.item for item in file.items]
+    unclaimed = stored.keys() - ids
+    candidates = [
+        (index, other)
+        for index, source in enumerate(file.sources)
+        for other in source.other_ids
+        if other in unclaimed and ids[index] not in stored
+    ]
+    claims = Counter(other for _, other in candidates)
+    for index, other in candidates:
+        is_distinctive = claims[other] == 1 and not other.isdigit()
+        matches = is_distinctive or stored[other].title == file.items[index].title
+        if matches and other in unclaimed and ids[index] not in stored:
+            unclaimed.remove(other)
+            ids[index] = other
+    return ids
+
+
+def _initial_values(item: InitialItem) -> dict[str, Any]:
+    values = {name: getattr(item, name) for name in ("title", "topic", "price", "stock")}
+    if not item.on_sale:
+        values["on_sale"] = False
+    if item.limit_per_customer:
+        values["limit_per_customer"] = item.limit_per_customer
+    return values
+
+
+def _changes(item: InitialItem, source: ItemSource, before: ReadItem) -> dict[str, Any]:
+    changes = {}
+    for name in source.given:
+        old, new = getattr(before, name), getattr(item, name)
+        if name == "stock":  # the file counts unsold units, and some of them may be held
+            new = max(0, new + source.held - before.held)
+        elif name == "limit_per_customer":
+            new = new or None
+        # The reader trims cells, which is no reason to change a stored text.
+        if (old.strip() != new.strip()) if isinstance(old, str) else (old != new):
+            changes[name] = new
+    return changes

@@ -1,0 +1,115 @@
+"""`buy`, `confirm` and `cancel`."""
+
+from __future__ import annotations
+
+import argparse
+import sys
+
+from emporium.cli.console import Console
+from emporium.cli.options import Commands, add_json
+from emporium.cli.shop import cents
+from emporium.cli.shop_output import print_order
+from emporium.cli.store_client import (
+    add_store_options,
+    idempotency_key,
+    nonempty_text,
+    operator_of,
+    token_hint,
+)
+from emporium.client.http_client import Line, OrderOutcome, Refused, Unknown
+from emporium.contracts.limits import ITEM_ID, LAST_NUMBER, QUANTITY_LIMIT
+from emporium.contracts.prices import format_price
+from emporium.contracts.shop_limits import MAX_HOLD_SECONDS
+from emporium.local.errors import LocalError
+from emporium.ops.config.arguments import whole_number
+
+
+def register(commands: Commands) -> None:
+    """Add the parsers."""
+    parser = commands.add_parser("buy", help="buy or hold one or more items in one order")
+    add_store_options(parser)
+    parser.add_argument(
+        "lines",
+        type=_line,
+        nargs="+",
+        metavar="LINE",
+        help="ITEM[:QUANTITY][@PRICE], such as ticket:2; with @25.00, any other price is rejected",
+    )
+    parser.add_argument(
+        "--customer", type=nonempty_text, metavar="ID", help="customer ID (default: anonymous)"
+    )
+    parser.add_argument(
+        "--hold",
+        type=whole_number(1, MAX_HOLD_SECONDS),
+        metavar="SECONDS",
+        help="hold the items this long, awaiting `emporium confirm` (default: buy immediately)",
+    )
+    parser.add_argument(
+        "--key",
+        type=idempotency_key,
+        help="idempotency key, which makes it safe to repeat the command (default: a new key)",
+    )
+    add_json(parser)
+    parser.set_defaults(run=buy)
+    for name, summary in (
+        ("confirm", "confirm a held order"),
+        ("cancel", "cancel an order and return its stock"),
+    ):
+        parser = commands.add_parser(name, help=summary)
+        add_store_options(parser)
+        parser.add_argument(
+            "number", type=whole_number(1, LAST_NUMBER), metavar="NUMBER", help="order number"
+        )
+        parser.add_argument(
+            "--key",
+            type=idempotency_key,
+            help="the order's idempotency key, instead of a token (default: none)",
+        )
+        add_json(parser)
+        parser.set_defaults(run=settle)
+
+
+def _line(text: str) -> Line:
+    rest, has_price, price = text.partition("@")
+    item, has_quantity, quantity = rest.partition(":")
+    if not ITEM_ID.fullmatch(item):
+        raise argparse.ArgumentTypeError(
+            f"{text!r} must be ITEM[:QUANTITY][@PRICE], such as ticket:2"
+        )
+    units = whole_number(1, QUANTITY_LIMIT)(quantity) if has_quantity else 1
+    return Line(item, units, cents(price) if has_price else None)
+
+
+def buy(arguments: argparse.Namespace, console: Console) -> int:
+    """Place an order, and print it."""
+    with operator_of(arguments) as store:
+        try:
+            outcome = store.place_order(
+                arguments.lines, arguments.customer or "", arguments.hold, arguments.key or ""
+            )
+        except KeyboardInterrupt:
+            Console(sys.stderr).line("The order may have been placed; see `emporium orders`.")
+            raise
+    retry = f"repeat the command with --key {outcome.request_id}, which cannot buy twice"
+    return _report(outcome, retry, console, as_json=arguments.json)
+
+
+def settle(arguments: argparse.Namespace, console: Console) -> int:
+    """Confirm or cancel an order, and print it."""
+    with operator_of(arguments) as store:
+        action = store.confirm if arguments.command == "confirm" else store.cancel
+        outcome = action(arguments.number, arguments.key or "")
+    return _report(outcome, "it is safe to repeat the command", console, as_json=arguments.json)
+
+
+def _report(outcome: OrderOutcome, retry: str, console: Console, *, as_json: bool) -> int:
+    if isinstance(outcome, Unknown):
+        hint = "; ".join(filter(None, (token_hint(outcome.reason), retry)))
+        raise LocalError(f"the outcome is unknown: {outcome.reason}", hint)
+    if isinstance(outcome, Refused):
+        if outcome.price is not None:  # the store's message is in cents
+            raise LocalError(f"item {outcome.item}: the price is now {format_price(outcome.price)}")
+        hint = "pass --customer ID" if outcome.reason == "customer_required" else ""
+        raise LocalError(outcome.detail, hint or token_hint(outcome.detail))
+    print_order(console, outcome, as_json=as_json)
+    return 0

@@ -1,0 +1,146 @@
+"""`import`: add and update the items of a running store from a file."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+from collections import Counter
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from emporium.admin.import_plan import ImportPlan, ItemWrite
+from emporium.admin.item_import import ItemImport
+from emporium.cli.console import Console
+from emporium.cli.item_files import add_item_options, read_item_file
+from emporium.cli.options import Commands, add_json
+from emporium.cli.store_client import add_store_options, nonempty_text, operator_of
+from emporium.client.http_client import RejectedError, StoreError
+from emporium.contracts.prices import format_price
+
+RETRY_S = 60.0
+MAX_SHOWN = 20
+
+
+def register(commands: Commands) -> None:
+    """Add the parser."""
+    parser = commands.add_parser(
+        "import",
+        help="add and update items from a file",
+        description="Add and update the items of a running store. The whole file is validated"
+        " first, and only differences are written, so it is safe to repeat.",
+    )
+    parser.add_argument("items", metavar="FILE", help="a CSV file, a shop's export or init lines")
+    add_store_options(parser)
+    parser.add_argument("--dry-run", action="store_true", help="show the changes and write nothing")
+    parser.add_argument(
+        "--set-stock",
+        action="store_true",
+        help="also set the stock of existing items; held units count toward the file's stock",
+    )
+    add_item_options(parser)
+    parser.add_argument(
+        "--topic",
+        type=nonempty_text,
+        help="topic of new items that have none (default: the edition's name)",
+    )
+    add_json(parser)
+    parser.set_defaults(run=import_items)
+
+
+def import_items(arguments: argparse.Namespace, console: Console) -> int:
+    """Import the file. Progress and warnings go to standard error."""
+    status = Console(sys.stderr)
+    with operator_of(arguments) as store:  # a wrong address fails sooner than a batch would
+        edition = store.get("/v1/cluster").get("edition", "shop")
+    with operator_of(arguments, RETRY_S) as store:
+        try:
+            status.progress("Reading the file")
+            file = read_item_file(arguments, arguments.topic or edition, is_import=True)
+            status.progress(f"Comparing {len(file.items):,} items with the store")
+            job = ItemImport(store, file, set_stock=arguments.set_stock)
+            plan = job.plan()
+        finally:
+            status.progress("")
+        file.warnings.update(plan.warnings)
+        status.line("\n".join(file.summary()))
+        writes = plan.writes if arguments.dry_run else _apply(job, plan, status)
+    created = sum(each.before is None for each in writes)
+    summary = {
+        "dry_run": arguments.dry_run,
+        "created": created,
+        "updated": len(writes) - created,
+        "unchanged": len(file.items) - len(writes),
+        "stock_kept": plan.stock_kept,
+        "not_in_file": plan.not_in_file,
+    }
+    if arguments.json:
+        changes = [{"action": _action(each), "item": each.item, **each.values} for each in writes]
+        console.line(json.dumps(summary | {"changes": changes}))
+    else:
+        _print_summary(console, summary, writes)
+    return 0
+
+
+def _apply(job: ItemImport, plan: ImportPlan, status: Console) -> list[ItemWrite]:
+    try:
+        job.apply(plan, _progress(status))
+    except (StoreError, KeyboardInterrupt) as error:
+        status.progress("")
+        if job.written or not isinstance(error, RejectedError):
+            status.line(
+                f"Stopped after {len(job.written):,} of {len(plan.writes):,} items."
+                " Run the command again to continue."
+            )
+        raise
+    status.progress("")
+    return job.written
+
+
+def _progress(status: Console) -> Callable[[int, int], None]:
+    """Updates one line of a terminal, and prints a line for every tenth elsewhere."""
+    shown = 0
+
+    def report(done: int, total: int) -> None:
+        nonlocal shown
+        text = f"Wrote {done:,} of {total:,} items ({100 * done // total}%)"
+        status.progress(text)
+        if not status.stream.isatty() and done < total and 10 * done // total > shown:
+            shown = 10 * done // total
+            status.line(text)
+
+    return report
+
+
+def _print_summary(console: Console, summary: dict[str, Any], writes: Sequence[ItemWrite]) -> None:
+    if summary["dry_run"]:
+        if rows := [(_action(each), each.item, _describe(each)) for each in writes[:MAX_SHOWN]]:
+            console.table(("action", "item", "values"), rows)
+        if len(writes) > MAX_SHOWN:
+            console.line(f"  and {len(writes) - MAX_SHOWN:,} more; --json lists all")
+        template = "Dry run: {created:,} to create, {updated:,} to update, {unchanged:,} unchanged"
+    else:
+        template = "{created:,} created, {updated:,} updated, {unchanged:,} unchanged"
+    console.line(template.format_map(summary), "bold")
+    if fields := Counter(name for each in writes if each.before for name in each.values):
+        console.line(f"  updates: {', '.join(f'{name} ({n:,})' for name, n in fields.items())}")
+    if count := summary["stock_kept"]:
+        console.line(f"  stock differs from the file and is kept: {count:,} (see --set-stock)")
+    if count := summary["not_in_file"]:
+        console.line(f"  only in the store, and left unchanged: {count:,}")
+
+
+def _action(write: ItemWrite) -> str:
+    return "update" if write.before else "create"
+
+
+def _describe(write: ItemWrite) -> str:
+    parts = []
+    for name, new in write.values.items():
+        values = (getattr(write.before, name), new) if write.before else (new,)
+        texts = (
+            format_price(each) if name == "price" else json.dumps(each, ensure_ascii=False)
+            for each in values
+        )
+        parts.append(f"{name} {' -> '.join(texts)}")
+    return ", ".join(parts)

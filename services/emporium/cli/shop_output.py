@@ -1,0 +1,107 @@
+"""Prints items and orders. Optional columns appear only if a row uses them."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict
+from typing import Any
+
+from emporium.cli.console import Console
+from emporium.client.catalog import ReadItem
+from emporium.client.orders import CONFIRMED, Order, order_from
+from emporium.contracts.activity import InitialItem
+from emporium.contracts.prices import format_price
+
+
+def print_items(
+    console: Console, items: Sequence[ReadItem | InitialItem], texts: Sequence[str] = ("title",)
+) -> None:
+    """Print a table that ends with the fields `texts`."""
+    rows = [
+        (
+            each.item,
+            str(each.stock),
+            str(getattr(each, "held", 0)),
+            format_price(each.price),
+            "yes" if each.on_sale else "no",
+            str(each.limit_per_customer or "-"),
+            *(getattr(each, name) for name in texts),
+        )
+        for each in items
+    ]
+    header = ("item", "stock", "held", "price", "on_sale", "limit", *texts)
+    _print_table(console, header, rows, {"held": "0", "on_sale": "yes", "limit": "-"})
+
+
+def print_item(console: Console, item: ReadItem, *, as_json: bool) -> None:
+    """Print one item."""
+    if as_json:
+        console.line(json.dumps(asdict(item)))
+    else:
+        print_items(console, [item], ("topic", "title"))
+
+
+def print_orders(console: Console, documents: Sequence[Mapping[str, Any]]) -> None:
+    """Print one row for each order."""
+    orders = [order_from(each) for each in documents]
+    has_carts = any(len(each.lines) > 1 for each in orders)
+    rows = [
+        (
+            str(each.number),
+            each.item or f"({len(each.lines)} items)",
+            str(sum(line.quantity for line in each.lines)),
+            each.side,
+            format_price(each.lines[0].price or 0) if each.item else "-",
+            each.committed_at,
+            each.request_id or "-",
+            format_price(each.total) if has_carts else "",
+            each.state,
+            each.customer or "-",
+        )
+        for each in orders
+    ]
+    optional = {"total": "", "state": CONFIRMED, "customer": "-"}
+    header = ("number", "item", "quantity", "side", "price", "committed_at", "request_id")
+    _print_table(console, (*header, *optional), rows, optional)
+
+
+def order_document(order: Order) -> dict[str, Any]:
+    """The order for `--json`."""
+    return asdict(order) | {"lines": [line._asdict() for line in order.lines]}
+
+
+def print_order(console: Console, order: Order, *, as_json: bool) -> None:
+    """Print one order with its lines."""
+    if as_json:
+        console.line(json.dumps(order_document(order)))
+        return
+    until = f" until {order.expires_at}" if order.state == "held" else ""
+    console.line(f"Order {order.number}: {order.state}{until}", "bold")
+    rows = [
+        (item, str(quantity), format_price(price or 0), format_price(quantity * (price or 0)))
+        for item, quantity, price in order.lines
+    ]
+    console.table(("item", "quantity", "price", "amount"), rows)
+    details = {
+        "Total": format_price(order.total),
+        "Customer": order.customer,
+        "Key": order.request_id,
+    }
+    for label, value in details.items():
+        if value:
+            console.line(f"{label}: {value}")
+
+
+def _print_table(
+    console: Console,
+    header: Sequence[str],
+    rows: Sequence[Sequence[str]],
+    defaults: Mapping[str, str],
+) -> None:
+    shown = [
+        index
+        for index, name in enumerate(header)
+        if name not in defaults or any(row[index] != defaults[name] for row in rows)
+    ]
+    console.table([header[at] for at in shown], [[row[at] for at in shown] for row in rows])

@@ -1,0 +1,52 @@
+"""Items as the client sends and returns them."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from emporium.client.errors import StoreError
+
+
+@dataclass(frozen=True, slots=True)
+class ReadItem:
+    """An item as read. `price` is in cents; `cached`: it came from a copy, not from a catalog
+    replica. `stock` can be bought now and excludes the `held` units."""
+
+    item: str
+    title: str
+    topic: str
+    price: int
+    stock: int
+    commit_index: int
+    cached: bool
+    held: int = 0
+    on_sale: bool = True
+    limit_per_customer: int | None = None
+
+
+def item_from(fields: Mapping[str, Any], *, cached: bool = False) -> ReadItem:
+    """The item in a response. Raises StoreError."""
+    try:
+        return ReadItem(
+            str(fields["item"]),
+            str(fields["title"]),
+            str(fields["topic"]),
+            int(fields["price"]),
+            int(fields["stock"]),
+            int(fields.get("commit_index", -1)),
+            cached,
+            int(fields.get("held", 0)),
+            bool(fields.get("on_sale", True)),
+            fields.get("limit_per_customer"),
+        )
+    except (KeyError, TypeError, ValueError) as error:
+        raise StoreError(f"invalid item in the response {fields}: {error}") from error
+
+
+def request_item(fields: Mapping[str, Any]) -> dict[str, Any]:
+    """The item's fields in a request, where "no limit" is null instead of 0."""
+    if fields.get("limit_per_customer") == 0:
+        return {**fields, "limit_per_customer": None}
+    return dict(fields)

@@ -1,0 +1,32 @@
+"""The errors that `Client` raises.
+
+StoreError
+├── NoAnswerError       no frontend responded within the deadline
+├── RejectedError       the store rejected an item write
+└── CursorInvalidError  a restore has invalidated the feed cursor
+"""
+
+from __future__ import annotations
+
+
+class StoreError(Exception):
+    """The store gave no usable answer."""
+
+
+class NoAnswerError(StoreError):
+    """No frontend answered within the deadline; the text has the last reason."""
+
+    request_id = ""
+    """The idempotency key of an item write whose outcome is unknown."""
+
+
+class RejectedError(StoreError):
+    """An item write changed nothing. `item` is the offending item, if the store names one."""
+
+    def __init__(self, message: str, reason: str = "", item: str = "", status: int = 0) -> None:
+        super().__init__(message)
+        self.reason, self.item, self.status = reason, item, status
+
+
+class CursorInvalidError(StoreError):
+    """The cursor belongs to another history. Discard derived state and read from the start."""

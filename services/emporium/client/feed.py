@@ -1,0 +1,70 @@
+"""The events of `GET /v1/events`, and an iterator over them."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any, NamedTuple
+
+from emporium.client.catalog import ReadItem, item_from
+from emporium.client.orders import Order, order_from
+
+FOLLOW_WAIT_S = 10
+
+
+@dataclass(frozen=True, slots=True)
+class Event:
+    """A change, with the resulting `order` or `item`. `previous_state` is the order's state before
+    the change, or None for a new order."""
+
+    id: str
+    type: str
+    at: str | None
+    order: Order | None = None
+    item: ReadItem | None = None
+    previous_state: str | None = None
+
+
+class EventPage(NamedTuple):
+    """Consecutive events, and the cursor after them."""
+
+    events: list[Event]
+    next: str
+
+
+def event_from(fields: Mapping[str, Any]) -> Event:
+    """The event in a response."""
+    return Event(
+        str(fields["id"]),
+        fields["type"],
+        fields.get("at"),
+        order_from(fields["order"]) if fields.get("order") else None,
+        item_from(fields["item"]) if fields.get("item") else None,
+        fields.get("previous_state"),
+    )
+
+
+class EventIterator(Iterator[Event]):
+    """Yields events in order. It can continue after an error or after the end of the feed.
+
+    `cursor` advances with the last event of each page. A consumer that saves it after handling an
+    event misses nothing when it resumes, but may receive part of a page again.
+    """
+
+    def __init__(self, read: Callable[[str, int], EventPage], after: str, *, follow: bool) -> None:
+        self.cursor = self._page_end = after
+        self._read, self._follow = read, follow
+        self._pending: deque[Event] = deque()
+
+    def __next__(self) -> Event:
+        while not self._pending:
+            events, self._page_end = self._read(self.cursor, FOLLOW_WAIT_S if self._follow else 0)
+            self._pending.extend(events)
+            if not events:
+                if self.cursor == self._page_end and not self._follow:
+                    raise StopIteration
+                self.cursor = self._page_end
+        if len(self._pending) == 1:
+            self.cursor = self._page_end
+        return self._pending.popleft()

@@ -1,0 +1,115 @@
+"""The outcomes of order writes. Each `of_` function returns None for an undecided write."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from http import HTTPStatus
+from typing import Any
+
+from emporium.client import responses
+from emporium.client.orders import CONFIRMED, Order, order_from
+from emporium.client.responses import HttpAnswer
+
+MALFORMED = "malformed"
+REASONS = {404: "unknown_item", 409: "out_of_stock", 422: "conflict"}
+
+
+@dataclass(frozen=True, slots=True)
+class Recorded:
+    """A purchase that happened. `repeated`: the store had it already under this request id. `price`
+    is that of one piece, in cents."""
+
+    request_id: str
+    number: int  # 0 where the answer has none (the bookstore's /buy), as the price
+    item: str
+    quantity: int
+    side: str
+    repeated: bool
+    price: int = 0
+    state: str = CONFIRMED  # a retry can find the order cancelled
+
+
+@dataclass(frozen=True, slots=True)
+class Refused:
+    """A write that changed nothing; docs/CLIENT.md lists the reasons. The fields after `detail`
+    are set where they apply. `line` is the position in the request, from 0."""
+
+    request_id: str
+    reason: str
+    detail: str = field(default="", compare=False)
+    line: int | None = field(default=None, compare=False)
+    item: str = field(default="", compare=False)
+    available: int | None = field(default=None, compare=False)
+    price: int | None = field(default=None, compare=False)
+    limit: int | None = field(default=None, compare=False)
+    state: str = field(default="", compare=False)
+
+
+@dataclass(frozen=True, slots=True)
+class Unknown:
+    """A purchase without a definite answer within the deadline. It may have happened: to settle it,
+    buy the same again under this request id."""
+
+    request_id: str
+    reason: str
+
+
+PurchaseOutcome = Recorded | Refused | Unknown
+OrderOutcome = Order | Refused | Unknown
+
+
+def of_purchase(
+    request: Mapping[str, Any], answer: HttpAnswer, key: str
+) -> Recorded | Refused | None:
+    """The outcome of `POST /v1/orders` with `item` and `quantity`."""
+    if responses.is_order(answer, key, request):
+        return recorded(answer.body, repeated=answer.status == HTTPStatus.OK)
+    return refused(answer, key) if responses.is_rejection(answer, key, request["item"]) else None
+
+
+def of_cart(request: Mapping[str, Any], answer: HttpAnswer, key: str) -> Order | Refused | None:
+    """The outcome of `POST /v1/orders` with `lines`."""
+    if responses.is_cart(answer, key, request):
+        return order_from(answer.body, repeated=answer.status == HTTPStatus.OK)
+    return refused(answer, key) if responses.rejects_key(answer, key) else None
+
+
+def of_transition(number: int, state: str, answer: HttpAnswer, key: str) -> Order | Refused | None:
+    """The outcome of a request to move an order to `state`."""
+    if not responses.is_about(answer, f"/v1/orders/{number}"):
+        return None
+    if answer.status == HTTPStatus.OK:
+        return order_from(answer.body) if answer.body.get("state") == state else None
+    if key and answer.body.get("request_id", key) != key:
+        return None
+    if responses.problem_of(answer) == "not-found":
+        return Refused(key, "unknown_order", responses.detail_of(answer))
+    return refused(answer, key) if responses.problem_of(answer) == "order-state" else None
+
+
+def recorded(fields: Mapping[str, Any], *, repeated: bool) -> Recorded:
+    """The purchase in an order document."""
+    order, price = order_from(fields), fields.get("price") or 0
+    return Recorded(
+        order.request_id,
+        order.number,
+        order.item,
+        order.quantity,
+        order.side,
+        repeated,
+        price,
+        order.state,
+    )
+
+
+def refused(answer: HttpAnswer, key: str) -> Refused:
+    """The rejection in a problem document."""
+    reason = responses.problem_of(answer).replace("-", "_")
+    if answer.status in responses.MALFORMED_STATUSES:
+        reason = MALFORMED
+    elif answer.status == HTTPStatus.NOT_FOUND:
+        reason = REASONS[answer.status]
+    names = ("line", "item", "available", "price", "limit", "state")
+    members = {name: answer.body[name] for name in names if answer.body.get(name) is not None}
+    return Refused(key, reason, responses.detail_of(answer), **members)

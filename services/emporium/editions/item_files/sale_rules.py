@@ -1,0 +1,22 @@
+"""The optional columns `on_sale` and `limit_per_customer`."""
+
+from __future__ import annotations
+
+from emporium.editions.item_files import amounts
+from emporium.editions.item_files.drafts import FileCell
+from emporium.editions.item_files.shop_values import is_published
+
+
+def on_sale_of(cell: FileCell) -> bool:
+    """Whether the item can be bought; empty means yes. Raises CellError."""
+    word = cell.text.strip().lower()
+    if word in {"", "y", "n"}:
+        return word != "n"
+    return is_published(cell.holding(cell.text.strip()))
+
+
+def limit_of(cell: FileCell, mark: str) -> int:
+    """The limit per customer, or 0 without a limit. Raises CellError."""
+    if cell.text.strip().lower() in {"", "-", "n/a", "none", "null", "unlimited"}:
+        return 0
+    return amounts.stock_of(cell, mark)
