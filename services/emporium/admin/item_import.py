@@ -7,12 +7,12 @@ state: the next run finds only the remaining differences.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from http import HTTPStatus
-from typing import Final
+from typing import Any, Final
 
 from emporium.admin.import_plan import ImportPlan, ItemWrite, plan_import
-from emporium.client.http_client import Client, RejectedError
+from emporium.client.http_client import Client, ReadItem, RejectedError
 from emporium.editions.item_files.drafts import ItemFile
 
 MAX_BATCH_ITEMS: Final = 500
@@ -42,7 +42,9 @@ class ItemImport:
             batch = _first_batch(pending[: self._batch_items])
             send = self._client.change_items if batch[0].before else self._client.create_items
             try:
-                send(each.request() for each in batch)
+                results = send(each.request() for each in batch)
+                if corrections := list(_corrections(batch, results)):
+                    self._client.change_items(corrections)
             except RejectedError as error:
                 if error.status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and len(batch) > 1:
                     self._batch_items = len(batch) // 2
@@ -58,6 +60,17 @@ class ItemImport:
             self.written += batch
             pending, conflicts = pending[len(batch) :], 0
             progress(len(self.written), len(self.written) + len(pending))
+
+
+def _corrections(
+    batch: Sequence[ItemWrite], results: Sequence[ReadItem]
+) -> Iterator[dict[str, Any]]:
+    """Remove stock above the file's count, as when two imports have added the same difference."""
+    for write, result in zip(batch, results, strict=True):
+        if write.before and "stock" in write.values:
+            stock = max(0, write.values["stock"] + write.before.held - result.held)
+            if result.stock > stock:
+                yield ItemWrite(write.item, {"stock": stock}, result).request()
 
 
 def _updates_first(writes: Sequence[ItemWrite]) -> list[ItemWrite]:

@@ -50,7 +50,7 @@ def print_orders(console: Console, documents: Sequence[Mapping[str, Any]]) -> No
         (
             str(each.number),
             each.item or f"({len(each.lines)} items)",
-            str(sum(line.quantity for line in each.lines)),
+            str(each.quantity),
             each.side,
             format_price(each.lines[0].price or 0) if each.item else "-",
             each.committed_at,

@@ -62,9 +62,9 @@ class EventIterator(Iterator[Event]):
             events, self._page_end = self._read(self.cursor, FOLLOW_WAIT_S if self._follow else 0)
             self._pending.extend(events)
             if not events:
-                if self.cursor == self._page_end and not self._follow:
-                    raise StopIteration
                 self.cursor = self._page_end
+                if not self._follow:
+                    raise StopIteration
         if len(self._pending) == 1:
             self.cursor = self._page_end
         return self._pending.popleft()

@@ -284,7 +284,7 @@ class Client(FrontendPool):
         return EventIterator(partial(self.read_events, deadline_s=deadline_s), after, follow=follow)
 
     def read_events(
-        self, after: str = "", wait_s: int = 0, deadline_s: float | None = None
+        self, after: str = "", wait_s: float = 0, deadline_s: float | None = None
     ) -> EventPage:
         """The next page of the feed. It waits up to `wait_s` for an event, in addition to the
         deadline, and needs a token. Raises CursorInvalidError and other StoreErrors."""

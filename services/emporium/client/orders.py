@@ -25,7 +25,7 @@ Cart = Mapping[str, int] | Iterable[Line | tuple[str, int] | Mapping[str, Any]]
 
 @dataclass(frozen=True, slots=True)
 class Order:
-    """An order in its current state. With several lines, `item` is empty and `quantity` is 0.
+    """An order as read. With several lines, `item` is empty and `quantity` is the sum.
     `request_id` and `customer` are empty if the caller may not see them. Times are RFC 3339.
     `repeated` is true if `place_order` found the order under its key."""
 
@@ -34,9 +34,9 @@ class Order:
     item: str
     quantity: int
     side: str
-    state: str = CONFIRMED
-    customer: str = ""
     # Not compared, so that an order still equals one built from the first five fields.
+    state: str = field(default=CONFIRMED, compare=False)
+    customer: str = field(default="", compare=False)
     lines: tuple[Line, ...] = field(default=(), compare=False)
     total: int = field(default=0, compare=False)
     expires_at: str | None = field(default=None, compare=False)
@@ -51,9 +51,9 @@ def order_from(fields: Mapping[str, Any], *, repeated: bool = False) -> Order:
         fields["number"],
         fields.get("request_id") or "",
         fields.get("item") or "",
-        fields.get("quantity") or 0,
+        sum(line["quantity"] for line in lines),
         fields["side"],
-        fields.get("state", CONFIRMED),
+        fields.get("state", "unknown" if "lines" in fields else CONFIRMED),
         fields.get("customer") or "",
         tuple(Line(line["item"], line["quantity"], line["price"]) for line in lines),
         sum(line["quantity"] * line["price"] for line in lines),

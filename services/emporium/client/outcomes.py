@@ -27,7 +27,7 @@ class Recorded:
     side: str
     repeated: bool
     price: int = 0
-    state: str = CONFIRMED  # a retry can find the order cancelled
+    state: str = field(default=CONFIRMED, compare=False)  # a retry can find the order cancelled
 
 
 @dataclass(frozen=True, slots=True)

@@ -56,9 +56,7 @@ def parse(text: str, name: str, options: ReadOptions) -> ItemFile:
     limit = shop_limits.MAX_ITEMS if options.is_import else MAX_ITEMS
     try:
         drafts = list(islice(_drafts(lines, options, report), limit + 1))
-        if len(drafts) > limit:
-            raise CellError(drafts[-1].item, f"the file has more than {limit} items")
-        report.items = tuple(_validated(drafts, options, report))
+        report.items = tuple(_validated(drafts, limit, options, report))
     except CellError as error:
         raise FileError(f"{name}:{error}") from None
     if not report.items:
@@ -115,8 +113,10 @@ def _table(
 
 
 def _validated(
-    drafts: list[Draft], options: ReadOptions, report: ItemFile
+    drafts: list[Draft], limit: int, options: ReadOptions, report: ItemFile
 ) -> Iterator[InitialItem]:
+    if len(drafts) > limit:
+        raise CellError(drafts[-1].item, f"the file has more than {limit} items")
     amounts.check_one_currency(draft.price for draft in drafts)
     numbers = (cell.text for draft in drafts for cell in (draft.price, draft.stock))
     mark = options.decimal_mark or amounts.decimal_mark(numbers)

@@ -1,0 +1,185 @@
+"""The SDK, the shop commands and the import against a store of the edition `shop`."""
+
+import json
+
+import pytest
+
+from emporium import Client, Line, RejectedError
+from emporium.admin.item_import import MAX_BATCH_ITEMS, ItemImport
+from emporium.cli.main import main
+from emporium.editions.item_files import reader
+from emporium.editions.item_files.drafts import ReadOptions
+from emporium.lab.cluster.local import LocalCluster
+
+ITEMS = "id,price,stock,on_sale,limit_per_customer\nticket,45,50,,2\nposter,5,50,,\nlater,1,1,no,\n"
+
+
+@pytest.fixture(scope="module")
+def store():
+    """One process for each role."""
+    counts = {"frontend": 1, "cache": 0, "catalog": 1, "order": 1}
+    with LocalCluster.fresh(
+        counts, items=ITEMS, edition="shop", cache_mode="off", faults=False
+    ) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def client(store):
+    """A client with the operator token."""
+    with Client(store.frontends(), token=store.operator_token()) as operator:
+        yield operator
+
+
+@pytest.fixture
+def run(store, capsys):
+    """Runs a command, and returns its output or, if it must fail, its errors."""
+
+    def command(line, code=0):
+        where = [] if "--url" in line else ["--data", str(store.folder.root)]
+        status = main([*line.split(), *where])
+        out, errors = capsys.readouterr()
+        assert status == code, errors
+        return errors if code else json.loads(out) if "--json" in line else out
+
+    return command
+
+
+def feed_from_now(client):
+    """An iterator at the end of the feed."""
+    feed = client.events()
+    list(feed)
+    return feed
+
+
+def test_a_hold_is_confirmed_and_cancelled(store, client):
+    """The order's key replaces a token, and a retry sees the current state."""
+    feed, cart = feed_from_now(client), [Line("poster", 1, 500), ("ticket", 2), ("poster", 2)]
+    held = client.place_order(cart, "a&b é", 600)
+    assert (held.state, held.total, client.lookup("poster").held) == ("held", 10500, 3)
+    with Client(store.frontends()) as visitor:
+        assert visitor.cancel(held.number).reason == visitor.buy("poster").reason == "unauthorized"
+        assert visitor.confirm(held.number, held.request_id).state == "confirmed"
+    assert client.cancel(held.number).state == client.cancel(held.number).state == "cancelled"
+    late = client.confirm(held.number)
+    assert (late.reason, late.state) == ("order_state", "cancelled")
+    again = client.place_order(cart, "a&b é", 600, held.request_id)
+    assert (again.number, again.state, again.repeated) == (held.number, "cancelled", True)
+    assert client.purchase(held.request_id).state == "cancelled"
+    assert [each.lines for each in client.orders(customer="a&b é")] == [held.lines]
+    assert [each.type for each in feed] == ["order.held", "order.confirmed", "order.cancelled"]
+    assert client.read_events(feed.cursor, wait_s=0.05) == ([], feed.cursor)
+
+
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        (Line("ticket", 1, 1), {"reason": "price_changed", "price": 4500}),
+        (Line("ticket", 3), {"reason": "customer_limit", "limit": 2}),
+        (Line("later"), {"reason": "not_on_sale"}),
+        (Line("absent"), {"reason": "unknown_item"}),
+    ],
+)
+def test_a_rejection_names_its_line(client, line, expected):
+    """The limit and `on_sale` come from the store's initial item file."""
+    outcome = client.place_order([Line("poster"), line], "bo")
+    assert {name: getattr(outcome, name) for name in expected} == expected
+    assert (outcome.line, outcome.item) == (1, line.item)
+
+
+def test_item_writes_change_what_buy_may_do(client):
+    """Each rejection has its own reason."""
+    client.create_item("cap", price=1, stock=2, title="Red cap", on_sale=False)
+    assert client.buy("cap").reason == "not_on_sale"
+    client.change("cap", on_sale=True, limit_per_customer=1)
+    assert client.buy("cap").reason == "customer_required"
+    client.change("cap", limit_per_customer=0)
+    assert client.buy("cap").state == "confirmed"
+    assert client.place_order({"cap": 2}).available == 1
+    assert client.cancel(999).reason == "unknown_order"
+    with pytest.raises(RejectedError) as raised:
+        client.create_items({"item": each, "price": 1, "stock": 1} for each in ("red-cap", "cap"))
+    assert (raised.value.reason, raised.value.item) == ("item_exists", "cap")
+    assert [each.item for each in client.search("CAP red")] == ["cap"]
+
+
+def test_commands_run_a_sale_locally_and_remotely(store, run):
+    """Each token allows only its own commands."""
+    url = f"--url {store.frontends()[0]}"
+    sell = f"{url} --token-file {store.folder.sell_token_file}"
+    read = f"{url} --token-file {store.folder.read_token_file}"
+    run("add-item mug --price 7.50 --stock 4 --no-on-sale")
+    assert "mug" in run("buy mug", 1)
+    run("edit-item mug", 2)
+    run(f"edit-item mug --on-sale {sell}", 1)
+    run("edit-item mug --on-sale")
+    assert "7.50" in run("buy mug@7", 1)
+    assert "--token-file" in run(f"buy mug {read}", 1)
+    order = run(f"buy mug:2@7.50 poster --customer cy --hold 600 --json {sell}")
+    number = order["number"]
+    assert [each["held"] for each in run(f"items --search mug --json {url}")] == [2]
+    for listing in ("orders --last 1", f"orders --customer cy {read}", f"orders {number}"):
+        assert {"20.00", "held", "cy"} <= set(run(listing).split())
+    run(f"confirm {number} --key {order['request_id']} {url}")
+    run(f"cancel {number}")
+    assert "cancelled" in run(f"confirm {number}", 1)
+    assert "order.cancelled" in run(f"events {read}").splitlines()[-1]
+
+
+def test_an_import_writes_once_and_only_a_valid_file(client, run, tmp_path):
+    """A dry run, a second run and the store's own export write no events."""
+    path, feed = tmp_path / "items.csv", feed_from_now(client)
+    rows = "sku,title,price,stock\n" + "".join(f"i{n},=Item {n},2,9\n" for n in range(600))
+    path.write_text(rows + "last,Last,soon,1\n")
+    assert ":602:" in run(f"import {path}", 1)
+    path.write_text(rows)
+    assert "i0" in run(f"import {path} --dry-run")
+    assert not list(feed)
+    assert run(f"import {path} --json")["created"] == len(list(feed)) == 600
+    client.buy("i1")
+    client.place_order({"i2": 4}, hold_seconds=600)
+    list(feed)
+    assert run(f"import {path} --json")["stock_kept"] == 1
+    run(f"export {tmp_path / 'export'}")
+    run(f"import {next(tmp_path.glob('export/catalog*/*.csv'))} --set-stock")
+    assert not list(feed)
+    run(f"import {path} --set-stock")
+    assert [(each.item.item, each.item.stock) for each in feed] == [("i1", 9)]
+
+
+def importing(client, rows):
+    """An import with `--set-stock`."""
+    file = reader.parse("sku,price,stock,title\n" + rows, "file", ReadOptions(is_import=True))
+    return ItemImport(client, file, set_stock=True)
+
+
+@pytest.mark.parametrize(
+    ("prefix", "title", "count"),
+    [("s", "x", MAX_BATCH_ITEMS + 1), ("l", "字" * 500, 30)],
+    ids=["count", "bytes"],
+)
+def test_an_interrupted_import_continues(client, prefix, title, count):
+    """Each file exceeds one bound of a batch."""
+
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    rows = "".join(f"{prefix}{n},1,1,{title}\n" for n in range(count))
+    first, second = importing(client, rows), importing(client, rows)
+    with pytest.raises(KeyboardInterrupt):
+        first.apply(first.plan(), interrupt)
+    second.apply(second.plan(), print)
+    assert 0 < len(second.written) == count - len(first.written)
+    assert not second.plan().writes
+
+
+def test_concurrent_writes_do_not_inflate_the_stock(client):
+    """A sale stays sold, and another import's work is not repeated."""
+    client.create_items({"item": each, "price": 100, "stock": 5} for each in ("sold", "twice"))
+    job = importing(client, "sold,1,20,\ntwice,1,20,\nraced,1,20,\n")
+    plan = job.plan()
+    client.buy("sold", 2)
+    other = importing(client, "twice,1,20,\nraced,1,20,\n")
+    other.apply(other.plan(), print)
+    job.apply(plan, print)
+    assert [client.lookup(each).stock for each in ("sold", "twice", "raced")] == [18, 20, 20]

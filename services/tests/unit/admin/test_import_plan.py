@@ -1,0 +1,99 @@
+"""An import writes only what the file states and the store lacks."""
+
+from dataclasses import replace
+
+import pytest
+
+from emporium import ReadItem
+from emporium.admin import import_plan
+from emporium.editions.files import FileError, items_as_lines, parse_items
+from emporium.editions.item_files import reader
+from emporium.editions.item_files.drafts import ReadOptions
+from emporium.local.errors import LocalError
+
+KITE = ReadItem(
+    "k", "Kite ", "", 500, 7, 1, cached=False, held=3, on_sale=False, limit_per_customer=2
+)
+SHOPIFY = "Handle,Title,Variant SKU,Variant Price\n"
+WOO = "ID,Type,SKU,Name,Regular price\n"
+
+
+def writes(text, stored=KITE, *, set_stock=False):
+    """The requests for this file, by item."""
+    file = reader.parse(text, "file", ReadOptions(is_import=True))
+    plan = import_plan.plan_import(file, {stored.item: stored}, set_stock=set_stock)
+    return {each.item: each.request() for each in plan.writes}
+
+
+@pytest.mark.parametrize(
+    ("text", "changes"),
+    [
+        ("sku,price,stock\nk,5,99", {}),
+        ("name,price\nk,5", {}),
+        ("sku,title,topic,price,on_sale\nk,,,5,", {}),
+        ("sku,title,price,On Sale\nk,Kite,5,20%", {}),
+        ("sku,price\nk,0", {"price": 0}),
+        ("sku,title\nk,k", {"title": "k"}),
+        ("sku;ON_SALE\nk;Yes", {"on_sale": True}),
+        ("sku,price,Limit per customer\nk,5,", {"limit_per_customer": None}),
+        ("init,k,99,5,toys,Box kite", {"topic": "toys", "title": "Box kite"}),
+    ],
+)
+def test_defaults_overwrite_nothing(text, changes):
+    """Neither does the file's stock."""
+    assert writes(text) == ({"k": {"item": "k", **changes}} if changes else {})
+
+
+@pytest.mark.parametrize(
+    ("cells", "changes"),
+    [
+        ("10,", {}),
+        ("7,3", {}),
+        (",", {}),
+        ("12,", {"restock": 2}),
+        ("1,", {"restock": -7}),
+        ("5000003,", {"stock": 5_000_000}),
+    ],
+)
+def test_held_units_count_toward_the_stock(cells, changes):
+    """Otherwise they would be sold twice."""
+    found = writes(f"sku,price,stock,held\nk,5,{cells}\nnew,1,1,0", set_stock=True)
+    assert found.get("k") == ({"item": "k", **changes} if changes else None)
+
+
+@pytest.mark.parametrize(
+    ("item", "text", "created"),
+    [
+        ("kite", SHOPIFY + "kite,Kite,K-1,5", []),
+        ("K-1", SHOPIFY + "ball,Ball,K-1,5\nkite,Kite,K-1,5", ["ball"]),
+        ("44", WOO + "44,simple,K-1,Kite,5", []),
+        ("44", WOO + "44,simple,B-1,Ball,5", ["B-1"]),
+    ],
+)
+def test_a_product_keeps_its_id_when_skus_change(item, text, created):
+    """An unrelated item with the same number is left alone."""
+    assert list(writes(text, replace(KITE, item=item, title="Kite"))) == created
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"),
+    [
+        ("sku,stock\nk,1\nnew,1", "file:3"),
+        ("sku,price\nk,1", "--set-stock"),
+        ("sku,stock,on_sale\nk,1,soon", "file:2: on_sale"),
+        ("sku,stock,limit_per_customer\nk,1,-2", "file:2: limit_per_customer"),
+        ("sku,stock,price\na,1,1\nb,1,1", "limit"),
+    ],
+)
+def test_a_file_that_cannot_be_imported_completely_has_no_plan(text, cause, monkeypatch):
+    """The error locates the cause."""
+    monkeypatch.setattr(import_plan, "MAX_ITEMS", 2)
+    with pytest.raises((FileError, LocalError), match=cause):
+        writes(text, set_stock=True)
+
+
+def test_the_normalized_file_keeps_sale_rules():
+    """`up --items` hands this file to the catalog."""
+    items = parse_items('sku,title,price,on_sale,limit_per_customer\na,"=A, B",1,no,\nb,B,1,,2')
+    assert [(each.on_sale, each.limit_per_customer) for each in items] == [(False, 0), (True, 2)]
+    assert parse_items(items_as_lines(items)) == items
