@@ -6,30 +6,21 @@ Class names and docstrings are published in the OpenAPI document.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import UTC, datetime
 from typing import Annotated, Final, Literal
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from emporium.contracts.events import CHANGED, EXPIRED, HELD, ItemState, OrderChange, OrderStatus
+from emporium.contracts.events import CHANGED, ItemState, OrderChange, OrderStatus
 from emporium.contracts.shop_requests import FeedEntry, FeedPage
-from emporium.frontend.api.responses import Cents
+from emporium.frontend.api.representations import expiry, lines_of, timestamp, total_of
+from emporium.frontend.api.responses import Cents, OrderLine, Timestamp
 from emporium.frontend.events.cursors import Cursor
 
 TYPES: Final = (
     *("order.held", "order.confirmed", "order.cancelled", "order.expired"),
     *("item.created", "item.changed"),
 )
-Timestamp = Annotated[str, Meta(extra_json_schema={"format": "date-time"})]
-
-
-class OrderLine(Struct):
-    """One item of an order."""
-
-    item: str
-    quantity: int
-    price: Cents
 
 
 class EventOrder(Struct):
@@ -111,13 +102,13 @@ def _events(entry: FeedEntry) -> Iterator[Event]:
 
 
 def _order(change: OrderChange) -> EventOrder:
-    lines = [OrderLine(line.item, line.quantity, line.price) for line in change.lines]
+    lines = lines_of(change.lines)
     order = EventOrder(
         number=change.number,
         lines=lines,
-        total=sum(line.quantity * line.price for line in lines),
+        total=total_of(change.lines),
         state=change.state,
-        expires_at=timestamp(change.expires_at) if change.state in (HELD, EXPIRED) else None,
+        expires_at=expiry(change.state, change.expires_at),
         committed_at=timestamp(change.placed_at),
         side=change.side,
         customer=change.customer or None,
@@ -132,9 +123,3 @@ def _item(item: ItemState) -> EventItem:
     return EventItem(
         item.item, item.title, item.topic, item.price, item.stock, item.held, item.on_sale, limit
     )
-
-
-def timestamp(stamp: int) -> str:
-    """Milliseconds since 1970 in RFC 3339 format."""
-    moment = datetime.fromtimestamp(stamp / 1000, UTC)
-    return moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")

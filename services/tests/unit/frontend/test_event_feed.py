@@ -34,7 +34,9 @@ class Bench:
         self.feed = EventFeed(FeedSource(self.frontend.cluster, 200, 200), 3, 0)
         self.watcher = self.feed.watcher
 
-    def _respond(self, _role, _replica, request):
+    def _respond(self, role, replica, request):
+        if role == "catalog":
+            return self.frontend.store(role, replica, request)
         if isinstance(request, AwaitFeed):
             return self.hint
         at = request.position
@@ -56,10 +58,12 @@ class Bench:
 
 @pytest.fixture
 def bench():
+    """A feed that has only its baseline."""
     return Bench()
 
 
 def test_a_baseline_row_becomes_one_event_per_item(bench):
+    """All spellings of the start return the same events."""
     events = bench.get().json["events"]
     assert [(each["type"], each["item"]["item"]) for each in events] == [
         ("item.created", "a"),
@@ -70,6 +74,7 @@ def test_a_baseline_row_becomes_one_event_per_item(bench):
 
 
 def test_the_cursor_at_the_end_leads_to_the_next_event(bench):
+    """An empty page keeps the cursor."""
     cursor = bench.get().json["next"]
     assert bench.get(after=cursor).json == {"events": [], "next": cursor}
     bench.changes.append(HOLD)
@@ -80,11 +85,13 @@ def test_the_cursor_at_the_end_leads_to_the_next_event(bench):
 
 
 def test_an_empty_baseline_does_not_look_like_the_end(bench):
+    """Rows without events are skipped."""
     bench.changes = [ItemBatch("baseline", ()), ItemBatch("created", ITEMS)]
     assert len(bench.get().json["events"]) == 2
 
 
 def test_malformed_parameters_are_named(bench):
+    """No replica is called."""
     malformed = {
         "after": ("x", "1", "-1", str(END)[:-1], f"{END}\n", f"{'9' * 30}-{CHAIN}", f"0-{CHAIN}"),
         "wait": ("", "-1", "60.1", "nan", "inf", "1e999", "5s"),
@@ -98,11 +105,13 @@ def test_malformed_parameters_are_named(bench):
 
 
 def test_a_store_below_level_3_has_no_feed(bench):
+    """The request does not wait."""
     bench.failure = LevelTooLow(3)
     assert bench.get(wait=5).json["type"].endswith(":feature-not-enabled")
 
 
 def test_polls_share_one_read_and_the_watcher_is_idle_without_them(bench):
+    """Later polls at a watched cursor need no read of their own."""
     polls = [bench.park() for _ in range(3)]
     bench.changes.append(HOLD)
     bench.watcher.tick()
@@ -113,6 +122,7 @@ def test_polls_share_one_read_and_the_watcher_is_idle_without_them(bench):
 
 @pytest.mark.parametrize("hint", [LedgerLength(0), LedgerLength(1), LedgerLength(9), None])
 def test_a_stale_or_silent_replica_neither_ends_a_poll_nor_hides_events(bench, hint):
+    """Only the linearizable read decides."""
     bench.hint = hint
     poll = bench.park()
     bench.watcher.tick()
@@ -124,6 +134,7 @@ def test_a_stale_or_silent_replica_neither_ends_a_poll_nor_hides_events(bench, h
 
 
 def test_an_outage_returns_an_empty_page_only_to_a_poll_that_saw_the_end(bench):
+    """An empty page must mean that the consumer has caught up."""
     early = bench.park()
     bench.failure = Unavailable("no leader")
     late = bench.park()
@@ -135,6 +146,7 @@ def test_an_outage_returns_an_empty_page_only_to_a_poll_that_saw_the_end(bench):
 
 
 def test_a_restore_ends_waiting_polls_with_410(bench):
+    """The resumed request reports the error."""
     poll = bench.park()
     bench.failure = CursorInvalid()
     bench.watcher.tick()
@@ -144,6 +156,7 @@ def test_a_restore_ends_waiting_polls_with_410(bench):
 
 
 def test_waiting_polls_are_bounded_but_reads_are_still_served(bench):
+    """An ended poll frees its slot."""
     polls = [bench.park() for _ in range(3)]
     with pytest.raises(errors.Overloaded):
         bench.park()
@@ -153,6 +166,7 @@ def test_waiting_polls_are_bounded_but_reads_are_still_served(bench):
 
 
 def test_shutdown_ends_polls_and_rejects_new_polls(bench):
+    """The rejection sends consumers to another frontend."""
     bench.park()
     bench.watcher.close()
     assert bench.watcher.waiting == 0
@@ -161,5 +175,6 @@ def test_shutdown_ends_polls_and_rejects_new_polls(bench):
 
 
 def test_a_poll_blocks_under_a_server_that_cannot_park_it(bench):
+    """It returns an empty page after its wait."""
     assert json.loads(bench.feed.respond(END, 1)) == {"events": [], "next": str(END)}
     assert bench.watcher.waiting == 0
