@@ -16,12 +16,15 @@ from flask import Response
 from flask.testing import FlaskClient
 
 from emporium.contracts.catalog_requests import TakeConflict
+from emporium.contracts.order_requests import OrderMissing
+from emporium.contracts.shop_requests import CursorInvalid, Rejection
 from emporium.contracts.text import is_text
 from emporium.editions import OURS, find_edition
 from emporium.frontend.api import openapi
 from emporium.ops.errors import Overloaded
 from emporium.replication.messages import LevelChecked
 from tests.support import contract
+from tests.support.cart_frontend import cart_frontend
 from tests.support.frontend import OPERATOR, Frontend, make_frontend
 from tests.support.upgrading_frontend import upgrading_frontend
 
@@ -47,6 +50,9 @@ OTHER_KEY = {"Idempotency-Key": "o" * 16}
 BODIES = {"placeOrder": PURCHASE, "changeItem": {"price": 5}, "invalidate": {"name": "1"}}
 BODIES |= {"changeFaults": {"action": "heal"}, "changeLoad": {"clients": 4}}
 BODIES |= {"chooseLeader": {"id": 0}}
+BODIES |= {"createItems": {"item": "a", "price": 1, "stock": 1}}
+BODIES |= {"changeItems": {"items": [{"item": "1", "stock": 1}]}}
+BODIES |= {"confirmOrder": {}, "cancelOrder": {}}
 TRADES = ("placeOrderByName", "placeOrderWithSlash", "placeOrderByPath")
 BODIES |= {name: {"name": "1", "quantity": 1} for name in TRADES}
 every_edition = pytest.mark.parametrize("edition", OURS)
@@ -125,12 +131,33 @@ def everything_that_the_app_promises(edition: str) -> None:
     for name in {"placeOrder", "buy", "buyPath", *TRADES} & {*names}:
         ask(limited.client, name, operator=False)
         ask(limited.client, name, operator=False, headers=OTHER_KEY)
+    of_carts_and_items(edition)
     OF_ONE_EDITION.get(edition, of_a_market)(plain)
     for name in ("showPage", "showPageFile"):
         ask(plain.client, name, headers={"If-None-Match": "*"})
     plain.client.get("/page/none.js")
     plain.store.longest_page = 1
     plain.client.get("/v1/items")
+
+
+def of_carts_and_items(edition: str) -> None:
+    """The responses that depend on the feature level."""
+    old, shop = make_frontend(edition=edition), cart_frontend(edition=edition)
+    ask(old.client, "listItems", "q=a")
+    ask(old.client, "listOrders", "customer=a")
+    for name, failure in (
+        ("createItems", TakeConflict()),
+        ("changeItems", TakeConflict()),
+        ("changeItems", Rejection("unknown_item", 0)),
+        ("confirmOrder", OrderMissing(1)),
+        ("cancelOrder", OrderMissing(1)),
+        ("readEvents", CursorInvalid()),
+    ):
+        shop.connections.rule = lambda *_, failure=failure: failure
+        ask(shop.client, name)
+        shop.connections.rule = shop.store
+        ask(shop.client, name)
+        ask(shop.client, name)
 
 
 def of_the_bookstore(shop: Frontend) -> None:

@@ -52,6 +52,9 @@ def test_an_item_has_its_fields_and_says_where_it_came_from(shop: Frontend) -> N
         "price": 2050,
         "stock": 2,
         "commit_index": 7,
+        "held": 0,
+        "on_sale": True,
+        "limit_per_customer": None,
     }
     tiers = [part.partition(";")[0] for part in answer.headers["Server-Timing"].split(", ")]
     assert tiers == ["frontend", "catalog"]
@@ -157,7 +160,7 @@ def test_a_bad_get_names_what_is_wrong(
 @pytest.mark.parametrize(
     ("method", "path"),
     [
-        *[("POST", path) for path in ("/v1/items", "/v1/items/1", "/v1/cluster", "/")],
+        *[("POST", path) for path in ("/v1/ledger", "/v1/items/1", "/v1/cluster", "/")],
         *[("DELETE", path) for path in ("/v1/orders", "/v1/orders/1", "/v1/items/1", "/buy")],
         *[("PUT", path) for path in ("/v1/purchases/" + KEY, "/search", "/lookup", "/lookup/1")],
         *[("HEAD", path) for path in ("/buy?item_number=1", "/buy/1", "/v1/cluster/events")],
@@ -191,6 +194,11 @@ def test_an_order_is_made_once_and_repeated_with_the_same_body(shop: Frontend) -
         "price": 1000,
         "request_id": KEY,
         "committed_at": "2023-11-14T22:13:20.001Z",
+        "lines": [{"item": "1", "quantity": 2, "price": 1000}],
+        "total": 2000,
+        "customer": None,
+        "expires_at": None,
+        "state": "confirmed",
     }
     assert shop.client.get("/v1/orders/1").get_json() == first.get_json()
     assert shop.client.get(f"/v1/purchases/{KEY}").get_json() == {
@@ -396,7 +404,7 @@ def test_an_operator_changes_price_and_stock(shop: Frontend) -> None:
         ({"price": 100_000_001}, "1", 400, "bad-request", "price"),
         ({"restock": "5"}, "1", 400, "bad-request", "restock"),
         ({"restock": 1_000_001}, "1", 400, "bad-request", "restock"),
-        ({"stock": 5}, "1", 400, "bad-request", "stock"),
+        ({"stock": 5, "restock": 1}, "1", 400, "bad-request", "stock"),
         ([], "1", 400, "bad-request", "body"),
         ({"restock": -9}, "1", 409, "out-of-stock", ""),
         ({"restock": 1}, "99", 404, "not-found", ""),

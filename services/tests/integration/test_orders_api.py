@@ -1,0 +1,257 @@
+"""Items, carts and holds over HTTP on real stores. Every body is checked against OpenAPI."""
+
+import os
+import re
+import subprocess
+import sys
+import uuid
+
+import pytest
+import requests
+from jsonschema import Draft202012Validator
+
+from emporium.lab.cluster.local import LocalCluster, temporary_plan
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import SERVE, Launcher
+from emporium.local.readiness import wait_until_answers
+from emporium_tools.releases import checkout
+from tests.support import contract
+from tests.support.waiting import eventually
+
+COUNTS = {"frontend": 1, "catalog": 1, "order": 1}
+
+
+def unique():
+    return uuid.uuid4().hex
+
+
+def line(item, quantity=1, **more):
+    return {"item": item, "quantity": quantity, **more}
+
+
+def includes(body, **expected):
+    assert {name: body.get(name, "absent") for name in expected} == expected
+
+
+class Api:
+    """Calls `/v1` as the operator, unless `public` is set, and asserts the status."""
+
+    def __init__(self, cluster):
+        self.cluster, self.url = cluster, cluster.frontends()[0]
+
+    def __call__(self, status, route, body=None, *, key="", public=False):
+        method, path = route.split(" ", 1)
+        headers = {} if public else {"Authorization": f"Bearer {self.cluster.operator_token()}"}
+        if key or method != "GET":
+            headers["Idempotency-Key"] = key or unique()
+        url = f"{self.url}/v1/{path}"
+        response = requests.request(method, url, json=body, headers=headers, timeout=60)
+        assert response.status_code == status, response.text[:500]
+        self._check_schema(method, f"/v1/{path.partition('?')[0]}", response)
+        return response.json()
+
+    def _check_schema(self, method, path, response):
+        document = contract.document()
+        (operation,) = (
+            methods[method.lower()]
+            for template, methods in document["paths"].items()
+            if re.fullmatch(re.sub(r"\{\w+\}", "[^/]+", template), path)
+        )
+        declared = contract.resolved(operation["responses"][str(response.status_code)], "bookstore")
+        schema = declared["content"][response.headers["Content-Type"]]["schema"]
+        validator = Draft202012Validator(schema | {"components": document["components"]})
+        validator.validate(response.json())
+
+    def item(self, **fields):
+        body = {"item": unique(), "price": 100, "stock": 5} | fields
+        return self(201, "POST items", body)["item"]
+
+    def units(self, item):
+        found = self(200, f"GET items/{item}")
+        return found["stock"], found["held"]
+
+
+@pytest.fixture(scope="module")
+def api():
+    settings = (("FAULTS", "false"), ("REQUEST_TIMEOUT_MS", "20000"))
+    with LocalCluster.fresh(COUNTS, cache_mode="frontend", settings=settings) as cluster:
+        yield Api(cluster)
+
+
+def test_items_are_created_once_and_atomically(api):
+    first, second = ({"item": unique(), "price": 1, "stock": 2} for _ in range(2))
+    key = unique()
+    for status in (201, 200):
+        created = api(status, "POST items", first, key=key)
+        includes(created, **first, title=first["item"], topic="", limit_per_customer=None)
+    api(422, "POST items", second, key=key)
+    rejected = api(409, "POST items", {"items": [second, first]})
+    includes(rejected, reason="item_exists", line=1, item=first["item"])
+    api(404, f"GET items/{second['item']}")
+
+
+def test_changes_reach_cached_reads_and_search(api):
+    topic = unique()
+    assert api(200, f"GET items?topic={topic}")["items"] == []
+    a, b = api.item(limit_per_customer=2), api.item(topic=topic)
+    assert api(200, f"GET items/{a}") == api(200, f"GET items/{a}")
+    change = {"title": "Größe L", "topic": topic, "stock": 9, "limit_per_customer": None}
+    includes(api(200, f"PATCH items/{a}", change), **change)
+    includes(api(200, f"GET items/{a}"), **change)
+    assert [each["item"] for each in api(200, f"GET items?topic={topic}")["items"]] == [a, b]
+    includes(api(200, f"GET items?q={topic.upper()}&limit=1"), next=a)
+    includes(api(200, f"GET items?q={topic}&after={a}")["items"][0], item=b)
+    batch = [{"item": a, "stock": 1}, {"item": b, "restock": -6}]
+    includes(api(409, "PATCH items", {"items": batch}), line=1, available=5)
+    assert api.units(a) == (9, 0)
+
+
+def test_a_hold_is_confirmed_and_cancelled_once_with_its_key(api):
+    a, b, owner = api.item(), api.item(price=30), {"key": unique(), "public": True}
+    cart = {"lines": [line(a), line(b, price=30), line(a, 2)], "hold_seconds": 600}
+    held = api(201, "POST orders", cart, **owner)
+    includes(held, state="held", total=330, lines=[line(a, 3, price=100), line(b, price=30)])
+    assert api(200, "POST orders", cart, **owner) == held
+    assert api.units(a) == (2, 3)
+    path = f"orders/{held['number']}"
+    api(401, f"POST {path}/cancel", public=True)
+    for action, state, stock in ("confirm", "confirmed", 2), ("cancel", "cancelled", 5):
+        includes(api(200, f"POST {path}/{action}", **owner), state=state, expires_at=None)
+        api(200, f"POST {path}/{action}?request_id={owner['key']}", {}, public=True)
+        assert api.units(a) == (stock, 0)
+    includes(api(409, f"POST {path}/confirm"), state="cancelled")
+    includes(api(200, "POST orders", cart, **owner), state="cancelled")
+    api(422, "POST orders", cart | {"hold_seconds": 601}, **owner)
+    api(404, "POST orders/999999/cancel")
+
+
+def test_an_expired_hold_cannot_be_settled(api):
+    item = api.item()
+    held = api(201, "POST orders", line(item, hold_seconds=1))
+    eventually(lambda: api.units(item) == (5, 0), "the hold expires", every_s=0.1)
+    assert api(200, f"GET orders/{held['number']}") == held | {"state": "expired"}
+    for action in ("confirm", "cancel"):
+        includes(api(409, f"POST orders/{held['number']}/{action}"), state="expired")
+
+
+@pytest.mark.parametrize(
+    ("fields", "customer", "problem", "members"),
+    [
+        ({"stock": 1}, {}, "out-of-stock", {"available": 1}),
+        ({"price": 101}, {}, "price-changed", {"price": 101}),
+        ({"on_sale": False}, {}, "not-on-sale", {}),
+        ({"limit_per_customer": 1}, {"customer": "c"}, "customer-limit", {"limit": 1}),
+        ({"limit_per_customer": 2}, {}, "customer-required", {}),
+    ],
+)
+def test_a_rejection_names_the_line_and_changes_nothing(api, fields, customer, problem, members):
+    good, bad, key = api.item(), api.item(**fields), unique()
+    cart = {"lines": [line(good), line(good), line(bad, 2, price=100)], **customer}
+    rejected = api(409, "POST orders", cart, key=key)
+    includes(rejected, type=f"urn:emporium:problem:{problem}", line=2, item=bad, **members)
+    assert api(409, "POST orders", cart, key=key) == rejected
+    includes(api(200, f"GET purchases/{key}"), state="refused", reason=rejected["reason"])
+    assert api.units(good) == (5, 0)
+
+
+def test_a_plain_purchase_has_a_state_and_its_public_key_cannot_cancel_it(api):
+    item, key = api.item(), unique()
+    order = api(201, "POST orders", line(item), key=key, public=True)
+    includes(order, state="confirmed", item=item, total=100)
+    api(401, f"POST orders/{order['number']}/cancel", key=key, public=True)
+    cancelled = api(200, f"POST orders/{order['number']}/cancel")
+    assert cancelled == order | {"state": "cancelled"}
+    assert api(200, "POST orders", line(item), key=key) == cancelled
+    assert api(200, "GET ledger?limit=1", public=True)["orders"] == [cancelled]
+    includes(api(409, "POST orders", line(api.item(on_sale=False))), reason="not_on_sale")
+
+
+def test_a_customers_orders_are_paged_and_not_public(api):
+    item, customer = api.item(), unique()
+    first, _, last = (
+        api(201, "POST orders", line(item, customer=name)) for name in (customer, "other", customer)
+    )
+    route = f"GET orders?customer={customer}&limit=1"
+    includes(api(200, route), orders=[first], next=first["number"])
+    includes(api(200, f"{route}&after={first['number']}"), orders=[last], next=None)
+    api(401, route, public=True)
+    masked = last | {"request_id": "", "customer": None}
+    assert api(200, f"GET orders/{last['number']}", public=True) == masked
+    assert api(200, "GET ledger?limit=1", public=True)["orders"] == [masked]
+
+
+@pytest.mark.acceptance
+def test_the_largest_requests_fit_and_larger_ones_name_the_limit(api):
+    ids, price = [f"{number:064}" for number in range(2_000)], 10**8
+    items = [{"item": each, "title": "t" * 200, "price": price, "stock": 10**9} for each in ids]
+    api(201, "POST items", {"items": items})
+    lines = [line(each, 10**6, price=price) for each in ids]
+    order = api(201, "POST orders", {"lines": lines, "customer": "c", "hold_seconds": 604_800})
+    includes(api(200, f"POST orders/{order['number']}/cancel"), lines=lines, total=2 * 10**17)
+    api(200, "PATCH items", {"items": items[:1_000]})
+    for status, route, body, limit in (
+        (400, "POST orders", {"lines": [*lines, line("1")]}, "2000"),
+        (400, "POST items", {"items": items + items[:1]}, "2000"),
+        (400, "PATCH items", {"items": items[:1_001]}, "1000"),
+        (413, "POST orders", {"lines": lines * 50}, "1048576"),
+        (413, "POST orders", line("x" * 70_000), "65536"),
+    ):
+        assert limit in api(status, route, body)["detail"]
+
+
+RELEASED_CLIENT = """
+import sys
+from emporium import Client
+from emporium.cli.main import main
+url, token, number, data = sys.argv[1:]
+assert Client([url], token=token).orders()[-1].number == int(number)
+assert Client([url]).order(int(number)).quantity == 2
+assert main(["orders", "--data", data]) == main(["items", "--data", data]) == 0
+"""
+
+
+@pytest.mark.acceptance
+def test_the_released_sdk_and_cli_read_carts(api):
+    order = api(201, "POST orders", {"lines": [line(api.item()), line(api.item())]})
+    source = checkout("b93e8d8") / "services"
+    arguments = (api.url, api.cluster.operator_token(), order["number"], api.cluster.folder.root)
+    subprocess.check_output(
+        [sys.executable, "-c", RELEASED_CLIENT, *map(str, arguments)],
+        cwd=source,
+        env={**os.environ, "PYTHONPATH": str(source)},
+        timeout=120,
+    )
+
+
+@pytest.mark.acceptance
+def test_released_replicas_serve_existing_requests_and_reject_new_ones(tmp_path):
+    released = ("env", f"PYTHONPATH={checkout('b93e8d8') / 'services'}", *SERVE)
+    plan = temporary_plan(COUNTS, cache_mode="off")
+    launcher = Launcher(StoreFolder(tmp_path / "data"), plan, released)
+    try:
+        launcher.prepare()
+        launcher.start_all()
+        cluster = LocalCluster(launcher)
+        cluster.kill("frontend-0")
+        launcher.command = SERVE
+        cluster.start("frontend-0")
+        wait_until_answers(launcher, 60)
+        api, key = Api(cluster), unique()
+        order = api(201, "POST orders", line("1"), key=key)
+        assert api(200, "POST orders", line("1"), key=key) == api(200, "GET orders/1") == order
+        assert api(200, "GET orders")["orders"] == api(200, "GET ledger")["orders"] == [order]
+        includes(api(200, "PATCH items/1", {"price": 7}), price=7, held=0)
+        for route, body in (
+            ("POST orders", {"lines": [line("1")]}),
+            ("POST orders/1/cancel", None),
+            ("PATCH items/1", {"title": "New"}),
+            ("GET items?q=a", None),
+            ("GET orders?customer=a", None),
+        ):
+            includes(api(409, route, body), type="urn:emporium:problem:feature-not-enabled")
+        cluster.kill("catalog-0")
+        assert api(200, "GET orders/1?read=local") == order
+        del order["state"]
+        assert api(200, "GET orders/1") == order
+    finally:
+        launcher.stop(grace_s=0)

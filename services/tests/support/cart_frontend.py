@@ -1,0 +1,57 @@
+"""A frontend whose replicas give canned responses at the feature level of carts."""
+
+from msgspec.structs import asdict, replace
+
+from emporium.contracts import shop_requests as shop
+from emporium.contracts.catalog_requests import ItemDetails, Order
+from emporium.contracts.events import EVENTS_LEVEL, Line
+from emporium.replication.messages import LevelHeartbeat
+from tests.support.fake_store import STAMP, FakeStore
+from tests.support.fakes import heartbeat
+from tests.support.frontend import make_frontend
+
+CART_KEY = "the-secret-cart-key"
+CART = Order(
+    *(1, CART_KEY, "1", 2, "buy", 1000, STAMP, ""),
+    lines=(Line("1", 2, 1000), Line("2", 1, 2050)),
+    customer="alice",
+    state="held",
+    expires_at=STAMP + 60_000,
+    cart=True,
+)
+
+
+class CannedStore(FakeStore):
+    """Has `CART` as order 1. `responses` replaces the response to a type of request."""
+
+    def __init__(self):
+        super().__init__()
+        self.sales.append(CART)
+        self.responses = {}
+
+    def respond(self, role, replica, payload):
+        match payload:
+            case _ if type(payload) in self.responses:
+                return self.responses[type(payload)]
+            case shop.PlaceOrder():
+                return shop.OrderResult(CART, False, 1, "")
+            case shop.SettleOrder(state=state):
+                return shop.OrderResult(replace(CART, state=state), False, 2, "")
+            case shop.ListOrders(after=after, limit=limit):
+                page = self._after(after, min(limit, self.longest_page))
+                return shop.OrderList(page, after + len(page) < len(self.sales), len(self.sales))
+            case shop.CreateItems() | shop.EditItems():
+                repeated = self.asked.count((role, replica, payload)) > 1
+                return shop.ItemsWritten((ItemDetails("1", "A", "", 5, 1, 7),), repeated)
+            case shop.ReadFeed():
+                return shop.FeedPage((), 0, "", 0)
+            case _:
+                return super().respond(role, replica, payload)
+
+
+def cart_frontend(**options):
+    """A frontend over a `CannedStore`, which has announced its level."""
+    frontend = make_frontend(store=CannedStore(), **options)
+    for callback in frontend.connections.heartbeat_callbacks:
+        callback(LevelHeartbeat(**asdict(heartbeat("catalog", 0)), level=EVENTS_LEVEL))
+    return frontend
