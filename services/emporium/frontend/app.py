@@ -38,6 +38,8 @@ def create_app(dependencies: FrontendDependencies) -> Flask:
     add_edition(app, dependencies.edition, "frontend", dependencies)
     app.wsgi_app = forwarded_prefix.PrefixedLinks(app.wsgi_app)  # type: ignore[method-assign]
     description = openapi.document(dependencies.edition)
+    if not dependencies.limits.controls:
+        description = openapi.without_controls(description)
     document = documents.encode(description)
 
     @app.get("/v1/openapi.json")

@@ -217,7 +217,7 @@ def reject_unknown_fields(
     """Raises BadRequest for a field that is not `known`. `prefix` is a nested object's path."""
     for name in document:
         if name not in known:
-            detail = f"unknown field; allowed fields: {', '.join(known)}"
+            detail = f"unknown field; allowed fields: {', '.join(known) or 'none'}"
             raise errors.BadRequest(prefix + name[:64], detail)
 
 

@@ -11,7 +11,7 @@ from typing import Final
 
 import yaml  # type: ignore[import-untyped]
 
-from emporium.contracts.edition import SHOP, Edition
+from emporium.contracts.edition import Edition
 from emporium.frontend.api import (
     fields,
     json_schemas,
@@ -72,11 +72,15 @@ def document(edition: Edition) -> Document:
     return found
 
 
+def without_controls(full: Document) -> Document:
+    """The document of a frontend that has no fault, load and scenario routes."""
+    paths = {path: each for path, each in full["paths"].items() if not path.startswith(_CONTROLS)}
+    return full | {"paths": paths}
+
+
 def _own_document(edition: Edition) -> Document:
     paths = {**_items(), **_orders(), **openapi_cluster.paths(), **openapi_books.paths()}
     paths |= openapi_events.paths()
-    if edition.name == SHOP:
-        paths = {path: each for path, each in paths.items() if not path.startswith(_CONTROLS)}
     return {
         "openapi": "3.1.0",
         "info": {

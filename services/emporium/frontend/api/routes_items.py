@@ -29,7 +29,7 @@ from emporium.frontend.api.answer_headers import write_headers
 from emporium.frontend.api.representations import item_of
 from emporium.frontend.api.routes_answers import read_answer
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.http import documents, validation, web
+from emporium.http import documents, logged_keys, validation, web
 from emporium.http.web import KEY_HEADER
 from emporium.ops import errors
 from emporium.ops.random_ids import new_request_id
@@ -112,6 +112,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 def _authorized_key(limits: web.Limits) -> str:
     """The idempotency key of an operator's write. Raises Unauthorized, BadRequest."""
     web.require_operator(limits)
+    logged_keys.mark_public(request.environ, limits)
     web.parameters()
     key = request.headers.get(KEY_HEADER)
     return new_request_id() if key is None else fields.KEY.parse(key)

@@ -28,7 +28,7 @@ from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.routing.order_reader import OrderReader, confirmed
 from emporium.frontend.routing.permits import single_permit
 from emporium.frontend.routing.purchasing import PurchaseOutcome
-from emporium.http import access, request_ids, validation, web
+from emporium.http import access, logged_keys, request_ids, validation, web
 from emporium.http.web import KEY_HEADER
 from emporium.ops import errors
 from emporium.ops.random_ids import new_request_id
@@ -75,6 +75,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         request_id = id_of(request.headers.get(KEY_HEADER))
         body = write_requests.batch_document(limits, "lines", *FIELDS)
         purchase = purchase_of(request_id, body, dependencies.edition.sides)
+        if isinstance(purchase, Purchase):
+            logged_keys.mark_public(request.environ, limits)
         web.allow_purchase(limits, purchase.request_id)
         document, repeated, headers = place(dependencies, purchase, started)
         return web.answer(document, PLACED[repeated], headers)
