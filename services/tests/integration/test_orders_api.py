@@ -22,14 +22,17 @@ COUNTS = {"frontend": 1, "catalog": 1, "order": 1}
 
 
 def unique():
+    """A new key, item id or customer."""
     return uuid.uuid4().hex
 
 
 def line(item, quantity=1, **more):
+    """An order line."""
     return {"item": item, "quantity": quantity, **more}
 
 
 def includes(body, **expected):
+    """Assert that the body has these fields."""
     assert {name: body.get(name, "absent") for name in expected} == expected
 
 
@@ -73,12 +76,16 @@ class Api:
 
 @pytest.fixture(scope="module")
 def api():
-    settings = (("FAULTS", "false"), ("REQUEST_TIMEOUT_MS", "20000"))
-    with LocalCluster.fresh(COUNTS, cache_mode="frontend", settings=settings) as cluster:
+    """One store for the module; each test creates its own items."""
+    settings = (("REQUEST_TIMEOUT_MS", "20000"),)
+    with LocalCluster.fresh(
+        COUNTS, cache_mode="frontend", faults=False, settings=settings
+    ) as cluster:
         yield Api(cluster)
 
 
 def test_items_are_created_once_and_atomically(api):
+    """One existing id rejects the whole batch."""
     first, second = ({"item": unique(), "price": 1, "stock": 2} for _ in range(2))
     key = unique()
     for status in (201, 200):
@@ -91,6 +98,7 @@ def test_items_are_created_once_and_atomically(api):
 
 
 def test_changes_reach_cached_reads_and_search(api):
+    """Creating an item or changing its topic invalidates the topic's list."""
     topic = unique()
     assert api(200, f"GET items?topic={topic}")["items"] == []
     a, b = api.item(limit_per_customer=2), api.item(topic=topic)
@@ -107,6 +115,7 @@ def test_changes_reach_cached_reads_and_search(api):
 
 
 def test_a_hold_is_confirmed_and_cancelled_once_with_its_key(api):
+    """Retries neither extend the hold nor return its stock twice."""
     a, b, owner = api.item(), api.item(price=30), {"key": unique(), "public": True}
     cart = {"lines": [line(a), line(b, price=30), line(a, 2)], "hold_seconds": 600}
     held = api(201, "POST orders", cart, **owner)
@@ -126,6 +135,7 @@ def test_a_hold_is_confirmed_and_cancelled_once_with_its_key(api):
 
 
 def test_an_expired_hold_cannot_be_settled(api):
+    """Its stock returns without any request."""
     item = api.item()
     held = api(201, "POST orders", line(item, hold_seconds=1))
     eventually(lambda: api.units(item) == (5, 0), "the hold expires", every_s=0.1)
@@ -145,6 +155,7 @@ def test_an_expired_hold_cannot_be_settled(api):
     ],
 )
 def test_a_rejection_names_the_line_and_changes_nothing(api, fields, customer, problem, members):
+    """The position refers to the request, before repeated items are summed."""
     good, bad, key = api.item(), api.item(**fields), unique()
     cart = {"lines": [line(good), line(good), line(bad, 2, price=100)], **customer}
     rejected = api(409, "POST orders", cart, key=key)
@@ -155,6 +166,7 @@ def test_a_rejection_names_the_line_and_changes_nothing(api, fields, customer, p
 
 
 def test_a_plain_purchase_has_a_state_and_its_public_key_cannot_cancel_it(api):
+    """A retry and the ledger show the cancellation."""
     item, key = api.item(), unique()
     order = api(201, "POST orders", line(item), key=key, public=True)
     includes(order, state="confirmed", item=item, total=100)
@@ -167,6 +179,7 @@ def test_a_plain_purchase_has_a_state_and_its_public_key_cannot_cancel_it(api):
 
 
 def test_a_customers_orders_are_paged_and_not_public(api):
+    """Anonymous readers see neither the customer nor the key."""
     item, customer = api.item(), unique()
     first, _, last = (
         api(201, "POST orders", line(item, customer=name)) for name in (customer, "other", customer)
@@ -182,6 +195,7 @@ def test_a_customers_orders_are_paged_and_not_public(api):
 
 @pytest.mark.acceptance
 def test_the_largest_requests_fit_and_larger_ones_name_the_limit(api):
+    """The store has the default body limit."""
     ids, price = [f"{number:064}" for number in range(2_000)], 10**8
     items = [{"item": each, "title": "t" * 200, "price": price, "stock": 10**9} for each in ids]
     api(201, "POST items", {"items": items})
@@ -212,6 +226,7 @@ assert main(["orders", "--data", data]) == main(["items", "--data", data]) == 0
 
 @pytest.mark.acceptance
 def test_the_released_sdk_and_cli_read_carts(api):
+    """They index `item`, `quantity`, `price` and `request_id` in every order."""
     order = api(201, "POST orders", {"lines": [line(api.item()), line(api.item())]})
     source = checkout("b93e8d8") / "services"
     arguments = (api.url, api.cluster.operator_token(), order["number"], api.cluster.folder.root)
@@ -225,6 +240,7 @@ def test_the_released_sdk_and_cli_read_carts(api):
 
 @pytest.mark.acceptance
 def test_released_replicas_serve_existing_requests_and_reject_new_ones(tmp_path):
+    """Only the frontend runs this code, as during a rolling upgrade."""
     released = ("env", f"PYTHONPATH={checkout('b93e8d8') / 'services'}", *SERVE)
     plan = temporary_plan(COUNTS, cache_mode="off")
     launcher = Launcher(StoreFolder(tmp_path / "data"), plan, released)

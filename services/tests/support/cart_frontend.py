@@ -34,9 +34,11 @@ class CannedStore(FakeStore):
             case _ if type(payload) in self.responses:
                 return self.responses[type(payload)]
             case shop.PlaceOrder():
-                return shop.OrderResult(CART, False, 1, "")
+                return shop.OrderResult(CART, repeated=False, sequence=1, chain="")
             case shop.SettleOrder(state=state):
-                return shop.OrderResult(replace(CART, state=state), False, 2, "")
+                return shop.OrderResult(
+                    replace(CART, state=state), repeated=False, sequence=2, chain=""
+                )
             case shop.ListOrders(after=after, limit=limit):
                 page = self._after(after, min(limit, self.longest_page))
                 return shop.OrderList(page, after + len(page) < len(self.sales), len(self.sales))

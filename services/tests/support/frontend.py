@@ -84,6 +84,7 @@ def make_frontend(
     dialect: str = COURSE,
     supervised: bool = False,
     leader_only: frozenset[str] = frozenset(),
+    **limits,
 ) -> Frontend:
     """A frontend that has heard everybody once."""
     store = store or FakeStore()
@@ -103,7 +104,7 @@ def make_frontend(
     faults_in_force = FaultWatch(observer.observe, 1e9)
     connections.on_message(faults_in_force.received)
     parts = FrontendDependencies(
-        limits=web.Limits(2_048, TOKEN, faults, PurchaseRate(purchases), hosts, private),
+        limits=web.Limits(2_048, TOKEN, faults, PurchaseRate(purchases), hosts, private, **limits),
         edition=find_edition(edition, dialect=dialect),
         cluster=cluster,
         reader=reader,

@@ -62,6 +62,7 @@ def unused():
     ],
 )
 def test_invalid_input_names_the_field_and_reaches_no_replica(unused, route, body, field, limit):
+    """The detail states the limit."""
     method, path = route.split()
     response = unused.client.open(f"/v1/{path}", method=method, json=body, headers=OPERATOR | KEY)
     assert (response.status_code, response.json["field"]) == (400, field)
@@ -71,6 +72,7 @@ def test_invalid_input_names_the_field_and_reaches_no_replica(unused, route, bod
 
 @pytest.mark.parametrize("reason", ["", *shop.ALL_REASONS])
 def test_the_fast_path_and_flask_return_the_same_body(reason):
+    """A Content-Encoding header bypasses the fast path."""
     frontend = cart_frontend()
     if reason:
         frontend.store.responses[shop.PlaceOrder] = shop.Rejection(reason, 0, 2)
@@ -83,6 +85,7 @@ def test_the_fast_path_and_flask_return_the_same_body(reason):
 
 
 def test_the_rate_limit_counts_carts():
+    """The second key within a minute exceeds a rate of 1."""
     client = cart_frontend(purchases=1).client
     responses = [
         client.post("/v1/orders", json={"lines": [LINE]}, headers={"Idempotency-Key": key * 16})
@@ -92,6 +95,7 @@ def test_the_rate_limit_counts_carts():
 
 
 def test_carts_are_metered_and_recorded_as_acknowledged():
+    """The check for lost orders depends on the acknowledgements."""
     frontend, count, acknowledged = cart_frontend(), Mock(), []
     gate, meter = RequestPermits(1).line(), SalesMeter(count=count)
     writer = Writer(frontend.cluster, gate, 30_000, meter, acknowledged.append)
@@ -115,6 +119,7 @@ def test_carts_are_metered_and_recorded_as_acknowledged():
     ],
 )
 def test_only_a_secret_key_proves_ownership(order, scope, key, keys_private, expected):
+    """A caller who cannot cancel an order never sees a key that can."""
     viewer = Viewer(scope, (key,), keys_private)
     shown = viewer.view(order)
     assert (shown.request_id, shown.customer, viewer.owns(order)) == expected
@@ -122,6 +127,7 @@ def test_only_a_secret_key_proves_ownership(order, scope, key, keys_private, exp
 
 @pytest.mark.parametrize("longest_page", [1, 3, 100])
 def test_short_pages_skip_no_order(longest_page):
+    """Both directions list every order once."""
     frontend = cart_frontend()
     frontend.store.sales = [replace(CART, number=number) for number in range(1, 18)]
     frontend.store.longest_page = longest_page
@@ -136,6 +142,7 @@ def test_short_pages_skip_no_order(longest_page):
 
 @pytest.mark.parametrize("route", ["GET orders/1", "GET ledger", "POST orders/1/confirm"])
 def test_a_request_with_several_calls_takes_one_permit(route, monkeypatch):
+    """The permit is never returned here, so a second one is unavailable."""
     method, path = route.split()
     monkeypatch.setattr(RequestPermits, "release", release := Mock())
     client = cart_frontend(waiters=1).client
@@ -153,6 +160,7 @@ def outdated_frontend():
 @pytest.mark.parametrize("make", [cart_frontend, outdated_frontend])
 @pytest.mark.parametrize("route", ["POST orders/1/cancel", "GET orders?customer=alice"])
 def test_a_replica_that_lags_behind_the_level_is_retried(make, route):
+    """One LevelTooLow does not become a 409."""
     frontend, failures = make(), [LevelTooLow(3)]
     frontend.connections.rule = lambda *call: failures.pop() if failures else frontend.store(*call)
     method, path = route.split()
@@ -161,11 +169,14 @@ def test_a_replica_that_lags_behind_the_level_is_retried(make, route):
 
 @pytest.mark.parametrize("catalog_replays", [False, True])
 def test_outdated_heartbeats_never_make_a_cancelled_order_confirmed(catalog_replays, monkeypatch):
+    """The state is current or absent."""
     monkeypatch.setattr(order_reader, "STATE_TIMEOUT_MS", 20)
     frontend = outdated_frontend()
     frontend.store.sales = [SALE]
     cancelled = replace(order_reader.confirmed(SALE), state="cancelled")
-    frontend.store.responses[shop.ListOrders] = shop.OrderList((cancelled,), False, 1)
+    frontend.store.responses[shop.ListOrders] = shop.OrderList(
+        (cancelled,), more=False, watermark=1
+    )
     if catalog_replays:
         frontend.store.responses[AskLedgerLength] = Unavailable("replaying")
         frontend.store.responses[shop.SearchItems] = LevelTooLow(3)
@@ -176,6 +187,7 @@ def test_outdated_heartbeats_never_make_a_cancelled_order_confirmed(catalog_repl
 
 
 def test_without_the_catalog_a_purchase_has_no_state_and_a_cart_is_unavailable(monkeypatch):
+    """A local read still returns a state."""
     monkeypatch.setattr(order_reader, "STATE_TIMEOUT_MS", 20)
     monkeypatch.setattr("emporium.frontend.routing.reading.MOST_TRIES", 3)
     frontend = cart_frontend()

@@ -128,7 +128,9 @@ def everything_that_the_app_promises(edition: str) -> None:
     conflict.connections.rule = lambda *_: TakeConflict()
     ask(conflict.client, "changeItem")
     limited = make_frontend(edition=edition, purchases=1)
+    closed = make_frontend(edition=edition, ordering_needs_token=True)
     for name in {"placeOrder", "buy", "buyPath", *TRADES} & {*names}:
+        ask(closed.client, name, operator=False)
         ask(limited.client, name, operator=False)
         ask(limited.client, name, operator=False, headers=OTHER_KEY)
     of_carts_and_items(edition)
@@ -177,7 +179,7 @@ def of_a_market(shop: Frontend) -> None:
     ask(shop.client, "showLeader")
 
 
-OF_ONE_EDITION = {"bookstore": of_the_bookstore}
+OF_ONE_EDITION = {"bookstore": of_the_bookstore, "shop": lambda _: None}
 
 
 @every_edition
@@ -208,6 +210,14 @@ def test_every_documented_answer_comes(edition: str, monkeypatch: pytest.MonkeyP
     } - {(name, 503) for name in ALONE}
     assert promised - seen == set()
     assert seen - promised == set()
+
+
+@pytest.mark.parametrize("controls", [False, True])
+def test_the_served_document_lists_exactly_the_registered_routes(controls):
+    """A shop has the fault, load and scenario routes only under `--faults`."""
+    client = make_frontend(edition="shop", controls=controls).client
+    routes = {contract.as_path(rule.rule) for rule in client.application.url_map.iter_rules()}
+    assert set(client.get("/v1/openapi.json").json["paths"]) == routes
 
 
 def test_an_answer_that_isnt_documented_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -239,7 +239,7 @@ def test_a_purchase_in_flight_is_given_up_for_a_newer_leader(shop: Frontend) -> 
     """PROTOCOL 3.5: a stopped primary must not hold the thread."""
     waiting_rule(shop, lambda: shop.connections.heartbeat("order", 1, epoch=2, leading=True))
     assert order(shop.client, BODY).status_code in (200, 201)
-    assert [replica for _, replica, _ in shop.connections.calls] == [0, 1]
+    assert [replica for role, replica, _ in shop.connections.calls if role == "order"] == [0, 1]
 
 
 def test_in_mode_leader_an_order_query_in_flight_is_given_up_too() -> None:
@@ -251,7 +251,7 @@ def test_in_mode_leader_an_order_query_in_flight_is_given_up_too() -> None:
         heard = partial(shop.connections.heartbeat, "order", 1, epoch=2, leading=True)
         waiting_rule(shop, heard)
         assert shop.client.get("/v1/orders/1").status_code == 200
-        assert [replica for _, replica, _ in shop.connections.calls] == asked
+        assert [replica for role, replica, _ in shop.connections.calls if role == "order"] == asked
 
 
 def test_a_newer_leader_of_the_other_group_changes_nothing(shop: Frontend) -> None:

@@ -1,5 +1,6 @@
 """Reading and raising the feature level through a frontend."""
 
+from emporium.replication.levels import NEWEST
 from emporium.replication.messages import LevelChecked
 from tests.support.frontend import OPERATOR
 from tests.support.upgrading_frontend import upgrading_frontend
@@ -11,7 +12,7 @@ def test_only_an_operators_post_raises_the_level():
     assert client.post("/v1/cluster/finalize").status_code == 401
     assert client.get("/v1/cluster/upgrade", headers=OPERATOR).json["feature_level"] == 1
     for _ in range(2):
-        assert client.post("/v1/cluster/finalize", headers=OPERATOR).json["feature_level"] == 2
+        assert client.post("/v1/cluster/finalize", headers=OPERATOR).json["feature_level"] == NEWEST
 
 
 def test_the_order_group_can_block_the_catalog():

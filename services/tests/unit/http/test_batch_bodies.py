@@ -10,6 +10,7 @@ DEFAULT = 65_536
 
 
 def headers(route, length):
+    """The start of a request with a body of this length."""
     return f"{route} HTTP/1.1\r\nHost: a\r\nContent-Length: {length}\r\n\r\n".encode()
 
 
@@ -24,12 +25,14 @@ def headers(route, length):
     ],
 )
 def test_the_limit_depends_on_the_route_and_the_setting(route, setting, limit):
+    """A changed setting applies to batches too."""
     assert refused(headers(route, limit), setting) == 0
     assert refused(headers(route, limit + 1), setting) == 413
 
 
 @pytest.mark.parametrize("end", [RequestBuffer.next, RequestBuffer.discard])
 def test_an_exhausted_budget_rejects_only_large_bodies_until_a_request_ends(end, monkeypatch):
+    """Both a response and a closed connection return the budget."""
     monkeypatch.setattr(batch_bodies, "PROCESS", batch_bodies.Budget(DEFAULT))
     large = headers("POST /v1/orders", 2 * DEFAULT) + b" " * 2 * DEFAULT
     first = buffered(large, DEFAULT)
