@@ -181,7 +181,7 @@ def make_backup(pods: Source, folder: Path, say: Callable[[str], object]) -> Pat
     except DataFolderInUse as error:
         raise LocalError(str(error)) from None
     size = made.stat().st_size
-    say(f"{made.name}: {found.order.ledger_length} orders, {size:,} bytes, verified")
+    say(f"{made.name}: {found.orders('order')} orders, {size:,} bytes, verified")
     return made
 
 

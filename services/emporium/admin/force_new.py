@@ -173,7 +173,7 @@ def explain(plan: ForceNewPlan) -> list[str]:
     missing = "; ".join(plan.missing) or "none, but too few of the journals belong to voters"
     start = (
         f"A new {role} group would start from {plan.chosen.name}: entry {state.index} of epoch"
-        f" {state.epoch}, {plural(state.sales.length, noun)}. Order numbers, idempotency keys and"
+        f" {state.epoch}, {plural(state.sales.orders, noun)}. Order numbers, idempotency keys and"
         " the ledger's hash chain are preserved."
     )
     lost = (
@@ -202,19 +202,19 @@ def _consequence(plan: ForceNewPlan) -> str:
     """The effect on the other group, in a sentence."""
     if plan.contradicts:
         return (
-            "WARNING: some orders are missing from the catalog's ledger, so the store would"
-            " reject every purchase (ledger_mismatch). Restore both groups from one backup"
-            " instead."
+            "WARNING: some orders or other events are missing from the catalog's ledger, so the"
+            " store would reject every purchase (ledger_mismatch). Restore both groups from one"
+            " backup instead."
         )
     if plan.other is None:
         return "WARNING: the other group has also lost its majority."
     if plan.role == "order":
         return (
-            f"The catalog's ledger holds {plural(plan.other.sales.length, 'sale')}. The new group"
+            f"The catalog's ledger holds {plural(plan.other.sales.orders, 'sale')}. The new group"
             " rebuilds missing orders from it with the same numbers, so no order is lost."
         )
     return (
-        f"All {plan.other.sales.length} orders are in the surviving ledger, so the order group can"
+        f"All {plan.other.sales.orders} orders are in the surviving ledger, so the order group can"
         " continue. A sale missing from both groups is lost with its idempotency key, and a"
         " client that retries it makes a new purchase."
     )

@@ -20,7 +20,9 @@ from functools import cached_property
 from pathlib import Path
 
 from emporium.catalog.state_machine import CatalogState
+from emporium.contracts.events import BASELINE, ItemBatch
 from emporium.ledger.json_text import BadState
+from emporium.ledger.records import change_of
 from emporium.ledger.sales import Ledger, row_for_new_group
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
@@ -38,7 +40,6 @@ from emporium.storage.backup import Backup, JournalReport
 from emporium.storage.journal_rows import Contents
 from emporium.storage.row_table import Progress, RowsOfFile
 
-PAGE_ROWS_OF_FILE = 10_000  # are read at once
 SHOWS_DAMAGE = "run `emporium verify --all` to check every journal in full"
 
 
@@ -141,11 +142,18 @@ class ReplayedState:
 
     def row_texts(self) -> Iterator[str]:
         """The rows of the state as those of a new group. Raises DamagedState."""
-        rows = self.machine.rows
-        for after in range(0, rows.length, PAGE_ROWS_OF_FILE):
-            with _reading(self.name):
-                page = rows.after(after, rows.length, PAGE_ROWS_OF_FILE)
-                yield from map(row_for_new_group, page)
+        with _reading(self.name):
+            yield from map(row_for_new_group, self.machine.rows.texts())
+
+    @property
+    def written(self) -> bool:
+        """Whether the ledger has more than the initial items."""
+        with _reading(self.name):
+            last = self.sales.sale(self.sales.length)
+        change = None if last is None else change_of(last)
+        return self.sales.orders > 0 or (
+            isinstance(change, ItemBatch) and change.action != BASELINE
+        )
 
     def has_sales(self, length: int, chain: str) -> bool:
         """Whether the first `length` sales are those whose chain hash is `chain`. Raises
@@ -208,13 +216,13 @@ def _start(
 
 
 def has_sales(folder: StoreFolder) -> bool:
-    """Whether a catalog replica's journal in the folder has a sale, or can't be read."""
+    """Whether a catalog replica's journal has an order or an item change, or cannot be read."""
     for path in sorted((folder.root / "replicas").glob("catalog-*")):
         try:
             log = read_log(path.name, path)
             if log.contents is None and (path / JOURNAL).exists():
                 return True
-            if log.contents and log.contents.bootstrap and replay("catalog", log).sales.length:
+            if log.contents and log.contents.bootstrap and replay("catalog", log).written:
                 return True
         except LocalError:
             return True

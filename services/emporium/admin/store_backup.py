@@ -88,6 +88,11 @@ class StoreBackup:
     row_texts: RowTexts
     preset: dict[str, str] = field(default_factory=dict)  # see PRESET
     settings: dict[str, str] = field(default_factory=dict)  # that `up` remembers
+    order_counts: dict[str, int] = field(default_factory=dict)  # by role; default: one per row
+
+    def orders(self, role: str) -> int:
+        """The number of orders in one group's part."""
+        return self.order_counts.get(role, self.part(role).ledger_length)
 
     def part(self, role: str) -> Backup:
         """The backup of one group."""
@@ -156,6 +161,7 @@ def _take_backup(folder: StoreFolder, store: dict[str, Any], damaged: set[str]) 
         row_texts=lambda role: states[role].row_texts(),
         preset={name: str(store.get(name, "")) for name in PRESET},
         settings=_settings(folder),
+        order_counts={role: states[role].sales.orders for role in ROLES},
     )
 
 
@@ -167,8 +173,8 @@ def _settings(folder: StoreFolder) -> dict[str, str]:
 def _apart(order: Backup, catalog: Backup) -> LocalError:
     """The error for orders that aren't in the catalog's ledger."""
     return LocalError(
-        f"catalog and order histories have diverged: the {order.ledger_length} orders do not match"
-        f" the {catalog.ledger_length} sales in the ledger",
+        f"catalog and order histories have diverged: the order group's {order.ledger_length}"
+        f" ledger rows do not match the catalog's {catalog.ledger_length}",
         "one group has lost entries; use an earlier backup",
     )
 
@@ -257,7 +263,7 @@ def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
         for part, machine in ((backup.order, OrderState), (backup.catalog, CatalogState)):
             with unsupported.located(f"{part.role} snapshot at index {part.index}"):
                 machine.check_snapshot(part.head)
-        _check_rows(backup, progress)
+        backup = replace(backup, order_counts=_check_rows(backup, progress))
     except Unsupported as error:
         raise UnsupportedState(str(path), error) from None
     except JournalError as error:
@@ -292,18 +298,27 @@ def _texts_of(path: Path, role: str) -> Iterator[str]:
         next(islice(lines, part.ledger_length, None), "")
 
 
-def _check_rows(backup: StoreBackup, progress: Progress) -> None:
-    """Check that the rows are whole, and that the orders are in the catalog's ledger. Raises
-    JournalError, and LocalError."""
-    order = backup.order
-    for _ in _counted(backup.row_texts("order"), order, progress):
-        pass
-    newest = "[]"
-    for number, text in enumerate(_counted(backup.row_texts("catalog"), backup.catalog, progress)):
-        if number + 1 == order.ledger_length:
-            newest = text
+def _check_rows(backup: StoreBackup, progress: Progress) -> dict[str, int]:
+    """Check that the rows are intact, and that the orders are in the catalog's ledger. Returns each
+    group's number of orders. Raises JournalError, and LocalError."""
+    order, newest, counts = backup.order, "[]", {}
+    for role in ROLES:
+        text = ""
+        for number, text in enumerate(
+            _counted(backup.row_texts(role), backup.part(role), progress), 1
+        ):
+            if role == "catalog" and number == order.ledger_length:
+                newest = text
+        counts[role] = _orders_up_to(text) if text else 0
     if order.ledger_length and order.ledger_chain not in json.loads(newest):
         raise _apart(order, backup.catalog)
+    return counts
+
+
+def _orders_up_to(row: str) -> int:
+    """An event has the order count where a sale has its item."""
+    number, _, orders, *_ = json.loads(row)
+    return orders if isinstance(orders, int) else int(number)
 
 
 def _edition(path: Path, name: object, preset: dict[str, str]) -> str:
@@ -375,13 +390,15 @@ def dropped_by(folder: StoreFolder, backup: StoreBackup) -> str:
         has_sales = state.has_sales(length, backup.catalog.ledger_chain)
     except LocalError:
         return "the store's sales cannot be read; any made after the backup will be discarded"
+    total = state.sales.orders
     if not has_sales:
-        return (
-            f"the store's {state.sales.length} sales do not match the backup and will be discarded"
-        )
-    total = state.sales.length
-    if total > length:
-        return f"the last {total - length} of {total} sales will be discarded"
+        return f"the store's items and {total} sales do not match the backup and will be discarded"
+    sales = total - backup.orders("catalog")
+    lost = [f"the last {sales} of {total} sales"] if sales else []
+    if state.sales.length > length + sales:
+        lost.append("changes made to orders and items after the backup")
+    if lost:
+        return f"{' and '.join(lost)} will be discarded"
     if json.loads(state.machine.head())["items"] != json.loads(backup.catalog.head)["items"]:
         return "item changes made after the backup will be discarded"
     return ""

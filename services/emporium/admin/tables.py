@@ -2,26 +2,26 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
+from emporium.admin.order_history import DETAILS, OrderHistory, detail_lines
 from emporium.admin.orders_files import sha256_of
 from emporium.admin.replay import (
-    PAGE_ROWS_OF_FILE,
     DamagedState,
-    ReplayedState,
     UnsupportedState,
     read_log,
     replay,
 )
-from emporium.catalog.inventory import view_of
+from emporium.catalog.inventory import Item, view_of
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.csv_table import Table
-from emporium.contracts.edition import Edition
+from emporium.contracts.csv_table import Table, csv_lines
+from emporium.contracts.edition import SHOP, Edition
 from emporium.ledger.json_text import BadState
-from emporium.ledger.tables import item_lines, order_lines
+from emporium.ledger.tables import ITEM_COLUMNS, order_lines
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.ops.errors import JournalError
@@ -30,6 +30,7 @@ from emporium.replication.wire import Unsupported
 
 Progress = Callable[[str], None]
 TEXT_COLUMNS = ("title", "topic")
+SALE_COLUMNS = ("held", "on_sale", "limit_per_customer")
 DESIGNS_WITH_ITEM_FILES = ("002", "003", "004")
 BOM = "\ufeff"  # without it, Excel reads a CSV file in the system's legacy encoding
 
@@ -44,40 +45,71 @@ def table_of(
 ) -> tuple[str, Iterator[str]]:
     """The relative path of a replica's table, and its text in chunks, replayed from the journal.
     `like` is the store's course design. Raises LocalError, also while iterating."""
+    return _tables_of(folder, name, edition, progress, like, details=False)[0]
+
+
+def _tables_of(
+    folder: StoreFolder,
+    name: str,
+    edition: Edition,
+    progress: Progress,
+    like: str,
+    *,
+    details: bool,
+) -> list[tuple[str, Iterator[str]]]:
+    """The edition's table, then the order details if there are any or `details` is set."""
     role, _, number = name.partition("-")
     log = read_log(name, folder.replica(name))
     if not log.report.whole:
         raise LocalError(f"{name}: {'; '.join(log.report.problems)}")
     state = replay(role, log)
     if isinstance(state.machine, CatalogState):
-        table, texts = edition.items_table, _items(state.machine, edition, like)
-    else:
-        table, texts = edition.orders_table, _orders(state, edition.orders_table, progress)
-    return f"{role}{number}/{table.file}", texts
+        path = f"{role}{number}/{edition.items_table.file}"
+        return [(path, _items(state.machine, edition, like))]
+    with _reading(name, progress):
+        history = OrderHistory(state.sales, lambda text: progress(f"{name}: {text}"))
+    tables = [edition.orders_table, *([DETAILS] if details or history.has_details else [])]
+    return [
+        (f"{role}{number}/{each.file}", _orders(name, history, each, progress)) for each in tables
+    ]
 
 
 def _items(catalog: CatalogState, edition: Edition, like: str) -> Iterator[str]:
-    items = [view_of(item, 0) for item in catalog.inventory.all()]
+    items = catalog.inventory.all()
     table = edition.items_table
-    implied = all((view.title, view.topic) == (view.item, edition.name) for view in items)
+    implied = all((item.title, item.topic) == (item.item, edition.name) for item in items)
     if not (implied and like in DESIGNS_WITH_ITEM_FILES):
         added = tuple(column for column in TEXT_COLUMNS if column not in table.columns)
         table = replace(table, columns=table.columns + added)
-    text = table.header + item_lines(table, items)
+    extended = edition.name == SHOP or any(
+        item.held or item.limit_per_customer or not item.on_sale for item in items
+    )
+    header = [*table.columns, *(SALE_COLUMNS if extended else ())]
+    text = csv_lines([header]) + csv_lines(_cells(item, table)[: len(header)] for item in items)
     yield text if text.isascii() else BOM + text
 
 
-def _orders(state: ReplayedState, table: Table, progress: Progress) -> Iterator[str]:
-    yield table.header
-    length = state.sales.length
+def _cells(item: Item, table: Table) -> list[object]:
+    view = view_of(item, 0)
+    cells = [ITEM_COLUMNS[column](view) for column in table.columns]
+    return [*cells, item.held, str(item.on_sale).lower(), item.limit_per_customer or ""]
+
+
+def _orders(name: str, history: OrderHistory, table: Table, progress: Progress) -> Iterator[str]:
+    yield BOM + table.header if table is DETAILS and not history.is_ascii else table.header
+    with _reading(name, progress):
+        for page in history.pages():
+            yield detail_lines(page) if table is DETAILS else order_lines(table, page)
+
+
+@contextlib.contextmanager
+def _reading(name: str, progress: Progress) -> Iterator[None]:
     try:
-        for after in range(0, length, PAGE_ROWS_OF_FILE):
-            progress(f"{state.name}: {after:,} of {length:,}")
-            yield order_lines(table, state.sales.after(after, length, PAGE_ROWS_OF_FILE))
+        yield
     except Unsupported as error:
-        raise UnsupportedState(state.name, error) from None
+        raise UnsupportedState(name, error) from None
     except (JournalError, BadState, LookupError) as error:
-        raise DamagedState(state.name, error) from None
+        raise DamagedState(name, error) from None
     finally:
         progress("")
 
@@ -95,18 +127,19 @@ def export(
     line for each file. After trying every replica, raises LocalError if any has failed."""
     failures = []
     for name in names:
+        earlier = target / name.replace("-", "") / DETAILS.file  # must not be left outdated
+        details = edition.name == SHOP or os.path.lexists(earlier)
         try:
-            place, texts = table_of(folder, name, edition, progress, like=like)
-            _write(target / place, texts)
+            for place, texts in _tables_of(folder, name, edition, progress, like, details=details):
+                _write(target / place, texts)
+                yield f"{target / place}  sha256 {sha256_of(target / place)}"
         except LocalError as error:
             failures.append(str(error))
-        else:
-            yield f"{target / place}  sha256 {sha256_of(target / place)}"
     if failures:
         summary = f"exported {len(names) - len(failures)} of {len(names)} replicas"
         raise LocalError(
             "\n  ".join([summary, *failures]),
-            f"earlier exports of the failed replicas in {target} are unchanged",
+            f"files in {target} that are not listed above are unchanged",
         )
 
 
@@ -120,6 +153,8 @@ def _write(path: Path, texts: Iterable[str]) -> None:
         if real.exists() and not real.is_file():
             raise LocalError(f"{path}: not a regular file")
         try:
+            if path.name == DETAILS.file:  # it contains customer ids
+                temporary.touch(mode=0o600)
             with temporary.open("w", encoding="utf-8") as file:
                 if real.exists():
                     temporary.chmod(real.stat().st_mode)

@@ -203,8 +203,8 @@ def backup_store(arguments: argparse.Namespace, console: Console) -> int:
         folder, store_in(folder), path, lambda text: console.line(text, "yellow"), console.progress
     )
     console.line(
-        f"{path}: {plural(backup.catalog.ledger_length, 'sale')} (catalog up to entry"
-        f" {backup.catalog.index}), {plural(backup.order.ledger_length, 'order')} (order up to"
+        f"{path}: {plural(backup.orders('catalog'), 'sale')} (catalog up to entry"
+        f" {backup.catalog.index}), {plural(backup.orders('order'), 'order')} (order up to"
         f" entry {backup.order.index})"
     )
     return 0
@@ -231,7 +231,7 @@ def restore_store(arguments: argparse.Namespace, console: Console) -> int:
     for line in store_backup.restore(folder, backup, arguments.mode, console.progress):
         console.line(f"  {line}")
     console.line(
-        f"Restored the backup of {backup.made} ({plural(backup.catalog.ledger_length, 'sale')}) to"
+        f"Restored the backup of {backup.made} ({plural(backup.orders('catalog'), 'sale')}) to"
         f" {folder.root}. Run {folder.command('up')} to start the store."
     )
     return 0

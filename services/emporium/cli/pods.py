@@ -89,7 +89,7 @@ def run_fetch(arguments: argparse.Namespace, console: Console) -> int:
     except BaseException:
         path.unlink(missing_ok=True)
         raise
-    console.line(f"{path}: backup of {found.made} with {found.order.ledger_length} orders.")
+    console.line(f"{path}: backup of {found.made} with {found.orders('order')} orders.")
     return 0
 
 

@@ -12,6 +12,7 @@ from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.modes import DEFAULT_MODE
 from emporium.local.readiness import fetches, status_of
+from emporium.replication import levels
 
 HEAD = tuple(
     "role,id,address,pid,state,replica,mode,epoch,voter,caught up,commit,applied,lag,note".split(
@@ -46,6 +47,7 @@ class ProcessReport:
     note: str = ""
     ledger_mismatch: bool | None = None
     diverged: bool | None = None  # its state differs from its group's at the same log index
+    feature_level: int | None = None
 
 
 def read_reports(launcher: Launcher) -> list[ProcessReport]:
@@ -111,6 +113,7 @@ def _report(
         mode=str(status.get("mode", "")),
         ledger_mismatch=_flag(status, "ledger_mismatch"),
         diverged=_flag(status, "diverged"),
+        feature_level=_number(status, "feature_level"),
     )
 
 
@@ -154,6 +157,20 @@ def show_short(console: Console, reports: list[ProcessReport]) -> None:
 def _show_columns(console: Console, reports: list[ProcessReport], names: tuple[str, ...]) -> None:
     columns = [HEAD.index(name) for name in names]
     console.table(names, [[row[column] for column in columns] for row in map(_row, reports)])
+    level = max(
+        (
+            each.feature_level or 0
+            for each in reports
+            if each.role == "catalog" and each.leading and each.serving
+        ),
+        default=0,
+    )
+    if 0 < level < levels.NEWEST:
+        console.line(
+            f"The store is at feature level {level}. Carts, holds, new items and the event feed"
+            " need `emporium upgrade finalize`, which cannot be undone.",
+            "yellow",
+        )
 
 
 def _row(report: ProcessReport) -> list[str]:

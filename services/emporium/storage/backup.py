@@ -56,7 +56,7 @@ class Backup:
     epoch: int  # of the entry at `index`
     chain: str  # chain hash of the log at `index`
     voters: tuple[int, ...]  # ids only
-    ledger_length: int  # catalog: sales in the ledger; order: the watermark; that many rows
+    ledger_length: int  # rows, which from feature level 3 on are not all orders
     ledger_chain: str  # the ledger's chain hash there
     head: str  # what the state machine's head() gave
     stamp: int = 0  # when it was taken, ms since 1970; 0: unknown

@@ -49,7 +49,8 @@ def _order_in(row: tuple[Any, ...]) -> int:
     """The number of the newest order that an entry's row records; 0 where it records none."""
     for value in row:
         if isinstance(value, str) and value.startswith('["RecordSales",'):
-            return int(json.loads(value)[1][-1][1])
+            kind, number, _, orders, *_ = json.loads(value)[1][-1]
+            return int(orders if kind == "LedgerEvent" else number)
     return 0
 
 

@@ -1,0 +1,83 @@
+"""All orders of a ledger in their final states, and the table of their details."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from datetime import UTC, datetime
+from typing import Final, get_args
+
+from emporium.contracts.catalog_requests import LedgerRecord, Order
+from emporium.contracts.csv_table import Table, csv_lines
+from emporium.contracts.events import (
+    CONFIRMED,
+    EXPIRED,
+    HELD,
+    LedgerEvent,
+    OrderChange,
+    OrderStatus,
+)
+from emporium.contracts.prices import format_price
+from emporium.ledger.records import order_count, order_of, places_order
+from emporium.ledger.sales import Ledger
+from emporium.ledger.tables import for_spreadsheet
+
+DETAILS: Final = Table(
+    "order_details.csv",
+    (
+        *("order_no", "name", "quantity", "price", "type"),
+        *("state", "customer", "committed_at", "expires_at"),
+    ),
+)
+_STATES: Final[tuple[OrderStatus, ...]] = get_args(OrderStatus)
+_PAGE_ROWS: Final = 10_000
+
+
+class OrderHistory:
+    """Scans the ledger for the states first, which avoids an index lookup for each order and takes
+    one byte per order."""
+
+    def __init__(self, ledger: Ledger, progress: Callable[[str], None]) -> None:
+        self._ledger, self._progress = ledger, progress
+        self._states = bytearray([_STATES.index(CONFIRMED)]) * (ledger.orders + 1)
+        self.has_details = False  # there is a cart or a cancellation
+        self.is_ascii = True
+        for page in self._records() if ledger.length > ledger.orders else ():
+            for record in page:
+                if isinstance(record, LedgerEvent) and isinstance(record.change, OrderChange):
+                    self._states[record.change.number] = _STATES.index(record.change.state)
+                    self.has_details |= bool(record.fingerprint or record.change.previous)
+                    self.is_ascii &= record.change.customer.isascii()
+
+    def pages(self) -> Iterator[list[Order]]:
+        """The orders by ascending number."""
+        for page in self._records():
+            placed = filter(places_order, page)
+            yield [order_of(each, _STATES[self._states[order_count(each)]]) for each in placed]
+
+    def _records(self) -> Iterator[tuple[LedgerRecord, ...]]:
+        after, length, shown = 0, self._ledger.length, -_PAGE_ROWS
+        while page := self._ledger.after(after, length, _PAGE_ROWS):
+            if after >= shown + _PAGE_ROWS:
+                shown = after
+                self._progress(f"{after:,} of {length:,}")
+            after += len(page)
+            yield page
+
+
+def detail_lines(orders: Iterable[Order]) -> str:
+    """A row of `DETAILS` for each line of each order. Idempotency keys are secret and omitted."""
+    rows = []
+    for order in orders:
+        expiry = _timestamp(order.expires_at) if order.state in (HELD, EXPIRED) else ""
+        customer = for_spreadsheet(order.customer)
+        shared = (order.side, order.state, customer, _timestamp(order.stamp), expiry)
+        rows += [
+            (order.number, line.item, line.quantity, format_price(line.price), *shared)
+            for line in order.lines
+        ]
+    return csv_lines(rows)
+
+
+def _timestamp(stamp: int) -> str:
+    moment = datetime.fromtimestamp(stamp / 1000, UTC)
+    return moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")
