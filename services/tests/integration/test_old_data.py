@@ -19,6 +19,7 @@ from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.layout import HOST, Plan, default_endpoints, port_offsets
 from emporium.storage.backup import decode_backup
+from tests.support import level_3
 from tests.support.old_data import contents, unpack
 from tests.support.store_journals import state_at_start
 from tests.support.up_process import Up, config_text
@@ -103,6 +104,21 @@ def test_up_serves_old_data(fixture, kind, tmp_path):
     with running(tmp_path / kind, *preset) as send:
         check_retries(send, calls)
         assert buy(send) == len(sales_in(calls)) + 1
+
+
+@pytest.mark.acceptance
+def test_a_migrated_store_finalizes(tmp_path, run):
+    """`status` says that it must, and the keys of the first release still work afterwards."""
+    calls, root = unpack("c35b047-restored", tmp_path)["calls"], tmp_path / "store"
+    with running(root, "--like", "001") as send:
+        level_3.expect_disabled(send)
+        assert "upgrade finalize" in run(root, "status")
+        run(root, "upgrade", "finalize", "--wait", "30")
+        assert "upgrade finalize" not in run(root, "status")
+        assert level_3.use_everything(send) == len(sales_in(calls)) + 4
+        check_retries(send, calls)
+        level_3.expect_everything_kept(send)
+        run(root, "verify", "--all")
 
 
 @pytest.mark.acceptance

@@ -19,6 +19,7 @@ from emporium.local.readiness import status_of, wait_until_answers
 from emporium.replication import levels
 from emporium.storage.backup import read_journal
 from emporium_tools.releases import checkout
+from tests.support import level_3
 from tests.support.in_process import run_here
 from tests.support.up_process import run_apart
 
@@ -124,6 +125,7 @@ class Operator:
         assert main(["restart", "order-1", "--data", str(self.folder.root)]) == 1
         self.roll(["order-0"], SERVE)
         assert set(self.reported("feature_level")) == {levels.BASE}
+        level_3.expect_disabled(level_3.sender(self.cluster))
         for _ in range(2):
             done = run_here(
                 "upgrade", "finalize", "--data", str(self.folder.root), "--wait", "30", "--json"
@@ -163,7 +165,11 @@ class Operator:
 
 
 def test_upgrade_rollback_and_finalize_under_load(old_store, tmp_path, capsys):
-    """No request fails, the history is linearizable, and fenced old code keeps its data."""
+    """No request fails, the history is linearizable, and fenced old code keeps its data.
+    Afterwards every new feature works, also on an order that the old release took."""
+    send = level_3.sender(old_store)
+    purchase = ({"item": "4", "quantity": 2}, "a-key-from-before-the-upgrade")
+    old_order = level_3.call(send, "POST /v1/orders", 201, *purchase)
 
     def scenario(context):
         context.all_answered = True
@@ -184,3 +190,12 @@ def test_upgrade_rollback_and_finalize_under_load(old_store, tmp_path, capsys):
     assert any("linearizable" in each.name for each in result.checks)
     failed = [each for each in context.recorder.operations() if each.outcome != "ok"]
     assert {(each.item, each.reason) for each in failed} <= {(SCARCE_ITEM, "out_of_stock")}
+
+    assert level_3.call(send, "POST /v1/orders", 200, *purchase).items() >= old_order.items()
+    for _ in range(2):
+        level_3.call(send, f"POST /v1/orders/{old_order['number']}/cancel", body={})
+    assert level_3.call(send, "POST /v1/orders", 200, *purchase)["state"] == "cancelled"
+    assert level_3.call(send, "GET /v1/items/4")["stock"] == 6
+    level_3.use_everything(send)
+    level_3.expect_everything_kept(send)
+    run_here("verify", "--all", "--data", str(old_store.folder.root))

@@ -1,0 +1,93 @@
+"""Holds, order states, customer limits and the feed survive every kind of recovery."""
+
+import csv
+import shutil
+
+import pytest
+
+from emporium.admin.replay import has_sales
+from emporium.cli.main import main
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.readiness import status_of, wait_until_answers
+from tests.support import level_3
+from tests.support.in_process import run_here
+
+pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(300)]
+
+
+@pytest.fixture(scope="module")
+def store():
+    """A store with four orders, one in each state. Every test leaves it that way."""
+    with LocalCluster.fresh({"frontend": 1, "catalog": 3, "order": 1}, cache_mode="off") as cluster:
+        assert not has_sales(cluster.folder)
+        assert level_3.use_everything(level_3.sender(cluster)) == 4
+        yield cluster
+
+
+def run(store, *words):
+    """The output of a command on the store."""
+    return run_here(*map(str, words), "--data", str(store.folder.root))
+
+
+def start_and_check(store):
+    """Start the stopped store, and check its data."""
+    store.launcher.prepare()
+    store.launcher.start_all()
+    wait_until_answers(store.launcher, 60)
+    level_3.expect_everything_kept(level_3.sender(store))
+    run(store, "verify", "--all")
+
+
+def test_export(store, tmp_path):
+    """The released table sums to what was sold, and the details have every order."""
+
+    def read(name):
+        return list(csv.DictReader((tmp_path / name).read_text("utf-8-sig").splitlines()))
+
+    run(store, "export", tmp_path)
+    assert read("order0/orders.csv") == [
+        {"order_no": "3", "name": "ticket", "quantity": "2", "price": "5.00"},
+        {"order_no": "3", "name": "poster", "quantity": "1", "price": "5.00"},
+    ]
+    details = read("order0/order_details.csv")
+    assert [(row["state"], bool(row["expires_at"])) for row in details[1::2]] == [
+        ("expired", True),
+        ("cancelled", False),
+        ("confirmed", False),
+        ("held", True),
+    ]
+    assert {row["customer"] for row in details} == {f"'{level_3.CUSTOMER}"}
+    assert not (tmp_path / "order0/order_details.csv").stat().st_mode & 0o077
+    ticket = {"name": "ticket", "stock": "6", "held": "2", "limit_per_customer": "4"}
+    assert read("catalog0/catalog.csv")[-2].items() >= ticket.items()
+
+
+def test_restore(store, tmp_path, capsys):
+    """Discarding a cancellation needs confirmation, and invalidates later cursors."""
+    send, file = level_3.sender(store), tmp_path / "backup"
+    earlier = level_3.call(send, "GET /v1/events")["next"]
+    assert "4 orders" in run(store, "backup", file)
+    level_3.call(send, "POST /v1/orders/4/cancel", body={})
+    later = level_3.call(send, f"GET /v1/events?after={earlier}")["next"]
+    store.launcher.stop(0)
+    assert main(["restore", str(file), "--data", str(store.folder.root)]) == 2
+    assert "--yes" in capsys.readouterr().err
+    assert "4 sales" in run(store, "restore", file, "--yes")
+    start_and_check(store)
+    level_3.call(send, f"GET /v1/events?after={earlier}")
+    level_3.call(send, f"GET /v1/events?after={later}", 410)
+
+
+def test_lost_disks(store):
+    """A rebuilt replica becomes the only source of a new catalog, which rebuilds the orders."""
+    store.lose_disk("catalog-2")
+    store.start("catalog-2")
+    endpoint = store.launcher.plan.endpoint("catalog-2")
+    store.wait_until(lambda: (status_of(endpoint) or {}).get("voter"), 60, "catalog-2 votes")
+    run(store, "verify", "--all")
+    store.launcher.stop(0)
+    for name in ("catalog-0", "catalog-1", "order-0"):
+        shutil.rmtree(store.folder.replica(name))
+    accept = "--i-accept-losing-acknowledged-purchases"
+    assert "4 sales" in run(store, "group", "force-new", "catalog", accept)
+    start_and_check(store)
