@@ -8,11 +8,12 @@ replicas are equal.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 
 from emporium.admin.digests import Digest
 from emporium.admin.findings import Finding
-from emporium.client.orders import BUY, SELL, Order
+from emporium.client.orders import BUY, SELL, Line, Order
+from emporium.contracts.events import RELEASED
 from emporium.lab.checkers.history import REFUSED, Operation
 
 SHOWN = 5
@@ -111,8 +112,16 @@ def _totals(orders: Iterable[Order]) -> tuple[Counter[str], Counter[str]]:
     bought: Counter[str] = Counter()
     sold: Counter[str] = Counter()
     for order in orders:
-        (bought if order.side == BUY else sold)[order.item] += order.quantity
+        for line in _kept_lines(order):
+            (bought if order.side == BUY else sold)[line.item] += line.quantity
     return bought, sold
+
+
+def _kept_lines(order: Order) -> tuple[Line, ...]:
+    """The order's lines, unless its units are back in stock."""
+    if order.state in RELEASED:
+        return ()
+    return order.lines or (Line(order.item, order.quantity),)
 
 
 def _item_errors(
@@ -130,8 +139,11 @@ def _item_errors(
     return wrong
 
 
-def nothing_oversold(digests: Iterable[Digest], orders: Iterable[Order]) -> Finding:
-    """No stock is below zero, now or, where nothing was restocked, after any order."""
+def nothing_oversold(
+    digests: Iterable[Digest], orders: Iterable[Order], reduced: Container[str] = ()
+) -> Finding:
+    """No stock is below zero, now or, where nothing was restocked, after any order. An operator
+    may have lowered the stock of the `reduced` items, so only their final stock is known."""
     wrong, inventory = [], {}
     for digest in digests:
         if digest.role == "catalog":
@@ -141,12 +153,10 @@ def nothing_oversold(digests: Iterable[Digest], orders: Iterable[Order]) -> Find
                     wrong.append(f"{digest.name}, item {item}: stock {counts['stock']}")
     stock = {item: each["initial"] + each["restocked"] for item, each in inventory.items()}
     for order in sorted(orders, key=lambda order: order.number):
-        change = -order.quantity if order.side == BUY else order.quantity
-        stock[order.item] = stock.get(order.item, 0) + change
-        if stock[order.item] < 0:
-            wrong.append(
-                f"order {order.number} of item {order.item} leaves a stock of {stock[order.item]}"
-            )
+        for item, quantity, _ in _kept_lines(order):
+            stock[item] = stock.get(item, 0) + (-quantity if order.side == BUY else quantity)
+            if stock[item] < 0 and item not in reduced:
+                wrong.append(f"order {order.number} of item {item} leaves a stock of {stock[item]}")
     return _finding("nothing oversold", wrong, f"{len(stock)} items")
 
 
@@ -173,14 +183,17 @@ def replicas_equal(digests: Iterable[Digest]) -> Finding:
 
 
 def check_all(
-    digests: Sequence[Digest], orders: Sequence[Order], history: Sequence[Operation]
+    digests: Sequence[Digest],
+    orders: Sequence[Order],
+    history: Sequence[Operation],
+    reduced: Container[str] = (),
 ) -> list[Finding]:
-    """All findings, in the order of the report."""
+    """All findings, in the order of the report. For `reduced`, see `nothing_oversold`."""
     length = max((digest.length for digest in digests), default=0)
     return [
         replicas_equal(digests),
         conserved(digests, orders),
-        nothing_oversold(digests, orders),
+        nothing_oversold(digests, orders, reduced),
         numbers_without_gap(orders, length),
         one_order_per_request(orders),
         acknowledged_are_there(orders, history),

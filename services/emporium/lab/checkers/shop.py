@@ -1,0 +1,232 @@
+"""A linearizability checker for carts, holds, item writes, reads and the feed.
+
+The final feed states the order of all writes, so the checker verifies that order instead of
+searching for one:
+
+1. The model replays the feed, and every event must be legal.
+2. Each write is matched with its events. They must do all that it asked for, exactly once.
+3. Each response must be correct at some position of the feed. The position is at least that of
+   every call that returned before this call began, and below every event whose request began after
+   this call returned. The lowest such position leaves later calls the most choice, so there is no
+   backtracking.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import heapq
+import math
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import accumulate, islice
+
+from msgspec import structs
+
+from emporium.admin.digests import AutomaticRestock
+from emporium.admin.findings import Finding
+from emporium.contracts.events import CONFIRMED, EXPIRED, HELD, ItemState
+from emporium.contracts.order_requests import Purchase
+from emporium.contracts.shop_requests import (
+    CreateItems,
+    EditItems,
+    PlaceOrder,
+    Rejection,
+    SettleOrder,
+)
+from emporium.lab.checkers.conservation import SHOWN
+from emporium.lab.checkers.shop_history import Call, Event, KeyedWrite, Page, SeenOrder
+from emporium.lab.checkers.shop_model import (
+    IllegalEventError,
+    ShopModel,
+    as_cart,
+    edited,
+    quantities,
+)
+from emporium.lab.checkers.shop_responses import fits
+
+NAME = "shop history linearizable"
+
+
+def check(
+    calls: Sequence[Call],
+    events: Iterable[Event],
+    *,
+    model: ShopModel | None = None,
+    complete_after: int | None = None,
+    restock: AutomaticRestock | None = None,
+) -> Finding:
+    """Check `calls` against the whole feed, read after the last call.
+
+    `model` is an empty model with other than the default settings. With `complete_after`, the
+    history has every write after that many events, and the events have their keys. Then each of
+    those events must come from a call, an expiry, or the automatic `restock`.
+    """
+    model = model or ShopModel()
+    for position, event in enumerate(events, 1):
+        try:
+            model.apply(event)
+        except IllegalEventError as error:
+            return Finding(NAME, passed=False, detail=f"event {position}: {error}: {event}")
+    history = _History(model)
+    problems = list(history.match(calls))
+    if complete_after is not None and not problems:
+        problems += history.unrequested(complete_after, restock)
+    problems = problems or list(islice(history.linearize(), SHOWN))
+    detail = "\n".join(problems[:SHOWN]) or f"{len(calls)} requests, {len(model.events)} events"
+    return Finding(NAME, passed=not problems, detail=detail)
+
+
+class _History:
+    """The calls in relation to the feed. Its public methods yield the problems that they find."""
+
+    def __init__(self, model: ShopModel) -> None:
+        self._model = model
+        self._by_key: dict[str, list[int]] = defaultdict(list)
+        self._placed: dict[int, int] = {}  # position by order number
+        self._settled: dict[tuple[int, str], int] = {}  # position by order number and state
+        self._requested: dict[int, int] = {}  # by position: when its request first began
+        self._inside_batch: set[int] = set()  # positions that no client may see
+        self._observations: list[Call] = []
+        for position, event in enumerate(model.events, 1):
+            if isinstance(order := event.subject, SeenOrder):
+                if event.previous:
+                    self._settled[order.number, order.state] = position
+                    continue
+                self._placed[order.number] = position
+            self._by_key[event.key].append(position)
+
+    def match(self, calls: Iterable[Call]) -> Iterator[str]:
+        """Find the events of each write, and collect the responses to linearize."""
+        attempts: dict[KeyedWrite, list[Call]] = defaultdict(list)
+        for call in sorted(calls, key=lambda call: call.invoked):
+            request = call.request
+            if isinstance(request, KeyedWrite):
+                attempts[request].append(call)
+                continue
+            if call.response is not None:
+                self._observations.append(call)
+            if isinstance(request, SettleOrder) and (
+                position := self._settled.get((request.number, request.state))
+            ):
+                self._requested.setdefault(position, call.invoked)
+        for write, retries in attempts.items():
+            if problem := self._match_write(write, retries):
+                yield f"{problem}: {'; '.join(map(str, retries[:SHOWN]))}"
+
+    def unrequested(self, after: int, restock: AutomaticRestock | None) -> Iterator[str]:
+        """Find events without a cause."""
+        for position, event in enumerate(self._model.events[after:], after + 1):
+            subject = event.subject
+            if isinstance(subject, SeenOrder):
+                automatic = subject.state == EXPIRED
+            elif restock and (old := self._model.items.get(subject.item, position - 1)):
+                restocked = structs.replace(old, stock=restock.level - old.held)
+                automatic = old.stock + old.held < restock.below and subject == restocked
+            else:
+                automatic = False
+            if not automatic and position not in self._requested:
+                yield f"event {position}: no request could have caused it: {event}"
+
+    def linearize(self) -> Iterator[str]:
+        """Give every response a position."""
+        positions = range(1, len(self._model.events) + 1)
+        earliest = list(accumulate((self._requested.get(at, -math.inf) for at in positions), max))
+        pending: list[tuple[int, int]] = []  # return time and position
+        low = self._model.legacy
+        for call in sorted(self._observations, key=lambda call: call.invoked):
+            while pending and pending[0][0] < call.invoked:
+                low = max(low, heapq.heappop(pending)[1])
+            high = max(self._model.legacy, bisect_right(earliest, call.returned))
+            position = self._first_fit(call, range(low, high + 1))
+            if position is None:
+                yield f"{self._diagnosis(call, low)} (possible positions: {low} to {high}): {call}"
+            else:
+                heapq.heappush(pending, (call.returned, position))
+
+    def _first_fit(self, call: Call, positions: range) -> int | None:
+        if isinstance(call.request, KeyedWrite) and (own := self._by_key[call.request.request_id]):
+            positions = range(max(positions.start, own[-1]), positions.stop)
+        visible = (at for at in positions if at not in self._inside_batch)
+        return next((at for at in visible if fits(self._model, call, at)), None)
+
+    def _diagnosis(self, call: Call, low: int) -> str:
+        if isinstance(call.response, Rejection):
+            return "unjustified rejection"
+        older = self._first_fit(call, range(self._model.legacy, low))
+        kind = type(call.request).__name__
+        return f"{'wrong' if older is None else 'stale'} response to {kind}"
+
+    def _match_write(self, request: KeyedWrite, attempts: list[Call]) -> str:
+        answered = [call for call in attempts if call.response is not None]
+        outcomes = {
+            call.response.number if isinstance(call.response, SeenOrder) else call.response
+            for call in answered
+        }
+        if len(outcomes) > 1:
+            return "one idempotency key has several outcomes"
+        outcome = next(iter(outcomes), None)
+        positions = self._by_key[request.request_id]
+        if isinstance(outcome, int):
+            if outcome not in self._placed:
+                return "an acknowledged order is not in the feed"
+            positions = sorted({*positions, self._placed[outcome]})
+            self._observations += answered  # a retry returns the current state
+        elif answered:  # a retry repeats the first outcome
+            first = min(answered, key=lambda call: call.returned)
+            self._observations.append(dataclasses.replace(first, invoked=attempts[0].invoked))
+        if positions and isinstance(outcome, Rejection):
+            return f"a rejected request caused event {positions[0]}"
+        if any(position in self._requested for position in positions):
+            return "two idempotency keys have the same order"
+        self._requested |= dict.fromkeys(positions, attempts[0].invoked)
+        if isinstance(request, CreateItems | EditItems):
+            return self._item_problem(request, positions, outcome)
+        return self._order_problem(request, positions) if positions else ""
+
+    def _order_problem(self, request: PlaceOrder | Purchase, positions: list[int]) -> str:
+        event = self._model.events[positions[0] - 1]
+        order, (cart, side) = event.subject, as_cart(request)
+        if len(positions) > 1 or not isinstance(order, SeenOrder):
+            return f"one order request caused the events {positions}"
+        ordered = sorted((line.item, line.quantity) for line in order.lines)
+        if ordered != sorted(quantities(cart.lines).items()):
+            return f"the order does not have the requested lines: {order}"
+        hold = (HELD, event.at + 1000 * cart.hold_seconds) if cart.hold_seconds else (CONFIRMED, 0)
+        wanted = (cart.customer, side, *hold)
+        if (order.customer, order.side, order.state, order.expires_at) != wanted:
+            return f"the order differs from its request: {event}"
+        return self._missed_rejection(request, positions[0] - 1)
+
+    def _item_problem(
+        self, request: CreateItems | EditItems, positions: list[int], outcome: object
+    ) -> str:
+        if not positions:
+            shown = not isinstance(outcome, Page) or _shows_values(request, outcome)
+            return "" if shown else "the response does not have the requested values"
+        before, after = positions[0] - 1, positions[-1]
+        if after - before != len(positions) or len(positions) > len(request.items):
+            return f"one item request caused the events {positions}"
+        self._inside_batch.update(positions[:-1])
+        for each in request.items:
+            old = self._model.items.get(each.item, before)
+            wanted = each if isinstance(each, ItemState) else old and edited(old, each)
+            if self._model.items.get(each.item, after) != wanted:
+                return f"event {after} should leave {wanted}"
+        return self._missed_rejection(request, before)
+
+    def _missed_rejection(self, request: KeyedWrite, before: int) -> str:
+        rejection = next(self._model.rejections(request, before), None)
+        if rejection is None or before < self._model.legacy:
+            return ""
+        return f"event {before + 1} should have been {rejection}"
+
+
+def _shows_values(request: CreateItems | EditItems, page: Page) -> bool:
+    """Whether a response has the requested values, apart from relative stock changes."""
+    if isinstance(request, CreateItems):
+        return page.values == request.items
+    return all(
+        isinstance(item, ItemState) and item == edited(item, structs.replace(edit, restock=None))
+        for item, edit in zip(page.values, request.items, strict=False)
+    )

@@ -1,0 +1,125 @@
+"""What the clients of a shop observed: requests with their responses and times, and feed events.
+
+Requests are the records of `contracts`. Responses hold only what the HTTP API shows, so the
+simulation and real scenarios share one checker.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any
+
+from emporium.contracts.catalog_requests import BUY, QueryItem, QueryTopic
+from emporium.contracts.events import ItemState
+from emporium.contracts.order_requests import Purchase
+from emporium.contracts.shop_requests import (
+    CartLine,
+    CreateItems,
+    EditItems,
+    ListOrders,
+    PlaceOrder,
+    Rejection,
+    SearchItems,
+    SettleOrder,
+)
+
+
+@dataclass(frozen=True, slots=True)
+class SeenOrder:
+    """An order in one state. `expires_at` is in ms since 1970, and 0 unless the order is held or
+    expired. `state` is empty if the response to a `Purchase` did not show it."""
+
+    number: int
+    state: str
+    lines: tuple[CartLine, ...]
+    customer: str = ""
+    side: str = BUY
+    expires_at: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Event:
+    """One event of the feed, with its cluster time in ms. `previous` is an order's previous state.
+    `key` is the idempotency key that placed the order or wrote the item, if the caller knows it."""
+
+    type: str
+    at: int
+    subject: SeenOrder | ItemState
+    previous: str = ""
+    key: str = field(default="", compare=False)
+
+
+@dataclass(frozen=True, slots=True)
+class ReadEvents:
+    """A request of a feed consumer that has received `after` events."""
+
+    after: int
+
+
+@dataclass(frozen=True, slots=True)
+class Page:
+    """Orders, items or events; empty for an order or item that was not found. `more` is false if
+    the response claims that nothing follows."""
+
+    values: tuple[SeenOrder | ItemState | Event, ...]
+    more: bool = False
+
+
+KeyedWrite = PlaceOrder | Purchase | CreateItems | EditItems
+Read = ListOrders | QueryItem | QueryTopic | SearchItems | ReadEvents
+
+
+@dataclass(frozen=True, slots=True)
+class Call:
+    """One request, timed in ns on the clock of `history.now_ns`. `response` is None if the outcome
+    is unknown. Leave out requests that definitely were not executed."""
+
+    process: str
+    invoked: int
+    returned: int
+    request: KeyedWrite | SettleOrder | Read
+    response: SeenOrder | Page | Rejection | None
+
+    def __str__(self) -> str:
+        """One line, with times in ms."""
+        times = f"{self.invoked / 1e6:.3f} to {self.returned / 1e6:.3f} ms"
+        return f"{self.process}, {times}: {self.request!s:.600} -> {self.response!s:.1200}"
+
+
+def order_from_json(order: Mapping[str, Any]) -> SeenOrder:
+    """Convert an order of the HTTP API."""
+    return SeenOrder(
+        order["number"],
+        order["state"],
+        tuple(CartLine(each["item"], each["quantity"], each["price"]) for each in order["lines"]),
+        order.get("customer") or "",
+        order["side"],
+        _milliseconds(order["expires_at"]),
+    )
+
+
+def item_from_json(item: Mapping[str, Any]) -> ItemState:
+    """Convert an item of the HTTP API."""
+    return ItemState(
+        item["item"],
+        item["title"],
+        item["topic"],
+        item["price"],
+        item["stock"],
+        item["held"],
+        item["on_sale"],
+        item["limit_per_customer"] or 0,
+    )
+
+
+def event_from_json(event: Mapping[str, Any]) -> Event:
+    """Convert an event of the HTTP API."""
+    subject = order_from_json(event["order"]) if "order" in event else item_from_json(event["item"])
+    previous = event.get("previous_state") or ""
+    return Event(event["type"], _milliseconds(event["at"]), subject, previous)
+
+
+def _milliseconds(time: str | None) -> int:
+    return round(datetime.fromisoformat(time).timestamp() * 1000) if time else 0

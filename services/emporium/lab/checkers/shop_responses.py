@@ -1,0 +1,78 @@
+"""Whether a response is correct in one state of the shop model."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from itertools import islice
+
+from emporium.contracts import shop_requests as shop
+from emporium.contracts.catalog_requests import BUY, OUT_OF_STOCK, QueryItem, QueryTopic
+from emporium.contracts.events import RELEASED, ItemState
+from emporium.contracts.order_requests import Purchase
+from emporium.lab.checkers.shop_history import Call, KeyedWrite, Page, Read, ReadEvents, SeenOrder
+from emporium.lab.checkers.shop_model import ShopModel
+
+_REASONS_WITH_VALUE = (OUT_OF_STOCK, shop.PRICE_CHANGED, shop.CUSTOMER_LIMIT, shop.HOLD_LIMIT)
+
+
+def fits(model: ShopModel, call: Call, position: int) -> bool:
+    """Whether the call could have got its response at `position`, after any effect of its own."""
+    request, response = call.request, call.response
+    if isinstance(request, Read):
+        return isinstance(response, Page) and _read_fits(model, request, response, position)
+    if isinstance(request, shop.SettleOrder):
+        order = model.orders.get(request.number, position)
+        if order is None:
+            return response == Page(())
+        return response == order and (
+            order.state in (request.state, *RELEASED) or order.side != BUY
+        )
+    if isinstance(response, shop.Rejection):
+        return _justified(model, request, response, position)
+    if isinstance(response, SeenOrder):
+        order = model.orders.get(response.number, position)
+        return order is not None and order == replace(response, state=response.state or order.state)
+    return (
+        isinstance(request, shop.CreateItems | shop.EditItems)
+        and isinstance(response, Page)
+        and response.values == tuple(model.items.get(each.item, position) for each in request.items)
+    )
+
+
+def _justified(model: ShopModel, request: KeyedWrite, seen: shop.Rejection, position: int) -> bool:
+    justified = [each for each in model.rejections(request, position) if each.reason == seen.reason]
+    if isinstance(request, Purchase):  # its rejection has only a reason
+        return bool(justified) or 0 < position <= model.legacy
+    if seen.reason in _REASONS_WITH_VALUE:
+        return seen in justified
+    return any(each.line == seen.line for each in justified)
+
+
+def _read_fits(model: ShopModel, request: Read, page: Page, position: int) -> bool:
+    if isinstance(request, ReadEvents):
+        events = (model.events[index] for index in range(request.after, position))
+        return request.after <= position and _begins(events, page)
+    if isinstance(request, shop.ListOrders):
+        orders = islice(model.orders.values(position), request.after, None)
+        return _begins((each for each in orders if request.customer in ("", each.customer)), page)
+    if 0 < position <= model.legacy:
+        return True
+    if isinstance(request, QueryItem):
+        item = model.items.get(request.item, position)
+        return page.values == ((item,) if item else ())
+    items = model.items.values(position)
+    if request.after:
+        next((item for item in items if item.item == request.after), None)
+    return _begins((item for item in items if _listed(item, request)), page)
+
+
+def _listed(item: ItemState, request: QueryTopic | shop.SearchItems) -> bool:
+    words = request.text.casefold().split() if isinstance(request, shop.SearchItems) else []
+    text = f"{item.item} {item.title} {item.topic}".casefold()
+    return request.topic in ("", item.topic) and all(word in text for word in words)
+
+
+def _begins(expected: Iterable[object], page: Page) -> bool:
+    """Whether the page is the beginning of `expected`, and all of it if nothing should follow."""
+    return page.values == tuple(islice(expected, len(page.values) + (not page.more)))
