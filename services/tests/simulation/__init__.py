@@ -12,9 +12,10 @@ trace bit by bit.
     frontend   model frontends, caches and their holders
     nominators frontends that nominate leaders
     clients    what customers do, and the history of it
+    shoppers   carts, holds, item writes and a feed consumer; `shop_recorder` keeps their history
     nemesis    the faults, within "at most f voters down or without their disk"
     watch      what is checked at every step
-    verdict    what is checked at the end
+    verdict    what is checked at the end (`shop_verdict`: from feature level 3 on)
     run        one seed from its start to its verdict
     plants     known bugs, each caught by a named seed (`mode_plants`: of the modes;
                `plants_by_mode`: the others in each mode)

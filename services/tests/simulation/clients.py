@@ -26,7 +26,7 @@ from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
 from emporium.ops.errors import EmporiumError
 from tests.simulation.frontend import Frontend
 from tests.simulation.plan import ITEMS
-from tests.simulation.world import SimulationFailure, World
+from tests.simulation.world import NANOSECONDS, SimulationFailure, World
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -36,7 +36,6 @@ if TYPE_CHECKING:
 TOPICS = ("systems", "novels", "")
 PATIENCE = 5.0  # failure timeouts until a frontend says "unknown"
 TRIES = 4  # of the client, under one request id
-NANOSECONDS = 1e6  # in a millisecond
 
 
 class Client:

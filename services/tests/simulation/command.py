@@ -43,6 +43,15 @@ EXPECTED = (
     " purchases refusals repeats retries storms asked_again conflicts unknown_outcomes restocks"
     " items_restocked"
     " orders_read found_recorded fenced_takes_epoch fenced_takes_deadline overloaded"
+    # feature level 3
+    " started_at_level_1 started_at_level_2 started_at_level_3 upgrades_with_sales"
+    " feature_not_enabled order.held order.confirmed order.cancelled order.expired item.created"
+    " item.changed retried_held retried_confirmed retried_cancelled retried_expired cart_conflicts"
+    " wanted_confirmed_got_confirmed wanted_confirmed_got_cancelled wanted_confirmed_got_expired"
+    " wanted_cancelled_got_cancelled wanted_cancelled_got_expired wanted_cancelled_got_confirmed"
+    " rejected_out_of_stock rejected_unknown_item rejected_price_changed rejected_not_on_sale"
+    " rejected_customer_limit rejected_customer_required rejected_hold_limit rejected_item_exists"
+    " item_writes_retried cached_lists state_reads customer_lists feed_pages"
 ).split()
 PER_MODE = (
     "group_formed campaign_started leadership_began leadership_open log_truncated"

@@ -6,12 +6,15 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Protocol
 
+from emporium.contracts import shop_requests as shop
 from emporium.contracts.cache_requests import item_key, topic_key
 from emporium.contracts.catalog_requests import (
     ChangeItem,
     ItemChanged,
     ItemFound,
     ItemList,
+    ItemMissing,
+    LedgerLength,
     QueryItem,
     QueryTopic,
     TakeConflict,
@@ -37,6 +40,8 @@ from tests.simulation.holders import Cache, CacheClient, Process
 if TYPE_CHECKING:
     from tests.simulation.run import Store
 
+OrderWrite = Purchase | shop.PlaceOrder | shop.SettleOrder
+ItemWrite = ChangeItem | shop.CreateItems | shop.EditItems
 DEFINITE = (
     OrderRecorded,
     PurchaseRefused,
@@ -47,6 +52,14 @@ DEFINITE = (
     OrderFound,
     OrderMissing,
     PurchaseFound,
+    ItemMissing,
+    LedgerLength,
+    shop.OrderResult,
+    shop.Rejection,
+    shop.ItemsWritten,
+    shop.OrderList,
+    shop.FeedPage,
+    shop.CursorInvalid,
 )
 AGAIN_MS = 40.0
 LOOK_MS = 50.0  # how late silence may be noticed
@@ -151,16 +164,26 @@ class Frontend(Process):
 
     # --- what clients ask ---
 
-    def purchase(self, purchase: Purchase, patience_ms: float, done: Done) -> None:
+    def purchase(self, purchase: OrderWrite, patience_ms: float, done: Done) -> None:
         """Buy or sell."""
         in_turn = self.world.chance(0.15)  # by a seed's route
         write = Tries(self.view, "order", in_turn=in_turn)
         self._begin("order", purchase, patience_ms, done, write=write)
 
-    def change(self, change: ChangeItem, patience_ms: float, done: Done) -> None:
+    def change(self, change: ItemWrite, patience_ms: float, done: Done) -> None:
         """The operator's change."""
         write = Tries(self.view, "catalog", in_turn=False)
         self._begin("catalog", change, patience_ms, done, write=write)
+
+    def send(self, request: object, patience_ms: float, done: Done) -> None:
+        """Route a write, or a read that bypasses the cache."""
+        if isinstance(request, OrderWrite):
+            self.purchase(request, patience_ms, done)
+        elif isinstance(request, ItemWrite):
+            self.change(request, patience_ms, done)
+        else:
+            role = "catalog" if isinstance(request, QueryTopic | shop.SearchItems) else "order"
+            self._begin(role, request, patience_ms, done)
 
     def read_order(self, number: int, patience_ms: float, done: Done) -> None:
         """An order, at any replica."""
@@ -188,6 +211,7 @@ class Frontend(Process):
         if not self.alive:
             done(None, cached=False)
             return
+        done = self.store.recorder.recording(self.name, payload, done)
         self._number += 1
         deadline = self.world.now + patience_ms
         job = Job(self._number, role, payload, deadline, done, key, write)
@@ -306,6 +330,8 @@ class Frontend(Process):
         failure = errors.of_failure(payload)
         if job.write is not None and (payload is None or failure is not None):
             self._failed(job, failure or errors.Unreachable(sent=True))
+        elif isinstance(failure, errors.FeatureNotEnabled):
+            self._finish(job, failure, cached=False)
         elif isinstance(payload, DEFINITE):
             self._finish(job, payload, cached=False)
         elif isinstance(payload, ItemFound | ItemList):

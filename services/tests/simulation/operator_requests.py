@@ -1,4 +1,5 @@
-"""An operator who changes the voters and the leader of both groups (PROTOCOL 1.5, 2.4).
+"""An operator who changes the voters and the leader of both groups, and raises the feature level
+(PROTOCOL 1.5, 1.15, 2.4).
 
 A removed replica runs on as a learner. In the end every one is a voter again.
 """
@@ -7,6 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from emporium.replication import effects as fx
+from emporium.replication import levels
 from emporium.replication import messages as m
 from tests.simulation.replica import CorrelationId, Replica
 
@@ -44,6 +47,15 @@ class Operator:
         self._asked[role] = (leader, correlation_id)
         leader.request(correlation_id, wanted, self.store.plan.timeout_ms)
         return True
+
+    def finalize(self) -> None:
+        """Keep asking the catalog's leader, as `upgrade finalize --wait` does."""
+        store, level = self.store, levels.NEWEST
+        leader = store.leader("catalog")
+        if leader is not None and leader.state.level < level:
+            supported = {f"{each.role}-{each.replica}": level for each in store.everyone}
+            leader.deliver(fx.LevelRequest((self, 1, 0), level, dry_run=False, supported=supported))
+        store.world.after(100.0, self.finalize)
 
     def add_removed(self) -> None:
         """Ask for one replica of each group that is alive and no voter."""

@@ -36,9 +36,9 @@ def _at_any_replica(original: Any) -> Any:
 
 
 def _unregistered(original: Any) -> Any:
-    def reach_ledger(self: Any, context: Any, level: str, deadline: float) -> Any:
+    def reach_ledger(self: Any, context: Any, deadline: float) -> Any:
         if self._registration.registered:
-            return (yield from original(self, context, level, deadline))
+            return (yield from original(self, context, deadline))
         return True
 
     return reach_ledger

@@ -8,7 +8,9 @@ from dataclasses import dataclass, field
 from random import Random
 
 from emporium.catalog.restocker import RestockPlan
+from emporium.contracts.events import EVENTS_LEVEL
 from emporium.order.known_orders import answers_when_sold
+from emporium.replication import levels
 
 ITEMS = (("1", "systems", 500), ("2", "systems", 6), ("3", "novels", 30))
 """(item, topic, initial stock): one that never runs out, one scarce, one in between."""
@@ -72,6 +74,8 @@ CHANGES_OF_VOTERS = {"change_voters": 50}
 """These too, in one seed of four."""
 SWITCHOVERS = {"switch_over": 30}
 """These, in one of four again."""
+LEVELS = {"new": 14, "upgraded": 4, "old": 2}
+"""How often a store starts at the newest feature level, is finalized mid-run, or stays below."""
 DRIFT = 0.005
 DRIFT_AT_ITS_EDGE = 0.004975
 """Of two clocks, one this much faster and one slower: 1 % less a hair, the most that is allowed."""
@@ -125,6 +129,20 @@ class Plan:
     acknowledge: str = "sold"  # when a purchase is answered; in mode raft always "recorded"
     nominators: tuple[str, ...] = ()  # frontends that nominate, by their kind (`nominators`)
     heal_ms: float = 6_000.0  # within so long after the faults the store must work again
+    level: int = levels.BASE  # the feature level at the start
+    finalize_ms: float | None = None  # when the operator starts to raise it
+    shoppers: int = 0  # clients of level 3, which also bring a feed consumer
+    small_limits: bool = False  # few open holds, short pages and rows (`run.SMALL_LIMITS`)
+
+    @property
+    def data(self) -> str:
+        """The catalog's data set."""
+        return json.dumps(levels.key_for(self.level) | json.loads(DATA))
+
+    @property
+    def starts_with_events(self) -> bool:
+        """Whether the feed covers the store's whole history."""
+        return self.level >= EVENTS_LEVEL
 
     @property
     def modes(self) -> dict[str, str]:
@@ -141,8 +159,21 @@ class Plan:
         return dataclasses.replace(self, **changes)  # type: ignore[arg-type]
 
 
-def plan_of(seed: int) -> Plan:
-    """What `seed` means."""
+def plan_of(seed: int, kind: str = "") -> Plan:
+    """What `seed` means. `kind`, a key of LEVELS, overrides the seed's own choice."""
+    plan, random = base_plan_of(seed), Random(f"level {seed}")
+    chosen = random.choices(list(LEVELS), list(LEVELS.values()))[0]
+    kind, older = kind or chosen, random.randrange(levels.BASE, EVENTS_LEVEL)
+    if kind == "old":
+        return plan.changed(level=older)
+    plan = plan.changed(shoppers=random.choice((2, 3, 4)), small_limits=random.randrange(3) == 0)
+    if kind == "new":
+        return plan.changed(level=levels.NEWEST, clients=random.choice((1, 2)))
+    return plan.changed(level=older, clients=2, finalize_ms=random.uniform(0, plan.fault_ms / 2))
+
+
+def base_plan_of(seed: int) -> Plan:
+    """What `seed` means for a store at feature level 1."""
     random = Random(f"plan {seed}")
 
     def one_in(times: int) -> bool:

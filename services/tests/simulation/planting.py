@@ -12,7 +12,7 @@ from unittest import mock
 from emporium.replication.policies.raft import Raft
 from emporium.replication.policy import CampaignView
 from tests.simulation.lease_plants import LEASE_SCRIPTS
-from tests.simulation.plan import Plan, plan_of
+from tests.simulation.plan import Plan, base_plan_of, plan_of
 from tests.simulation.run import Result, run_seed
 from tests.simulation.schedules import MORE_SCRIPTS
 from tests.simulation.scripts import IN_VAIN, SCRIPTS
@@ -183,6 +183,17 @@ PROFILES: dict[str, dict[str, object]] = {
         "heal_ms": 6_000.0,
     },
     "sold": {"acknowledge": "sold", "clients": 4, **CRASHES, "think_ms": 8.0, "reads": 0.1},
+    "shop": {
+        **QUIET,
+        "catalogs": 1,
+        "orders": 1,
+        "cache_mode": "frontend",
+        "lease_ms": 200.0,
+        "shoppers": 4,
+        "think_ms": 30.0,
+        "fault_ms": 1_600.0,
+        "faults": {"reset": 1},
+    },
     "rush": {"clients": 4, "think_ms": 3.0, "fault_ms": 1_500.0},
 }
 
@@ -213,6 +224,7 @@ class Plant:
     nominated: bool = False  # a frontend nominates the successor of a dead leader at once
     shows: str = ""  # a part of the failure that it causes; empty: any failure
     unwatched: bool = False  # replicas aren't compared at each step: a customer notices it
+    shop: bool = False  # the store starts at the newest feature level instead of level 1
 
     def plan(self) -> Plan:
         """What its seed means."""
@@ -221,7 +233,8 @@ class Plant:
             changes |= {"catalog_mode": self.mode, "order_mode": self.mode}
         if self.nominated:
             changes["nominators"] = ("picking",)
-        return plan_of(self.seed).changed(**changes)
+        plan = plan_of(self.seed, "new") if self.shop else base_plan_of(self.seed)
+        return plan.changed(**changes)
 
     @contextmanager
     def planted(self) -> Iterator[None]:

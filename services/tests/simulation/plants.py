@@ -30,6 +30,7 @@ from tests.simulation.lease_plants import LEASE_PLANTS
 from tests.simulation.mode_plants import MODE_PLANTS
 from tests.simulation.order_plants import ORDER_PLANTS
 from tests.simulation.planting import Plant, always
+from tests.simulation.shop_plants import SHOP_PLANTS
 from tests.simulation.voter_plants import VOTER_PLANTS
 
 YES, ZERO = True, 0
@@ -324,6 +325,7 @@ PLANTS = (
     *LATE_PLANTS,
     *MODE_PLANTS,
     *ORDER_PLANTS,
+    *SHOP_PLANTS,
     *(
         Plant(name, "1.5", owner, function, bug, 1, "five", script)
         for name, owner, function, bug, script in VOTER_PLANTS

@@ -45,9 +45,11 @@ class Prices:
         """A client has seen this price."""
         self._seen[item].append(Seen(invoked, returned, price))
 
-    def check(self) -> None:
-        """Raise SimulationFailure when what was called after an answer saw an older price."""
-        for item, seen in self._seen.items():
+    def check(self, until: float) -> None:
+        """Raise SimulationFailure when what was called after an answer saw an older price.
+        Responses from the time `until` on are left out."""
+        for item, everything in self._seen.items():
+            seen = [each for each in everything if each.returned < until]
             answered = sorted(seen, key=lambda each: each.returned)
             newest, position = FIRST_PRICE, 0
             for each in sorted(seen, key=lambda each: each.invoked):

@@ -30,7 +30,7 @@ from emporium.replication.state import ReplicaState
 from emporium.storage.data_folder import AMNESIAC
 from emporium.storage.memory_journal import MemoryJournal, open_memory
 from tests.simulation.clock import DriftingClock
-from tests.simulation.plan import DATA, rate_of_clock
+from tests.simulation.plan import rate_of_clock
 from tests.simulation.world import SimulationFailure
 
 if TYPE_CHECKING:
@@ -144,7 +144,7 @@ class Replica:
             failure_timeout_ms=plan.timeout_ms,
             lease_ms=plan.lease_ms if catalog else 0.0,
             leased_reads=plan.leased_reads,
-            data=DATA if catalog and not (self.begun and plan.bootstrap_bytes == 0) else "",
+            data=plan.data if catalog and not (self.begun and plan.bootstrap_bytes == 0) else "",
             bootstrap_bytes=plan.bootstrap_bytes,
             part_bytes=plan.snapshot_part,
             batch_entries=plan.batch_entries,

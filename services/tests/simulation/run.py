@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import itertools
 from collections import Counter
+from contextlib import ExitStack
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
+from unittest import mock
 
 from emporium.lab.checkers.history import Operation
 from emporium.replication import effects as fx
@@ -22,6 +24,9 @@ from tests.simulation.operator_requests import Operator
 from tests.simulation.plan import ITEMS, Plan, plan_of
 from tests.simulation.prices import Prices
 from tests.simulation.replica import Replica
+from tests.simulation.shop_recorder import ShopRecorder
+from tests.simulation.shop_verdict import check_shop
+from tests.simulation.shoppers import Consumer, Shopper
 from tests.simulation.watch import Watch
 from tests.simulation.world import SimulationFailure, World
 
@@ -31,6 +36,15 @@ if TYPE_CHECKING:
     from emporium.ops.errors import JournalError
 
 BOOTSTRAP_MS = 60.0
+SMALL_LIMITS = {
+    "emporium.contracts.shop_limits.MAX_OPEN_HOLDS": 4,
+    "emporium.catalog.holds.PAGE_ORDERS": 4,
+    "emporium.catalog.item_writes.ROW_CHARACTERS": 1,
+    "emporium.catalog.ordering.MAX_EXPIRED_HOLDS": 1,
+    "emporium.ledger.event_feed.PAGE_ROWS": 5,
+    "emporium.ledger.order_book.PAGE_BYTES": 1_500,
+}
+"""Limits that a short run would otherwise never reach."""
 
 
 class Store:
@@ -42,6 +56,7 @@ class Store:
         self.watch = Watch(world, plan.modes)
         self.on_disk_refused: Callable[[Replica, JournalError], None] = lambda *_: None
         self.history: list[Operation] = []
+        self.recorder = ShopRecorder(world)
         self.open_attempts: dict[Attempt, None] = {}
         self.asked: dict[str, int] = {}  # when which request id was first used
         self.perhaps_done: set[str] = set()  # ids that weren't answered with "surely not done"
@@ -63,6 +78,9 @@ class Store:
         self.listeners: list[Process] = [*self.frontends, *self.caches, *nominators]
         self.names = [r.name for r in self.everyone] + [each.name for each in self.listeners]
         self.clients = [Client(self, number) for number in range(plan.clients)]
+        if plan.shoppers:
+            self.clients += [Shopper(self, plan.clients + each) for each in range(plan.shoppers)]
+            self.clients.append(Consumer(self, len(self.clients)))
         self.operator = Operator(self)
         self.nemesis = Nemesis(self)
 
@@ -96,6 +114,8 @@ class Store:
             listener.start()
         for client in self.clients:
             client.start()
+        if self.plan.finalize_ms is not None:
+            self.world.after(self.plan.finalize_ms, self.operator.finalize)
 
     def connections_lost(self, replica: Replica) -> None:
         """Every stream of a replica ended: report that to its peers, frontends and caches."""
@@ -148,11 +168,15 @@ def run_seed(
     store = Store(world, plan)
     failure = ""
     try:
-        _run(store, script)
+        with ExitStack() as stack:
+            for name, value in SMALL_LIMITS.items() if plan.small_limits else ():
+                stack.enter_context(mock.patch(name, value))
+            _run(store, script)
     except SimulationFailure as error:
         failure = str(error)
         world.log("-", "FAILED", failure)
     world.count(f"modes {plan.catalog_mode} and {plan.order_mode}")
+    world.count(f"started_at_level_{plan.level}")
     world.counts["virtual_seconds"] += int(world.now / 1000)
     return Result(seed, failure, world.counts, world.trace)
 
@@ -183,9 +207,15 @@ def _run(store: Store, script: Callable[[Store], None] | None) -> None:
         verdict.wait_until_well(store)
     for attempt in list(store.open_attempts):
         attempt.give_up()
+    findings = verdict.audit(store)  # while the store is at rest
+    if store.watch.events_since <= world.now:
+        check_shop(store)
+    for finding in findings:
+        if not finding.passed:
+            raise SimulationFailure(f"{finding.name}: {finding.detail}")
+    verdict.check_old_levels(store)
     for cache_client in list(store.cache_clients.values()):
         cache_client.crash()  # only to count
-    verdict.check_books(store)
 
 
 def _heal(store: Store) -> None:

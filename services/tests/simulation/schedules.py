@@ -284,7 +284,7 @@ def deposed_order_leader(store: Store) -> Script:
     answer."""
     o0, o1, o2 = store.by_rank("order")
     yield _opened(o0)
-    yield lambda: bool(_core(o0).applier.machine.watermark > 0)
+    yield lambda: bool(_core(o0).applier.machine.orders.orders > 0)
     for client in store.clients:
         client.stopped = True
     yield lambda: not store.open_attempts

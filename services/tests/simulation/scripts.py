@@ -368,7 +368,7 @@ def old_echo(store: Store) -> Script:
     c0, c1, c2 = store.by_rank("catalog")
     network, order, frontend = store.network, store.by_rank("order")[0], store.frontends[0]
     yield _opened(c0)
-    yield lambda: bool(_core(order).applier.machine.watermark > 0)
+    yield lambda: bool(_core(order).applier.machine.orders.orders > 0)
     askers = [*(each.name for each in store.frontends), order.name, c1.name]
     for asker in askers:
         network.cut(asker, c0.name)
@@ -417,7 +417,7 @@ def answer_lost(store: Store) -> Script:
     arrives."""
     catalog, order = store.by_rank("catalog")[0], store.replicas["order"][0]
     yield _opened(catalog)
-    yield lambda: bool(_core(order).applier.machine.watermark > 0)
+    yield lambda: bool(_core(order).applier.machine.orders.orders > 0)
     _cut(store, catalog, order)
     before = _core(catalog).applier.machine.ledger.length
     for frontend in store.frontends:

@@ -2,23 +2,11 @@
 
 import pytest
 
-from emporium.replication import effects as fx
 from emporium.replication import levels
+from tests.simulation.plan import plan_of
 from tests.simulation.run import run_seed
 
 SEEDS = [*range(1, 9), *(pytest.param(seed, marks=pytest.mark.long) for seed in range(9, 301))]
-
-
-def finalize(store):
-    """Keep asking the catalog's leader, as `upgrade finalize --wait` does."""
-    leader = store.leader("catalog")
-    if leader is not None and leader.state.level < levels.NEWEST:
-        supported = {f"{each.role}-{each.replica}": levels.NEWEST for each in store.everyone}
-        request = fx.LevelRequest(
-            (store.operator, 1, 0), levels.NEWEST, dry_run=False, supported=supported
-        )
-        leader.deliver(request)
-    store.world.after(100.0, finalize, store)
 
 
 def check_fences(store):
@@ -39,10 +27,10 @@ def test_both_groups_agree_on_the_level(seed):
     def script(store):
         stores.append(store)
         store.nemesis.start()
-        store.world.after(store.world.between(0.0, store.plan.fault_ms / 2), finalize, store)
         check_fences(store)
 
-    assert not run_seed(seed, script=script).failure
+    plan = plan_of(seed, "upgraded").changed(small_limits=False)  # the store outlives the run
+    assert not run_seed(seed, plan, script).failure
     (store,) = stores
     store.world.run_until(store.world.now + 3 * store.plan.timeout_ms)
     reachable = [

@@ -6,14 +6,19 @@ import json
 from typing import TYPE_CHECKING, Any
 
 from emporium.admin.digests import AutomaticRestock, Digest
-from emporium.client.orders import Order
+from emporium.admin.findings import Finding
+from emporium.client.orders import Line, Order
+from emporium.contracts.catalog_requests import Sale
+from emporium.contracts.events import HELD
 from emporium.contracts.order_requests import OrderRecorded, Purchase, PurchaseRefused
 from emporium.lab.checkers import conservation, linearizability
+from emporium.ledger.order_book import OrderBook
+from emporium.ledger.records import order_of
 from emporium.replication.settings import DRIFT
 from tests.simulation.clock import WALL_START_MS
 from tests.simulation.plan import ITEMS
 from tests.simulation.replica import Replica
-from tests.simulation.world import SimulationFailure
+from tests.simulation.world import NANOSECONDS, SimulationFailure
 
 if TYPE_CHECKING:
     from tests.simulation.run import Store
@@ -102,7 +107,7 @@ def _unwell(store: Store) -> str:
             return f"{role}: applied and last index differ: {sorted(states)}"
     if len(lengths) > 1:
         return f"sales and orders differ: {sorted(lengths)}"
-    return ""
+    return _overdue_holds(store)
 
 
 def _behind(store: Store) -> bool:
@@ -115,13 +120,27 @@ def _behind(store: Store) -> bool:
     return bool(_node(leader).core.heartbeat().stamp < earliest)
 
 
-def check_books(store: Store) -> None:
-    """Promises 1, 3, 4, 5 and 6 over the final orders and the history."""
-    orders, digests = _orders(store), _digests(store)
-    history = store.history
-    for finding in conservation.check_all(digests, orders, history):
-        if not finding.passed:
-            raise SimulationFailure(f"{finding.name}: {finding.detail}")
+def _overdue_holds(store: Store) -> str:
+    leader = store.leader("catalog")
+    if leader is None or not leader.machine.has_events:
+        return ""
+    now = _node(leader).core.heartbeat().stamp
+    orders = _all_orders(leader.machine.ledger)
+    overdue = [each.number for each in orders if each.state == HELD and each.expires_at < now]
+    return f"the holds {overdue} have not expired" if overdue else ""
+
+
+def audit(store: Store) -> list[Finding]:
+    """Promises 1, 3, 4 and 6 over the final orders and the history."""
+    orders = [_listed(each) for each in _all_orders(_reached(store, "order")[0].machine.orders)]
+    reduced = [item for item, _, _ in ITEMS] if store.plan.shoppers else []
+    return conservation.check_all(_digests(store), orders, store.history, reduced)
+
+
+def check_old_levels(store: Store) -> None:
+    """Promise 5 below feature level 3. From then on, `shop_verdict` checks it."""
+    ledger = _reached(store, "order")[0].machine.orders
+    orders = [_listed(order_of(sale)) for sale in old_sales(ledger)]
     for order in orders:
         if order.request_id.startswith("probe-"):
             continue
@@ -129,19 +148,39 @@ def check_books(store: Store) -> None:
             raise SimulationFailure(f"no client asked for order {order}")
         if order.request_id not in store.perhaps_done:
             raise SimulationFailure(f"every answer for it was that it wasn't done: {order}")
-    store.prices.check()
+    until = store.watch.events_since * NANOSECONDS
+    store.prices.check(until)
+    keys = {order.request_id for order in orders}
+    keys |= {change.request_id for change in store.recorder.old_changes}
+    early = [each for each in store.history if each.returned is not None and each.returned < until]
+    keys |= {each.request_id for each in early if each.request_id}
+    history = [each for each in early if not each.request_id]
+    history += [each for each in store.history if each.request_id in keys]
     initial = {item: stock for item, _, stock in ITEMS}
-    plan = store.plan.automatic
-    rule = AutomaticRestock(plan.below, plan.level) if plan else None
-    violations = linearizability.check(history, initial, orders, BUDGET, rule)
+    violations = linearizability.check(history, initial, orders, BUDGET, restock_rule(store))
     if violations:
         raise SimulationFailure("not linearizable: " + "\n".join(map(str, violations)))
 
 
-def _orders(store: Store) -> list[Order]:
-    machine = _reached(store, "order")[0].machine
-    sales = machine.orders.after(0, machine.watermark, machine.watermark)
-    return [Order(s.number, s.request_id, s.item, s.quantity, s.side) for s in sales]
+def restock_rule(store: Store) -> AutomaticRestock | None:
+    """The automatic restock, as the checkers take it."""
+    plan = store.plan.automatic
+    return AutomaticRestock(plan.below, plan.level) if plan else None
+
+
+def old_sales(ledger):
+    """The rows from below feature level 3."""
+    return [row for row in OrderBook(ledger).placements(0, ledger.orders) if isinstance(row, Sale)]
+
+
+def _all_orders(ledger):
+    return map(OrderBook(ledger).order, range(1, ledger.orders + 1))
+
+
+def _listed(order) -> Order:
+    lines = tuple(Line(line.item, line.quantity, line.price) for line in order.lines)
+    first = (order.number, order.request_id, order.item, order.quantity, order.side)
+    return Order(*first, state=order.state, lines=lines)
 
 
 def _digests(store: Store) -> list[Digest]:
@@ -157,7 +196,7 @@ def _digests(store: Store) -> list[Digest]:
                     role,
                     replica.state.applied,
                     machine.digest(),
-                    ledger.length,
+                    ledger.orders,
                     ledger.chain,
                     books,
                 )

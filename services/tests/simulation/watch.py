@@ -73,6 +73,7 @@ class Watch:
         self._voters_changed: set[str] = set()  # the roles
         self._newest: dict[str, int] = {}  # by role: the greatest index known to be committed
         self._removed: dict[str, dict[int, float]] = {"catalog": {}, "order": {}}
+        self.events_since = math.inf  # when a catalog replica first reached feature level 3
         self.on_replaced: Callable[[Replica], None] = lambda _: None
 
     def voted_for(self, replica: Replica, voted_for: fx.VotedFor) -> None:
@@ -202,6 +203,8 @@ class Watch:
         state = replica.state
         if replica.role == "catalog" and replica.members > 1:
             self._check_time(replica, replica.machine.stamp)
+        if replica.role == "catalog" and replica.machine.has_events:
+            self.events_since = min(self.events_since, self.world.now)
         if state.leading and replica.role == "catalog":
             self._shown[state.epoch] = state.visible_index
         if state.commit > replica.checked:

@@ -21,6 +21,8 @@ from collections.abc import Callable
 from random import Random
 from typing import Any
 
+NANOSECONDS = 1e6  # in a millisecond
+
 
 class SimulationFailure(Exception):
     """A promise is broken. The message says which and how."""

@@ -1,0 +1,164 @@
+"""Injected bugs of feature level 3.
+
+Each keeps the replicas equal and the inventory balanced, so the product's own assertions pass.
+`shows` names the check that must find it.
+"""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from emporium.catalog import item_writes
+from emporium.catalog.expirer import Expirer
+from emporium.catalog.ordering import Ordering
+from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED
+from emporium.contracts.shop_requests import FeedPage, ListOrders
+from emporium.ledger.order_book import OrderBook
+from emporium.node.pending_requests import HeldReply
+from emporium.order import state_reads
+from tests.simulation.planting import Plant, always
+
+
+def _first_line_only(original):
+    def place(self, index, stamp, cart, fingerprint):
+        return original(self, index, stamp, replace(cart, lines=cart.lines[:1]), fingerprint)
+
+    return place
+
+
+def _releases_again(original):
+    """A repeated cancellation returns the stock again, without an event."""
+
+    def settle(self, index, stamp, request):
+        order = self.book.order(request.number)
+        if order is not None and order.state == request.state == CANCELLED:
+            for line in order.lines:
+                self._inventory.change(self._inventory[line.item], None, line.quantity)
+        return original(self, index, stamp, request)
+
+    return settle
+
+
+def _confirms_late(original):
+    """A hold can be confirmed until the leader proposes its expiry."""
+
+    def settle(self, index, stamp, request):
+        def transition(index, stamp, placed, previous, state):
+            late = state == EXPIRED and request.state == CONFIRMED
+            state = CONFIRMED if late else state
+            return Ordering._transition(self, index, stamp, placed, previous, state)
+
+        self._transition = transition
+        outcome = original(self, index, stamp, request)
+        del self._transition
+        return outcome
+
+    return settle
+
+
+def _from_own_rows(original):
+    """A replica that has an order returns it at once, as if orders never changed."""
+
+    def read_current(self, context, request):
+        query = request.payload
+        single = isinstance(query, ListOrders) and query.limit == 1
+        if single and (found := self._found(query)).more:
+            return HeldReply(found)
+        return (yield from original(self, context, request))
+
+    return read_current
+
+
+def _skips_an_entry(original):
+    """The cursor moves past an entry that is left out of a page of three."""
+
+    def read_feed(ledger, query):
+        page = original(ledger, query)
+        if isinstance(page, FeedPage) and len(page.entries) == 3:
+            return replace(page, entries=page.entries[::2])
+        return page
+
+    return read_feed
+
+
+def _nothing_owned(_original):
+    return lambda _self, _customer, items: dict.fromkeys(items, 0)
+
+
+def _never_returned(original):
+    return lambda self, customer, lines, sign: original(self, customer, lines, max(sign, 0))
+
+
+def _new_topic_only(original):
+    def write(self, index, stamp, request, fingerprint):
+        outcome = original(self, index, stamp, request, fingerprint)
+        items = [self._inventory[each.item] for each in request.items]
+        return type(outcome)(outcome.fact, item_writes.cache_keys(items))
+
+    return write
+
+
+def _plant(name, rule, target, bug, shows, seed=1, profile="shop"):
+    return Plant(name, rule, *target, bug, seed, profile, shows=shows, shop=True)
+
+
+SHOP_PLANTS = (
+    _plant(
+        "a partly applied order",
+        "6.2",
+        (Ordering, "place"),
+        _first_line_only,
+        "does not have the requested lines",
+    ),
+    _plant("a double release", "6.3", (Ordering, "settle"), _releases_again, "shop checker"),
+    _plant(
+        "a confirm after expiry",
+        "6.3",
+        (Ordering, "settle"),
+        _confirms_late,
+        "confirmed after its expiry",
+    ),
+    _plant(
+        "a stale state",
+        "6.4",
+        (state_reads.StateReads, "read_current"),
+        _from_own_rows,
+        "stale response to ListOrders",
+        profile="sold",
+    ),
+    _plant(
+        "a gap in the feed",
+        "6.5",
+        (state_reads, "read_feed"),
+        _skips_an_entry,
+        "wrong response to ReadEvents",
+    ),
+    _plant(
+        "the customer limit ignores earlier orders",
+        "6.2",
+        (OrderBook, "customer_units"),
+        _nothing_owned,
+        "should have got Rejection(reason='customer_limit'",
+    ),
+    _plant(
+        "released units count toward the customer limit",
+        "6.3",
+        (Ordering, "_with_customer_units"),
+        _never_returned,
+        "unjustified rejection",
+    ),
+    _plant(
+        "an abandoned hold never expires",
+        "6.3",
+        (Expirer, "tick"),
+        always(None),
+        "have not expired",
+    ),
+    _plant(
+        "a moved item stays in its old topic's cached list",
+        "6.6",
+        (item_writes.ItemWrites, "write"),
+        _new_topic_only,
+        "stale response to QueryTopic",
+    ),
+)

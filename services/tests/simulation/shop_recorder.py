@@ -1,0 +1,128 @@
+"""Records every request that passes a frontend, for the shop checker."""
+
+from __future__ import annotations
+
+from msgspec import structs
+
+from emporium.contracts import catalog_requests as catalog
+from emporium.contracts import order_requests as orders
+from emporium.contracts import shop_requests as shop
+from emporium.contracts.events import CHANGED, CONFIRMED, EXPIRED, HELD, ItemBatch, ItemState
+from emporium.lab.checkers.shop_history import (
+    Call,
+    Event,
+    KeyedWrite,
+    Page,
+    Read,
+    ReadEvents,
+    SeenOrder,
+)
+from emporium.ops.errors import EmporiumError
+from tests.simulation.world import NANOSECONDS, SimulationFailure
+
+CONFLICTS = (orders.PurchaseConflict, catalog.TakeConflict)
+
+
+class ShopRecorder:
+    """A call has an unknown outcome until its response arrives, and for good once `closed`."""
+
+    def __init__(self, world):
+        self.world = world
+        self.closed = False
+        self.change_keys = {}  # by log index; the event of a ChangeItem does not have its key
+        self._calls = []
+        self._first_use = {}  # the request by idempotency key
+        self._events_before = {0: 0}  # by feed cursor
+        self.old_changes = set()  # the item changes below level 3
+
+    def calls(self):
+        """All calls that may have been executed."""
+        return [call for call in self._calls if call and call.request not in self.old_changes]
+
+    def recording(self, process, payload, done):
+        """Begin a call, and return `done` wrapped so that it records the response."""
+        request = self._request(payload)
+        if request is None:
+            return done
+        index, invoked = len(self._calls), int(self.world.now * NANOSECONDS)
+        self._calls.append(Call(process, invoked, invoked, request, None))
+
+        def record(answer, *, cached):
+            if isinstance(answer, EmporiumError):
+                self._calls[index] = None
+            elif answer is not None:
+                response = self._response(request, answer)
+                returned = int(self.world.now * NANOSECONDS)
+                if not self.closed:
+                    self._calls[index] = Call(process, invoked, returned, request, response)
+            done(answer, cached=cached)
+
+        return record
+
+    def _request(self, payload):
+        if isinstance(payload, shop.ReadFeed):
+            return ReadEvents(self._events_before[payload.position])
+        if isinstance(payload, catalog.ChangeItem):
+            edit = shop.ItemEdit(payload.item, price=payload.price, restock=payload.restock)
+            return shop.EditItems(payload.request_id, (edit,))
+        if isinstance(payload, KeyedWrite):  # a client that reuses a key checks the conflict itself
+            first = self._first_use.setdefault(payload.request_id, payload)
+            return payload if payload == first else None
+        return payload if isinstance(payload, Read | shop.SettleOrder) else None
+
+    def _response(self, request, answer):
+        if isinstance(answer, shop.FeedPage):
+            events = tuple(event for entry in answer.entries for event in events_of(entry))
+            self._events_before.setdefault(answer.position, request.after + len(events))
+            return Page(events, more=answer.position < answer.length)
+        if isinstance(answer, catalog.ItemChanged):
+            if isinstance(answer.view, catalog.ItemDetails):
+                self.change_keys[answer.view.commit_index] = request.request_id
+            else:
+                self.old_changes.add(request)
+        if type(answer) not in RESPONSES:
+            raise SimulationFailure(f"{request} was answered with {answer}")
+        return RESPONSES[type(answer)](answer)
+
+
+def events_of(entry, key=""):
+    """The events of a feed entry, as the HTTP API lists them."""
+    change = entry.change
+    if isinstance(change, ItemBatch):
+        kind = "item.changed" if change.action == CHANGED else "item.created"
+        return [Event(kind, entry.stamp, item, key=key) for item in change.items]
+    return [Event(f"order.{change.state}", entry.stamp, _order(change), change.previous, key)]
+
+
+def _order(order):
+    lines = tuple(shop.CartLine(line.item, line.quantity, line.price) for line in order.lines)
+    expires_at = order.expires_at if order.state in (HELD, EXPIRED) else 0
+    return SeenOrder(order.number, order.state, lines, order.customer, order.side, expires_at)
+
+
+def _purchase(answer):
+    """A frontend reports a new purchase as confirmed, and looks up the state only for a retry."""
+    sale = answer.sale
+    lines = (shop.CartLine(sale.item, sale.quantity, sale.price),)
+    return SeenOrder(sale.number, "" if answer.repeated else CONFIRMED, lines, side=sale.side)
+
+
+def _item(view):
+    fields = structs.asdict(view)
+    del fields["commit_index"]
+    return ItemState(**fields)
+
+
+RESPONSES = {
+    orders.OrderRecorded: _purchase,
+    orders.PurchaseRefused: lambda answer: shop.Rejection(answer.reason),
+    orders.OrderMissing: lambda _: Page(()),
+    shop.Rejection: lambda answer: answer,
+    shop.OrderResult: lambda answer: _order(answer.order),
+    shop.OrderList: lambda answer: Page(tuple(map(_order, answer.orders)), answer.more),
+    shop.ItemsWritten: lambda answer: Page(tuple(map(_item, answer.items))),
+    catalog.ItemChanged: lambda answer: Page((_item(answer.view),)),
+    catalog.ItemFound: lambda answer: Page((_item(answer.view),)),
+    catalog.ItemMissing: lambda _: Page(()),
+    catalog.ItemList: lambda answer: Page(tuple(map(_item, answer.items)), bool(answer.next)),
+}

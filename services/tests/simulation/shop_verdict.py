@@ -1,0 +1,77 @@
+"""The final check at feature level 3: every response against the feed, as a client reads it."""
+
+from __future__ import annotations
+
+from emporium.contracts import shop_limits
+from emporium.contracts.catalog_requests import QueryTopic
+from emporium.contracts.events import ItemBatch
+from emporium.contracts.limits import LINEARIZABLE
+from emporium.contracts.shop_requests import ListOrders, ReadFeed
+from emporium.lab.checkers import shop
+from emporium.lab.checkers.shop_model import ShopModel
+from tests.simulation.plan import ITEMS
+from tests.simulation.shop_recorder import events_of
+from tests.simulation.shoppers import answered
+from tests.simulation.verdict import old_sales, restock_rule
+from tests.simulation.world import SimulationFailure
+
+
+def check_shop(store):
+    """Read all items and orders, end the history, and check it against the whole feed."""
+    _read(store, QueryTopic("", LINEARIZABLE))
+    after = 0
+    while (page := _read(store, ListOrders(after, 100, LINEARIZABLE))).more:
+        after = page.orders[-1].number
+    store.recorder.closed = True
+    entries = list(_feed(store))
+    catalogs = [each.machine for each in store.replicas["catalog"] if each.alive]
+    catalog = max(catalogs, key=lambda machine: machine.ledger.length)
+    events = [each for entry in entries for each in events_of(entry, _key(store, catalog, entry))]
+    baseline = len(ITEMS) + len(old_sales(catalog.ledger))
+    legacy = 0 if store.plan.starts_with_events else baseline
+    finding = shop.check(
+        store.recorder.calls(),
+        events,
+        model=ShopModel(legacy=legacy, max_holds=shop_limits.MAX_OPEN_HOLDS),
+        complete_after=baseline,
+        restock=restock_rule(store),
+    )
+    if not finding.passed:
+        raise SimulationFailure(f"shop checker: {finding.detail}")
+    store.world.counts.update(event.type for event in events[baseline:])
+    store.world.counts["upgrades_with_sales"] += baseline > len(ITEMS)
+
+
+def _feed(store):
+    cursor = ReadFeed(0, "")
+    while (page := _read(store, cursor)).position > cursor.position:
+        yield from page.entries
+        cursor = ReadFeed(page.position, page.chain)
+
+
+def _key(store, catalog, entry):
+    """The idempotency key behind an entry, which the feed does not show. The rows of an item batch
+    share a log index, and only the first row has the key."""
+    ledger, change = catalog.ledger, entry.change
+    if not isinstance(change, ItemBatch):
+        return "" if change.previous else catalog.ordering.book.placement(change.number).request_id
+    if change.action == "baseline":
+        return ""
+    index = ledger.index_of(entry.position)
+    first_row = ledger.record(ledger.visible(index - 1) + 1)
+    return store.recorder.change_keys.get(index, first_row.request_id)
+
+
+def _read(store, request):
+    world, responses = store.world, []
+    deadline = world.now + store.plan.heal_ms
+    while not (responses and answered(responses[0])):
+        if world.now > deadline:
+            raise SimulationFailure(f"no response to {request} after the faults")
+        responses.clear()
+        frontend = store.clients[0].any_frontend()
+        frontend.send(request, store.plan.heal_ms, lambda answer, **_: responses.append(answer))
+        world.run_until(world.now + 5.0)
+        while not responses:
+            world.run_until(world.now + 5.0)
+    return responses[0]
