@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+import msgspec
 import requests
 
 from emporium.client.addresses import direct_request
+from emporium.contracts.audit_requests import StateSummary
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +41,7 @@ class Digest:
     chain: str
     inventory: Mapping[str, Mapping[str, int]]
     restock: AutomaticRestock | None = None  # the automatic one of a catalog replica
+    rows: int | None = None  # of the ledger; older releases have one for each order
 
     @classmethod
     def of(cls, name: str, role: str, answer: Mapping[str, Any]) -> Digest:
@@ -54,6 +57,7 @@ class Digest:
             str(answer["chain"]),
             inventory if isinstance(inventory, Mapping) else {},
             AutomaticRestock(below, level) if below else None,
+            answer.get("rows"),
         )
 
 
@@ -61,18 +65,39 @@ class DigestUnavailable(RuntimeError):
     """A replica did not report its state."""
 
 
+class QueryUnsupported(DigestUnavailable):
+    """The replica did not understand the query."""
+
+
 def fetch_digest(name: str, address: str, token: str) -> dict[str, Any]:
     """The response of the replica `name` at `address`. Raises DigestUnavailable."""
-    headers = {"Authorization": f"Bearer {token}"} if token else {}
-    try:
-        answer = direct_request("GET", f"http://{address}/v1/digest", headers=headers, timeout=10.0)
-        digest: dict[str, Any] = answer.json()
-    except (requests.RequestException, ValueError) as error:
-        raise DigestUnavailable(f"{name} returned no digest: {error}") from error
-    if answer.status_code != requests.codes.ok or "digest" not in digest:
-        raise DigestUnavailable(
-            f"{name} returned no digest: {answer.status_code} {answer.text[:200]}"
-        )
+    digest = _fetch(name, f"http://{address}/v1/digest", token, "digest")
     if isinstance(digest.get("items"), str):
         digest["items"] = json.loads(digest["items"] or "{}")
     return digest
+
+
+def fetch_summary(name: str, address: str, token: str, rows: Sequence[int]) -> StateSummary:
+    """The replica's response to AskSummary. Raises DigestUnavailable, or its subclass
+    QueryUnsupported for an older release."""
+    url = f"http://{address}/v1/digest?summary={','.join(map(str, rows))}"
+    found = _fetch(name, url, token, "digests")
+    fields = [found.get(field) for field in StateSummary.__struct_fields__]
+    try:
+        return msgspec.convert([StateSummary.__name__, *fields], StateSummary)
+    except msgspec.ValidationError as error:
+        raise DigestUnavailable(f"{name} returned an invalid summary: {error}") from None
+
+
+def _fetch(name: str, url: str, token: str, field: str) -> dict[str, Any]:
+    headers = {"Authorization": f"Bearer {token}"} if token else {}
+    try:
+        answer = direct_request("GET", url, headers=headers, timeout=10.0)
+        found: dict[str, Any] = answer.json()
+    except (requests.RequestException, ValueError) as error:
+        raise DigestUnavailable(f"{name} returned no digest: {error}") from error
+    if answer.status_code != requests.codes.ok or field not in found:
+        understood = answer.status_code not in (requests.codes.ok, requests.codes.bad_request)
+        kind = DigestUnavailable if understood else QueryUnsupported
+        raise kind(f"{name} returned no digest: {answer.status_code} {answer.text[:200]}")
+    return found

@@ -12,11 +12,18 @@ from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from emporium.admin.digests import Digest, DigestUnavailable, fetch_digest
+from emporium.admin.digests import (
+    Digest,
+    DigestUnavailable,
+    QueryUnsupported,
+    fetch_digest,
+    fetch_summary,
+)
 from emporium.admin.findings import Finding
 from emporium.admin.replay import ReplicaLog, UnsupportedState, choose_log, read_log, replay
 from emporium.contracts.roles import GROUPS
 from emporium.ledger.compared_states import ComparedStates, Counts, item_errors
+from emporium.ledger.compared_summaries import ComparedSummaries
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
@@ -117,26 +124,56 @@ def _unsupported_in(log: ReplicaLog) -> str:
 def compare_running(launcher: Launcher, without: Container[str] = ()) -> list[Finding]:
     """Compare the states that all replicas report, `without` these, until each could be compared or
     `EQUAL_S` has passed."""
+    token = launcher.folder.token()
+    groups = {
+        role: [each for each in launcher.plan.of(role) if each.name not in without]
+        for role in GROUPS
+    }
+    try:
+        try:
+            return _compare_summaries(groups, token)
+        except QueryUnsupported:
+            return _compare_digests(groups, token)
+    except DigestUnavailable as error:
+        return [Finding(EQUAL, passed=False, detail=str(error))]
+
+
+def _compare_summaries(groups: dict[str, list[Endpoint]], token: str) -> list[Finding]:
+    """Compare digests, then check every item of one catalog replica."""
+    compared = ComparedSummaries()
+    deadline = time.monotonic() + EQUAL_S
+    while not compared.complete and time.monotonic() <= deadline:
+        for role, group in groups.items():
+            rows = compared.rows
+            compared.add(
+                role, {r.name: fetch_summary(r.name, r.address, token, rows) for r in group}
+            )
+        time.sleep(POLL_S)
+    named = RunningStates()  # after a mismatch, it names the items if the store is idle
+    named.add(
+        _digests(groups if compared.mismatches else {"catalog": groups["catalog"][:1]}, token)
+    )
+    items = f"{compared.items} items" if compared.groups_compared else ""
+    return _findings(compared.states, named.wrong or compared.mismatches, items)
+
+
+def _compare_digests(groups: dict[str, list[Endpoint]], token: str) -> list[Finding]:
+    """Compare replicas of older releases, which report all their items in every round."""
     states = RunningStates()
     deadline = time.monotonic() + EQUAL_S
     while True:
-        try:
-            states.add(_digests(launcher, without))
-        except DigestUnavailable as error:
-            return [Finding(EQUAL, passed=False, detail=str(error))]
+        states.add(_digests(groups, token))
         findings = states.findings()
         if all(found.passed for found in findings) or time.monotonic() > deadline:
             return findings
         time.sleep(POLL_S)
 
 
-def _digests(launcher: Launcher, without: Container[str]) -> list[Digest]:
-    token = launcher.folder.token()
+def _digests(groups: dict[str, list[Endpoint]], token: str) -> list[Digest]:
     return [
         Digest.of(each.name, role, fetch_digest(each.name, each.address, token))
-        for role in GROUPS
-        for each in launcher.plan.of(role)
-        if each.name not in without
+        for role, group in groups.items()
+        for each in group
     ]
 
 
@@ -146,35 +183,39 @@ class RunningStates:
     def __init__(self) -> None:
         """Nothing was reported."""
         self._states = ComparedStates[Counts]()
-        self._wrong: set[str] = set()  # with the items of a catalog
+        self.wrong: set[str] = set()  # with the items of a catalog
         self._compared = ""  # with the orders
 
     def add(self, digests: Sequence[Digest]) -> None:
         """Take one round, and check the items at the numbers of sales that are in it."""
         for each in digests:
-            state = (each.digest, each.length, each.chain)
+            state = (each.digest, each.rows or each.length, each.chain)
             self._states.add(each.role, each.name, each.applied, state, each.inventory)
-        for length in {each.length for each in digests}:
+        for length in {each.rows or each.length for each in digests}:
             catalogs, orders = self._states.inventories[length].values()
             for name, inventory in catalogs.items():
                 if orders:
                     self._compared = f"{len(inventory)} items"
                 for sums in orders.values() or [None]:
-                    self._wrong |= {f"{name}, {error}" for error in item_errors(inventory, sums)}
+                    self.wrong |= {f"{name}, {error}" for error in item_errors(inventory, sums)}
 
     def findings(self) -> list[Finding]:
         """The replicas of each group are equal and both have the same sales; the stock of each item
         is conserved at every catalog replica, and equals the orders."""
-        unequal = "; ".join(sorted(self._states.differences)[:SHOWN])
-        wrong = "; ".join(sorted(self._wrong)[:SHOWN])
-        detail = f"{sum(map(len, self._states.replicas.values()))} replicas"
-        if alone := ", ".join(self._states.alone()):
-            detail = f"cannot compare {alone}: never observed at the same index as another replica"
-        items = self._compared or "the groups were never observed at the same ledger length"
-        return [
-            Finding(EQUAL, not unequal and not alone, unequal or detail),
-            Finding(CONSERVATION, bool(self._compared) and not wrong, wrong or items),
-        ]
+        return _findings(self._states, self.wrong, self._compared)
+
+
+def _findings(states: ComparedStates[Any], errors: set[str], compared: str) -> list[Finding]:
+    unequal = "; ".join(sorted(states.differences)[:SHOWN])
+    wrong = "; ".join(sorted(errors)[:SHOWN])
+    detail = f"{sum(map(len, states.replicas.values()))} replicas"
+    if alone := ", ".join(states.alone()):
+        detail = f"cannot compare {alone}: never observed at the same index as another replica"
+    items = compared or "the groups were never observed at the same ledger length"
+    return [
+        Finding(EQUAL, not unequal and not alone, unequal or detail),
+        Finding(CONSERVATION, bool(compared) and not wrong, wrong or items),
+    ]
 
 
 # --- by the journals ---
@@ -200,7 +241,7 @@ def compare_journals(role: str, logs: list[ReplicaLog]) -> list[Finding]:
         wrong += [n for n, s in ahead.items() if not s.has_sales(sales.length, sales.chain)]
     except LocalError as error:
         return [Finding(name, passed=False, detail=str(error))]
-    detail = f"{len(states)} replayed up to entry {common}, {plural(sales.length, 'sale')}"
+    detail = f"{len(states)} replayed up to entry {common}, {plural(sales.orders, 'sale')}"
     if wrong:
         detail = f"{', '.join(wrong)} and {whole[0].name} differ at entry {common}"
     findings = [Finding(name, not wrong, detail)]
@@ -237,9 +278,14 @@ def compare_groups(logs: dict[str, list[ReplicaLog]]) -> list[Finding]:
         holds = catalog.has_sales(orders.length, orders.chain)
     except LocalError as error:
         return [Finding(name, passed=False, detail=str(error))]
-    detail = f"{plural(orders.length, 'order')}, {plural(sales.length, 'sale')}"
+    detail = f"{plural(orders.orders, 'order')}, {plural(sales.orders, 'sale')}"
     inventory = catalog.inventory()
     wrong = list(item_errors(inventory))
+    if (
+        orders.length == sales.length
+        and order.machine.totals_digest != catalog.machine.totals_digest
+    ):
+        wrong.append(f"the groups have different item totals at ledger row {sales.length}")
     return [
         Finding(name, holds, detail),
         Finding(CONSERVATION, not wrong, "; ".join(wrong[:SHOWN]) or f"{len(inventory)} items"),

@@ -7,7 +7,7 @@ and a snapshot rewrites only the pages that changed.
 from __future__ import annotations
 
 import math
-from collections.abc import Container, Iterable
+from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -24,6 +24,10 @@ class _Page:
     expiry: dict[int, int] = field(default_factory=dict)  # by ascending order number
     earliest: float = math.inf  # a lower bound
     digest: int = 0
+
+    @property
+    def name(self) -> str:
+        return f"holds {self.digest:x}"
 
 
 class Holds:
@@ -66,8 +70,13 @@ class Holds:
 
     def sections(self, stored: Container[str]) -> list[Section]:
         """One JSON object for each page. Sections in `stored` have no text."""
-        named = [(f"holds {page.digest:x}", page) for page in self._pages.values()]
+        named = [(page.name, page) for page in self._pages.values()]
         return [(name, "" if name in stored else dump(page.expiry)) for name, page in named]
+
+    def changed_sections(self, stored: Container[str]) -> Iterator[Section]:
+        """Lazily yield the sections that are missing from `stored`."""
+        pages = self._pages.values()
+        return ((page.name, dump(page.expiry)) for page in pages if page.name not in stored)
 
     def load(self, pages: Iterable[dict[str, int]]) -> None:
         """Load a snapshot's pages into this empty table. Raises ValueError, Unsupported."""

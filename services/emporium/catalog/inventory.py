@@ -8,23 +8,33 @@ stock = initial + restocked + sold_back - bought >= 0
 from __future__ import annotations
 
 import hashlib
+import sys
 from bisect import bisect_left, insort
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
-from itertools import islice
 from typing import Any
 
+from msgspec import Struct
+
 from emporium.catalog.search import SearchIndex
+from emporium.contracts.audit_requests import MAX_PAGE_ITEMS, ItemCounts, ItemCountsPage
 from emporium.contracts.catalog_requests import ItemDetails, ItemView
 from emporium.contracts.events import ItemState
 from emporium.contracts.shop_requests import ItemEdit
+from emporium.ledger.columns import Columns, rows_of
 from emporium.ledger.json_text import dump
+from emporium.ledger.totals_digest import add_totals
 from emporium.replication import unsupported
 
 LIST_BYTES = 64 * 1024
 """Of one page of a list. Anybody can ask for many, and each keeps the driver busy."""
 MOST_RESTOCKED = 256
 """By one entry: it invalidates copies of each. The next automatic restock takes the others."""
+COUNTS = ("initial", "restocked", "sold_back", "bought", "stock", "price")
+"""The attributes of an item in a StateDigest."""
+_COLUMNS = (
+    *("item", "title", "topic", "price", "initial", "restocked", "sold_back", "bought"),
+    *("held", "on_sale", "limit_per_customer"),
+)
 _BYTES_AROUND = 120  # per item in addition to its texts, whose characters may be escaped
 _ITEM_FIELDS = 9  # see `Item.row`
 _DEFAULT_DETAILS = (0, True, 0)  # held, on_sale, limit_per_customer
@@ -47,8 +57,7 @@ def add_hash(total: int, number: int) -> int:
     return (total + number) % _MODULUS
 
 
-@dataclass(slots=True)
-class Item:
+class Item(Struct, gc=False):
     """One item and its history in pieces; `price` in cents."""
 
     item: str
@@ -93,10 +102,14 @@ class Inventory:
 
     def __init__(self) -> None:
         self.digest = 0
+        self.totals_digest = 0  # see `ledger.totals_digest`
         self._items: dict[str, Item] = {}
         self._all: list[Item] = []
         self._topics: dict[str, list[Item]] = {}
         self._index = SearchIndex()
+        self.columns = Columns(self._all, _COLUMNS)
+        self._threshold = 0  # of the last call of `below`
+        self._low = bytearray()  # by place: whether the item is below that threshold
 
     def __len__(self) -> int:
         """The number of items."""
@@ -112,21 +125,35 @@ class Inventory:
                     item.held, item.on_sale, item.limit_per_customer = details
                 case _:
                     unsupported.check_fields("an item", row, _ITEM_FIELDS)
-            if item.item in self._items:
-                raise BrokenInventory(f"item {item.item} occurs twice")
-            item.place = len(self._items)
-            self._items[item.item] = item
-            self._all.append(item)
-            self._topics.setdefault(item.topic, []).append(item)
-            self._index.put(item.place, item.item, item.title, item.topic)
-            self._changed(item)
+            self._add(item)
+
+    def load_columns(self, table: dict[str, Any]) -> None:
+        """Like `load`, for the snapshot layout of feature level 3, which omits the stock."""
+        for row in rows_of(table, _COLUMNS):
+            name, title, topic, price, initial, restocked, sold_back, bought, *details = row
+            stock = initial + restocked + sold_back - bought
+            item = Item(name, title, topic, price, initial, restocked, sold_back, bought, stock)
+            item.held, item.on_sale, item.limit_per_customer = details
+            self._add(item)
 
     def create(self, new: ItemState) -> Item:
         """Add an item at the end. Raises BrokenInventory if its id exists."""
-        counts = (new.stock, 0, 0, 0, new.stock)
-        details = (0, new.on_sale, new.limit_per_customer)
-        self.load([[new.item, new.title, new.topic, new.price, *counts, *details]])
-        return self._all[-1]
+        item = Item(new.item, new.title, new.topic, new.price, new.stock, 0, 0, 0, new.stock)
+        item.on_sale, item.limit_per_customer = new.on_sale, new.limit_per_customer
+        self._add(item)
+        return item
+
+    def _add(self, item: Item) -> None:
+        if item.item in self._items:
+            raise BrokenInventory(f"item {item.item} occurs twice")
+        item.place, item.topic = len(self._all), sys.intern(item.topic)
+        self._items[item.item] = item
+        self._all.append(item)
+        self._low.append(0)
+        self._topics.setdefault(item.topic, []).append(item)
+        self._index.put(item.place, item.item, item.title, item.topic)
+        self.columns.added(item.place)
+        self._count(item, item.bought, item.sold_back, item.held)
 
     def edit(self, item: Item, edit: ItemEdit) -> None:
         """Apply the values that `edit` sets."""
@@ -139,6 +166,7 @@ class Inventory:
         for name in ("title", "topic", "on_sale", "limit_per_customer"):
             if (value := getattr(edit, name)) is not None:
                 setattr(item, name, value)
+                self.columns.changed(item.place, name)
         if edit.title is not None or edit.topic is not None:
             self._index.put(item.place, item.item, item.title, item.topic)
         self.change(
@@ -148,8 +176,14 @@ class Inventory:
     def allocate(self, item: Item, bought: int, held: int) -> None:
         """Move `bought` units from the stock to orders, or back if negative, and add `held` to the
         units on hold."""
-        item.held += held
-        self.buy(item, bought)
+        if held:
+            item.held += held
+            self.columns.changed(item.place, "held")
+        if bought:
+            item.bought += bought
+            item.stock -= bought
+            self.columns.changed(item.place, "bought", "stock")
+        self._count(item, bought, 0, held)
 
     def __getitem__(self, item: str) -> Item:
         """An item that is known to exist."""
@@ -200,6 +234,18 @@ class Inventory:
             cursor = self._all[scanned - 1].item
         return found, cursor
 
+    def counts(self, after: str, limit: int) -> ItemCountsPage | None:
+        """The stock movements of the items that follow `after`; None if that item is unknown."""
+        start = self._place_after(after)
+        if start is None:
+            return None
+        end = start + min(max(limit, 1), MAX_PAGE_ITEMS)
+        found = tuple(
+            ItemCounts(i.item, i.initial, i.restocked, i.bought, i.sold_back, i.stock, i.held)
+            for i in self._all[start:end]
+        )
+        return ItemCountsPage(found, found[-1].item if end < len(self._all) else "")
+
     def _place_after(self, after: str) -> int | None:
         if not after:
             return 0
@@ -208,28 +254,38 @@ class Inventory:
 
     def below(self, stock: int) -> list[Item]:
         """The first items, up to `MOST_RESTOCKED`, on sale with fewer than `stock` unsold units."""
-        low = (item for item in self._all if item.stock + item.held < stock and item.on_sale)
-        return list(islice(low, MOST_RESTOCKED))
+        if stock != self._threshold:
+            self._threshold = stock
+            self._low = bytearray(map(self._is_low, self._all))
+        found: list[Item] = []
+        place = -1
+        while len(found) < MOST_RESTOCKED and (place := self._low.find(1, place + 1)) >= 0:
+            found.append(self._all[place])
+        return found
+
+    def _is_low(self, item: Item) -> bool:
+        return item.stock + item.held < self._threshold and item.on_sale
 
     def buy(self, item: Item, quantity: int) -> None:
         """Take `quantity` pieces out of the stock. Raises BrokenInventory when there are fewer."""
-        item.bought += quantity
-        item.stock -= quantity
-        self._changed(item)
+        self.allocate(item, quantity, 0)
 
     def sell_back(self, item: Item, quantity: int) -> None:
         """Add `quantity` pieces that a customer sells."""
         item.sold_back += quantity
         item.stock += quantity
-        self._changed(item)
+        self.columns.changed(item.place, "sold_back", "stock")
+        self._count(item, 0, quantity, 0)
 
     def change(self, item: Item, price: int | None, restock: int | None) -> None:
         """Set the price, and add `restock` pieces; a negative number takes them away."""
         if price is not None:
             item.price = price
+            self.columns.changed(item.place, "price")
         if restock is not None:
             item.restocked += restock
             item.stock += restock
+            self.columns.changed(item.place, "restocked", "stock")
         self._changed(item)
 
     def rows(self) -> list[list[Any]]:
@@ -238,8 +294,11 @@ class Inventory:
 
     def text(self) -> str:
         """The pieces and the price of every item as JSON text, for `StateDigest`."""
-        names = ("initial", "restocked", "sold_back", "bought", "stock", "price")
-        return dump({b.item: {n: getattr(b, n) for n in names} for b in self.all()})
+        return dump({b.item: {n: getattr(b, n) for n in COUNTS} for b in self.all()})
+
+    def _count(self, item: Item, bought: int, sold_back: int, held: int) -> None:
+        self.totals_digest = add_totals(self.totals_digest, item.item, bought, sold_back, held)
+        self._changed(item)
 
     def _changed(self, item: Item) -> None:
         expected = item.initial + item.restocked + item.sold_back - item.bought
@@ -250,6 +309,7 @@ class Inventory:
         new = text_hash(dump(item.row()))
         self.digest = add_hash(self.digest, new - item.hash)
         item.hash = new
+        self._low[item.place] = self._is_low(item)
 
 
 def _page_of(items: Iterable[Item], limit: int) -> tuple[list[Item], str]:

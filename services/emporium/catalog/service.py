@@ -15,6 +15,7 @@ from typing import Any
 
 from msgspec import structs
 
+from emporium.catalog import audit_queries
 from emporium.catalog.expirer import Expirer
 from emporium.catalog.fingerprints import KeyedRequest
 from emporium.catalog.ledger_feed import LedgerFeed
@@ -27,7 +28,6 @@ from emporium.contracts.activity import ReplicaResynced, StockChecked
 from emporium.contracts.catalog_requests import (
     BUY,
     SIDES,
-    AskDigest,
     AskLedgerLength,
     Change,
     ChangeItem,
@@ -45,7 +45,6 @@ from emporium.contracts.catalog_requests import (
     Register,
     RegisterOrders,
     RequestTake,
-    StateDigest,
     StockTaken,
     Take,
     TakeDecided,
@@ -117,7 +116,7 @@ class CatalogService:
             QueryTopic: self._read,
             FindOutcome: self._read,
             AskLedgerLength: self._read,
-            AskDigest: self._digest,
+            **dict.fromkeys(audit_queries.QUERIES, self._audit),
             AskCheckpoints: self._checkpoints,
             ExportItems: self._export,
         }
@@ -454,8 +453,6 @@ class CatalogService:
         digests = self.state.checkpoints.digests(context.applied)
         return HeldReply(CheckpointReport(context.group, digests, items=len(self.state.inventory)))
 
-    def _digest(self, context: Context, _request: Request) -> HeldReply:
-        state, ledger = self.state, self.state.ledger
-        rule = (self._restock.below, self._restock.level) if self._restock else (0, 0)
-        own = (context.applied, state.digest(), ledger.orders, state.ordering.book.chain)
-        return HeldReply(StateDigest(*own, state.inventory.text(), *rule))
+    def _audit(self, context: Context, request: Request) -> HeldReply:
+        query = request.payload
+        return HeldReply(audit_queries.respond(self.state, context.applied, query, self._restock))

@@ -14,12 +14,14 @@ Invariants
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Container, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from typing import Any
 
 from msgspec.structs import replace
 
+from emporium.catalog import snapshots
 from emporium.catalog.cache_keys import cache_keys
+from emporium.catalog.data_sets import DATA_KEYS, data_set, first_row, sells_within_stock_of
 from emporium.catalog.fingerprints import KeyedRequest, fingerprint_of, located, ranked
 from emporium.catalog.holds import Holds
 from emporium.catalog.inventory import Inventory, Item, details_of, view_of
@@ -61,7 +63,7 @@ from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.failures import Malformed, Overloaded
 from emporium.contracts.limits import DEADLINE, EPOCH, GROUP
 from emporium.ledger.checkpoints import Checkpoints
-from emporium.ledger.json_text import BadState, check_snapshot_layout, dump, load_object
+from emporium.ledger.json_text import BadState, dump, load_object
 from emporium.ledger.records import caused_by, change_of, fingerprint_digest
 from emporium.ledger.sales import (
     Ledger,
@@ -76,17 +78,7 @@ from emporium.replication.migrated import MigratedCommand
 from emporium.replication.rows import NoTable, Rows, RowTable
 from emporium.replication.state_machine import Outcome, Section
 
-_VERSION = 3
-_SNAPSHOT_KEYS = {
-    *("level", "version", "stamp", "orders", "items", "base", "sales", "deleted"),
-    *("sells_within_stock", "refusals", "outcomes", "holds"),
-}
-_DATA_KEYS = {"level", "items", "ledger_chain", "sells_within_stock"}
-_ITEM_KEYS = ("item", "title", "topic", "price", "stock")
-_ITEM_DEFAULTS = {"on_sale": True, "limit_per_customer": 0}  # from feature level 3 on
-_OUTCOMES, _COMMA, _END = ("outcomes", '","outcomes":['), (",", ","), ("end", "]}")
-_HOLDS = ("holds", '],"holds":[')
-"""Sections that are between the others."""
+__all__ = ["CatalogState", "data_set", "fingerprint_of"]
 
 
 class CatalogState:
@@ -135,11 +127,11 @@ class CatalogState:
                 unsupported.check_keys("data set", plain, {"restored"})
                 self._load(load_object(plain["restored"]))
             else:
-                unsupported.check_keys("data set", plain, _DATA_KEYS)
+                unsupported.check_keys("data set", plain, DATA_KEYS)
                 self._clear(plain.get("ledger_chain") or first_chain(data))
                 self.level = levels.of_document(plain)
-                self.inventory.load(_first_row(item, self.level) for item in plain["items"])
-                self.sells_within_stock = _sells_within_stock(plain)
+                self.inventory.load(first_row(item, self.level) for item in plain["items"])
+                self.sells_within_stock = sells_within_stock_of(plain)
                 if self.has_events:
                     self._item_writes.record_baseline(0, self.stamp)
         except (ValueError, TypeError, KeyError, LookupError, RuntimeError) as error:
@@ -179,24 +171,14 @@ class CatalogState:
         return head + "".join([text for _, text in sections])
 
     def sections(self, stored: Container[str]) -> tuple[str, Sequence[Section]]:
-        """The same text in parts: the tables of refusals and outcomes follow, in pages."""
-        plain: dict[str, Any] = {
-            **levels.key_for(self.level),
-            "version": _VERSION,
-            "stamp": self.stamp,
-            "orders": [self.order_group, self.order_epoch, self.former_groups],
-            "items": self.inventory.rows(),
-            "base": self.ledger.base,
-            "sales": [self.ledger.length, self.ledger.chain],
-            "deleted": [self.refusals.deleted, self.outcomes.deleted],
-        }
-        if self.sells_within_stock:
-            plain["sells_within_stock"] = True
-        tables = [*self.refusals.pages(stored), _OUTCOMES, *_listed(self.outcomes.pages(stored))]
-        if self.holds:
-            tables += [_HOLDS, *_listed(self.holds.sections(stored))]
-        tables.append(_END)
-        return f'{dump(plain)[:-1]},"refusals":"', tables
+        """The same text in parts: the large tables follow, in pages."""
+        return snapshots.encode(self, stored)
+
+    def changed_sections(self, stored: Container[str]) -> Iterator[Section]:
+        """The pages of items and holds that the next snapshot must encode or write."""
+        if self.has_events:
+            yield from self.inventory.columns.changed_sections(stored)
+            yield from self.holds.changed_sections(stored)
 
     def resume(self, head: str) -> None:
         """Replace the whole state by one that had this `head`, whose sales are in the table. Raises
@@ -205,6 +187,8 @@ class CatalogState:
             self._load(load_object(head))
         except (ValueError, TypeError, KeyError, LookupError, RuntimeError) as error:
             raise BadState(f"invalid catalog state: {error!r}") from error
+        if self.has_events:  # encode the pages now, rather than in a step that serves requests
+            self.inventory.columns.sections(())
 
     @classmethod
     def check_snapshot(cls, head: str) -> None:
@@ -221,6 +205,11 @@ class CatalogState:
     def view(self, item: Item, index: int) -> ItemView:
         """The item as readers of this feature level see it at log index `index`."""
         return details_of(item, index) if self.has_events else view_of(item, index)
+
+    @property
+    def totals_digest(self) -> int:
+        """The digest of the per-item totals, equal to the order group's at the same ledger row."""
+        return self.inventory.totals_digest
 
     def digest(self) -> str:
         """A hash of the state, equal for equal states, in O(1)."""
@@ -529,31 +518,9 @@ class CatalogState:
                 self.ledger.load(rows)
 
     def _load_without_sales(self, plain: dict[str, Any]) -> None:
-        check_snapshot_layout(plain, _VERSION, _SNAPSHOT_KEYS, "sales")
-        unsupported.check_fields("'orders'", plain["orders"], 3)
-        unsupported.check_fields("'deleted'", plain.get("deleted"), 2)
+        snapshots.check(plain)
         self._clear(plain["base"])
-        self.level = levels.of_document(plain)
-        self.stamp = plain["stamp"]
-        self.order_group, self.order_epoch, self.former_groups = plain["orders"]
-        self.inventory.load(plain["items"])
-        self.sells_within_stock = _sells_within_stock(plain)
-        refusals, outcomes = plain.get("deleted", (0, 0))  # not in a backup of version 2
-        self.refusals.load(plain["refusals"], refusals)
-        self.outcomes.load(plain["outcomes"], outcomes)
-        self.holds.load(plain.get("holds", ()))
-
-
-def data_set(
-    items: Sequence[InitialItem], *, sells_within_stock: bool = False, level: int = levels.BASE
-) -> str:
-    """The data set of a new catalog, which its bootstrap entry carries: the same text for the same
-    items."""
-    plain: dict[str, Any] = {
-        **levels.key_for(level),
-        "items": [_first_item(item) for item in items],
-    }
-    return dump(plain | ({"sells_within_stock": True} if sells_within_stock else {}))
+        snapshots.load(self, plain)
 
 
 def _limit_problem(command: wire.Record) -> Malformed | None:
@@ -571,35 +538,6 @@ def _limit_problem(command: wire.Record) -> Malformed | None:
     return None
 
 
-def _sells_within_stock(plain: dict[str, Any]) -> bool:
-    value = plain.get("sells_within_stock", False)
-    if not isinstance(value, bool):
-        raise unsupported.unknown("sells_within_stock", value)
-    return value
-
-
 def _keys(item: Item) -> tuple[str, ...]:
     """The keys of the copies that show the item (PROTOCOL 4.4)."""
     return cache_keys([item])
-
-
-def _listed(pages: Sequence[Section]) -> list[Section]:
-    """The pages with commas between them."""
-    return [part for page in pages for part in (_COMMA, page)][1:]
-
-
-def _first_item(item: InitialItem) -> dict[str, Any]:
-    details = [name for name, default in _ITEM_DEFAULTS.items() if getattr(item, name) != default]
-    return {name: getattr(item, name) for name in (*_ITEM_KEYS, *details)}
-
-
-def _first_row(item: dict[str, Any], level: int) -> list[Any]:
-    stock, price = item["stock"], item["price"]
-    unsupported.check_keys(
-        "item", item, (*_ITEM_KEYS, *(_ITEM_DEFAULTS if level >= EVENTS_LEVEL else ()))
-    )
-    if type(stock) is not int or type(price) is not int or price < 0:
-        raise BadState(f"item {item['item']}: price and stock must be non-negative integers")
-    names = [str(item["item"]), str(item["title"]), str(item["topic"])]
-    details = [item.get(name, default) for name, default in _ITEM_DEFAULTS.items()]
-    return [*names, price, stock, 0, 0, 0, stock, 0, *details]

@@ -11,7 +11,7 @@ from emporium.catalog.restocker import RestockPlan
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState, data_set
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.catalog_requests import AskDigest
+from emporium.contracts.audit_requests import CopyDigest
 from emporium.contracts.edition import Edition
 from emporium.node.app import create_app, dependencies_of
 from emporium.node.replica import build_replica
@@ -38,7 +38,7 @@ def build(
         return data_set(initial, sells_within_stock=edition.sells_within_stock, level=levels.NEWEST)
 
     replica = build_replica(settings, edition, CatalogState, service, data)
-    return create_app(dependencies_of(settings, replica), edition, AskDigest())
+    return create_app(dependencies_of(settings, replica), edition, CopyDigest())
 
 
 def restock_plan(settings: CatalogSettings, edition: Edition) -> RestockPlan | None:

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from importlib import import_module
+from pathlib import Path
 from typing import NoReturn
 
 import msgspec
@@ -20,6 +22,9 @@ from emporium.editions.item_files.drafts import ReadOptions
 from emporium.ops.config.settings import CatalogSettings, Settings
 from emporium.ops.errors import SettingsError
 from emporium.ops.telemetry import logs
+
+LARGE_FILE_BYTES = 1024 * 1024
+"""A larger item file is read only if a group forms from it, and its items are not retained."""
 
 _log = logs.logger("items")
 
@@ -43,10 +48,20 @@ def _initial_items(
 ) -> Callable[[], Sequence[InitialItem]]:
     """Read the items into the edition. An error is raised only when the result is called: a replica
     that has its catalog in the journal must start whatever has become of the file."""
+
+    def read() -> tuple[InitialItem, ...]:
+        try:
+            return _read_items(settings, edition)
+        except ValueError as error:
+            raise ValueError(f"invalid item file: {error}") from None
+
+    with suppress(OSError):
+        if settings.items_file and Path(settings.items_file).stat().st_size > LARGE_FILE_BYTES:
+            return read
     try:
-        edition.items = _read_items(settings, edition)
+        edition.items = read()
     except ValueError as error:
-        cause = f"invalid item file: {error}"
+        cause = str(error)
         _log.warning(cause)
 
         def fail() -> NoReturn:

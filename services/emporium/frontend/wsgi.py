@@ -74,11 +74,13 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         *(cluster, _copies(settings, cluster, cache_client), permits.line()),
         *(timeout_ms, float(settings.failure_timeout_ms)),
     )
-    divergence = DivergenceMonitor(
-        cluster, lambda: {str(stream.peer): stream.version for stream in connections.streams()}
-    )
+
+    def versions() -> dict[str, int]:
+        return {str(stream.peer): stream.version for stream in connections.streams()}
+
+    divergence = DivergenceMonitor(cluster, versions)
     divergence.export(metrics)
-    checks = Checks(reader, Auditor(cluster), monitor=divergence)
+    checks = Checks(reader, Auditor(cluster, versions=versions), monitor=divergence)
     observer = _observer(settings, connections, cluster, feed, meter, checks)
     events = _event_feed(settings, cluster)
     status = _status(settings, observer, cache_client, feed, divergence, events)

@@ -20,13 +20,13 @@ from collections.abc import Mapping
 from http import HTTPStatus
 from typing import Any, Final, Protocol
 
-import msgspec
 from flask import Blueprint, Response
 
 from emporium.contracts.activity import FaultHookCalled
 from emporium.http import web
+from emporium.http.digest_response import digest_response
 from emporium.ops import errors
-from emporium.ops.deprecated_names import status_with_aliases, with_aliases
+from emporium.ops.deprecated_names import status_with_aliases
 
 MOST_CUTS: Final = 16
 _NAME: Final = re.compile(r"(frontend|cache|catalog|order)-[0-9]{1,4}|\*")
@@ -111,12 +111,7 @@ def blueprint(
     @routes.get("/v1/digest")
     def show_digest() -> Response:
         web.require_operator(limits)
-        web.parameters()
-        digest, _ = replica.ask(ask_digest, timeout_ms)
-        if not isinstance(digest, msgspec.Struct):
-            raise errors.NotServing("the replica did not return its state digest")
-        document = with_aliases("digest", msgspec.structs.asdict(digest))
-        return web.answer(document, 200, {"Cache-Control": "no-store"})
+        return digest_response(lambda query: replica.ask(query, timeout_ms)[0], ask_digest)
 
     _add_voter_routes(routes, replica, limits, timeout_ms)
     if not limits.controls:

@@ -75,7 +75,7 @@ def item_errors(inventory: Counts, orders: Counts | None = None) -> Iterator[str
         if counts["stock"] != expected:
             yield f"item {item}: stock is {counts['stock']}, expected {expected}"
         sums = counts if orders is None else orders.get(item, {})
-        for field in ("bought", "sold_back"):
-            count, ordered = counts[field], sums.get(field, 0)
+        for field in ("bought", "sold_back", "held"):
+            count, ordered = counts.get(field, 0), sums.get(field, 0)
             if count != ordered:
                 yield f"item {item}: {field} is {count} in the catalog, but {ordered} in the orders"

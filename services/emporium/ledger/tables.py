@@ -6,11 +6,13 @@ An edition names the files and their columns. Equal states give equal bytes.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Mapping
-from typing import Final
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any, Final
 
-from emporium.contracts.catalog_requests import ItemView, Sale
+from emporium.contracts.audit_requests import ColumnCopy
+from emporium.contracts.catalog_requests import ItemView, Order, Sale
 from emporium.contracts.csv_table import Table, csv_lines
+from emporium.contracts.events import CONFIRMED, OrderChange
 from emporium.contracts.prices import format_price
 
 _FORMULA: Final = re.compile(r"'*\s*[=+@-]")
@@ -27,13 +29,25 @@ def from_spreadsheet(cell: str) -> str:
     return cell[1:] if cell.startswith("'") and _FORMULA.match(cell) else cell
 
 
-ITEM_COLUMNS: Final[Mapping[str, Callable[[ItemView], object]]] = {
-    "name": lambda view: view.item,
-    "title": lambda view: for_spreadsheet(view.title),
-    "topic": lambda view: for_spreadsheet(view.topic),
-    "price": lambda view: format_price(view.price),
-    "stock": lambda view: view.stock,
+_ITEM_FORMATS: Final[Mapping[str, Callable[[Any], object]]] = {
+    "item": str,
+    "title": for_spreadsheet,
+    "topic": for_spreadsheet,
+    "price": format_price,
+    "stock": int,
+    "held": int,
+    "on_sale": lambda on_sale: "true" if on_sale else "false",
+    "limit_per_customer": lambda limit: limit or "",
 }
+
+
+def _item_column(attribute: str) -> Callable[[ItemView], object]:
+    return lambda view: _ITEM_FORMATS[attribute](getattr(view, attribute))
+
+
+ITEM_ATTRIBUTES: Final = {"name" if each == "item" else each: each for each in _ITEM_FORMATS}
+"""The attribute of `ItemDetails` that each column shows."""
+ITEM_COLUMNS: Final = {name: _item_column(each) for name, each in ITEM_ATTRIBUTES.items()}
 ORDER_COLUMNS: Final[Mapping[str, Callable[[Sale], object]]] = {
     "order_no": lambda sale: sale.number,
     "name": lambda sale: sale.item,
@@ -49,7 +63,29 @@ def item_lines(table: Table, items: Iterable[ItemView]) -> str:
     return csv_lines([column(item) for column in columns] for item in items)
 
 
+def item_pages(items: ColumnCopy) -> Iterator[str]:
+    """Like `item_lines`, in chunks, for a copy of the table's attributes."""
+    for columns in items.decoded():
+        named = zip(items.names, columns, strict=True)
+        cells = [map(_ITEM_FORMATS[name], values) for name, values in named]
+        yield csv_lines(zip(*cells, strict=True))
+
+
 def order_lines(table: Table, orders: Iterable[Sale]) -> str:
-    """A line for each order."""
+    """A row for each line of each confirmed order."""
+    sales: list[Sale] = []
+    for order in orders:
+        if not isinstance(order, Order):
+            sales.append(order)
+        elif order.state == CONFIRMED:
+            sales += sales_of(order)
     columns = [ORDER_COLUMNS[name] for name in table.columns]
-    return csv_lines([column(order) for column in columns] for order in orders)
+    return csv_lines([column(sale) for column in columns] for sale in sales)
+
+
+def sales_of(order: Order | OrderChange) -> list[Sale]:
+    """Each line of an order as a sale, with the fields that a table shows."""
+    return [
+        Sale(order.number, "", line.item, line.quantity, order.side, line.price, 0, "")
+        for line in order.lines
+    ]

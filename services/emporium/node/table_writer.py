@@ -2,23 +2,22 @@
 
 A thread asks the replica for its applied state at most once a second, so that no purchase waits for
 the file, and it takes at most 2 % of a processor. The file appears whole, by a rename, and is never
-read back. Orders never change: new ones are appended to a hidden file, of which the visible one is
-a copy. Of very many orders it has the newest, so that a large store doesn't write all the time.
+read back. New orders are appended to a hidden file, from which the confirmed orders are copied to
+the visible file. Only the newest orders are kept, so that a large store doesn't write all the time.
 """
 
 from __future__ import annotations
 
-import shutil
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from itertools import chain
 from pathlib import Path
 from typing import Any, Protocol
 
-from emporium.contracts.catalog_requests import ExportItems, ItemList
+from emporium.contracts.audit_requests import ColumnCopy, CopyItems, ExportOrders, OrderChanges
 from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import Edition
-from emporium.contracts.limits import LOCAL
-from emporium.contracts.order_requests import OrderPage, OrdersSince
-from emporium.ledger.tables import item_lines, order_lines
+from emporium.contracts.events import CONFIRMED, OrderChange
+from emporium.ledger.tables import ITEM_ATTRIBUTES, item_pages, order_lines, sales_of
 from emporium.ops.clock import SYSTEM
 from emporium.ops.config.csv_directory import csv_directory, output_directory
 from emporium.ops.config.settings import ReplicaSettings
@@ -31,10 +30,13 @@ INTERVAL_MS = 1_000.0
 SHARE = 50
 """The thread waits so many times as long as its last work took, in processor time: so the files of
 all replicas become equal as soon on a busy machine as on an idle one."""
+ITEMS_SHARE = 250
+"""Replaces SHARE for the item file, which any sale rewrites completely."""
 PAGES = 64  # of orders in one go: 16,384 orders
 NEWEST_ORDERS = 10_000
 """So many are in the file, and up to twice as many. It begins after a multiple of this number, so
 that the files of all replicas are equal."""
+COPY_BYTES = 1024 * 1024
 ASK_MS = 1_000.0
 STOP_S = 2.0
 
@@ -62,51 +64,71 @@ class ItemsFile:
 
     def __init__(self, path: Path, table: Table) -> None:
         self._path, self._table = path, table
-        self._written = ""
+        self._query = CopyItems(tuple(ITEM_ATTRIBUTES[name] for name in table.columns))
+        self._written: ColumnCopy | None = None
 
     def update(self, ask: Ask) -> None:
         """Write all items, when any has changed."""
-        text, after = self._table.header, ""
-        while True:
-            page: ItemList = ask(ExportItems(after))
-            text += item_lines(self._table, page.items)
-            after = page.next
-            if not after:
-                break
-        if text != self._written:
-            _write(self._path, text)
-            self._written = text
+        items: ColumnCopy = ask(self._query)
+        if items != self._written:
+            _write(self._path, chain([self._table.header], item_pages(items)))
+        self._written = items
 
 
 class OrdersFile:
-    """The file of an order replica. The hidden one has the orders after `_first` up to `_after`."""
+    """The file of an order replica. The hidden file has the orders after `_first` in any state."""
 
     def __init__(self, path: Path, table: Table) -> None:
         self._path, self._table = path, table
-        self._first = self._after = self._shown = -1  # that of an earlier process isn't used
+        self._start(-1)  # the hidden file of an earlier process isn't used
+
+    def _start(self, first: int) -> None:
+        self._first, self._row, self._changed = first, 0, True
+        self._offsets = [0]  # of each order in the hidden file, and of its end
+        self._unsold: set[int] = set()  # positions in `_offsets`
 
     def update(self, ask: Ask) -> None:
-        """Append the new orders, and show them once there are no more."""
-        hidden = _hidden(self._path)
+        """Apply the new changes, and show the result once there are no more."""
         for _ in range(PAGES):
-            asked = max(self._after, 0)
-            page: OrderPage = ask(OrdersSince(asked, LOCAL))
+            page: OrderChanges = ask(ExportOrders(max(self._first, 0), self._row))
             first = max(page.watermark // NEWEST_ORDERS - 1, 0) * NEWEST_ORDERS
             if first != self._first:
-                hidden.write_text(self._table.header, encoding="utf-8")
-                self._first = self._after = first
-            if asked != self._after:
+                _hidden(self._path).write_bytes(b"")
+                self._start(first)
                 continue
-            if not page.orders:
-                break
-            with hidden.open("a", encoding="utf-8") as file:
-                file.write(order_lines(self._table, page.orders))
-            self._after = page.orders[-1].number
-        if self._after >= page.watermark and self._after != self._shown:
-            copy = hidden.with_name(f"{hidden.name}.new")
-            shutil.copyfile(hidden, copy)
-            copy.replace(self._path)
-            self._shown = self._after
+            if page.orders:
+                self._append(page.orders)
+            self._row = page.row
+            if not page.more:
+                if self._changed:
+                    self._show()
+                return
+
+    def _append(self, changes: Iterable[OrderChange]) -> None:
+        self._changed = True
+        with _hidden(self._path).open("ab") as file:
+            if file.tell() != self._offsets[-1]:
+                raise OSError(f"{file.name} was modified")
+            for change in changes:
+                if not change.previous:
+                    text = order_lines(self._table, sales_of(change))
+                    self._offsets.append(self._offsets[-1] + file.write(text.encode()))
+                mark = self._unsold.discard if change.state == CONFIRMED else self._unsold.add
+                mark(change.number - self._first - 1)
+
+    def _show(self) -> None:
+        hidden, offsets = _hidden(self._path), self._offsets
+        copy = hidden.with_name(f"{hidden.name}.new")
+        with hidden.open("rb") as source, copy.open("wb") as target:
+            target.write(self._table.header.encode())
+            start = 0
+            for end in (*sorted(self._unsold), len(offsets) - 1):
+                for offset in range(offsets[start], offsets[end], COPY_BYTES):
+                    source.seek(offset)
+                    target.write(source.read(min(COPY_BYTES, offsets[end] - offset)))
+                start = end + 1
+        copy.replace(self._path)
+        self._changed = False
 
 
 class TableWriter:
@@ -131,6 +153,7 @@ class TableWriter:
         self._kind: Callable[[Path, Table], TableFile]
         self._kind = ItemsFile if role == "catalog" else OrdersFile
         self._file: TableFile = self._kind(self._path, self._table)
+        self._share = ITEMS_SHARE if role == "catalog" else SHARE
         self._troubled = False
         self._ticker = Ticker("tables", self.tick)
 
@@ -150,7 +173,7 @@ class TableWriter:
         try:
             if not self._path.exists():
                 self._path.parent.mkdir(parents=self._data_directory.is_dir(), exist_ok=True)
-                _write(self._path, self._table.header)
+                _write(self._path, [self._table.header])
             self._file.update(lambda payload: self._replica.ask(payload, ASK_MS)[0])
             self._troubled = False
         except EmporiumError:  # it doesn't serve yet, or has too much to do
@@ -160,7 +183,7 @@ class TableWriter:
             if not self._troubled:
                 _log.warning("cannot write the CSV file", extra=logs.fields(detail=str(error)))
             self._troubled = True
-        return max(INTERVAL_MS, SHARE * (SYSTEM.processor_ms() - started))
+        return max(INTERVAL_MS, self._share * (SYSTEM.processor_ms() - started))
 
 
 def start_tables(
@@ -180,8 +203,9 @@ def _hidden(path: Path) -> Path:
     return path.with_name(f".{path.name}")
 
 
-def _write(path: Path, text: str) -> None:
+def _write(path: Path, texts: Iterable[str]) -> None:
     """Write a file that appears whole."""
     temporary = _hidden(path)
-    temporary.write_text(text, encoding="utf-8")
+    with temporary.open("w", encoding="utf-8") as file:
+        file.writelines(texts)
     temporary.replace(path)

@@ -50,9 +50,7 @@ from emporium.contracts.failures import (
 )
 from emporium.contracts.limits import DEADLINE, GROUP, TAKE_LIFE_MS, purchase_problem
 from emporium.contracts.order_requests import (
-    AskOrderDigest,
     FindPurchase,
-    OrderDigest,
     OrderRecorded,
     OrdersSince,
     Purchase,
@@ -61,7 +59,6 @@ from emporium.contracts.order_requests import (
     ReadOrder,
 )
 from emporium.ledger import event_keys
-from emporium.ledger.order_book import OrderBook
 from emporium.ledger.records import caused_by, order_count, sale_of
 from emporium.ledger.sales import fingerprint
 from emporium.node.node import Context
@@ -72,6 +69,7 @@ from emporium.node.pending_requests import (
     PendingRequests,
     Steps,
 )
+from emporium.order import audit_queries
 from emporium.order.catalog_watch import CatalogWatch
 from emporium.order.forwarding import Forwarding
 from emporium.order.in_flight import (
@@ -155,7 +153,7 @@ class OrderService:
             ReadOrder: self._lookups.read,
             OrdersSince: self._lookups.read,
             FindPurchase: self._lookups.find,
-            AskOrderDigest: self._digest,
+            **dict.fromkeys(audit_queries.QUERIES, self._audit),
             AskCheckpoints: self._checkpoints,
         }
 
@@ -486,12 +484,8 @@ class OrderService:
         digests = self.state.checkpoints.digests(context.applied)
         return HeldReply(CheckpointReport(context.group, digests, bool(self._follower.mismatch)))
 
-    def _digest(self, context: Context, _request: Request) -> HeldReply:
-        state = self.state
-        items, chain = state.pieces_text(), OrderBook(state.orders).chain
-        return HeldReply(
-            OrderDigest(context.applied, state.digest(), state.orders.orders, chain, items)
-        )
+    def _audit(self, context: Context, request: Request) -> HeldReply:
+        return HeldReply(audit_queries.respond(self.state, context.applied, request.payload))
 
 
 def _answer_for(

@@ -9,18 +9,20 @@ from the ledger with the same numbers.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Container, Sequence
+from collections.abc import Container, Iterator, Sequence
 from typing import Any
 
 from emporium.contracts.catalog_requests import BUY, LedgerRecord, Sale
-from emporium.contracts.events import EVENTS_LEVEL, OrderChange
+from emporium.contracts.events import EVENTS_LEVEL, HELD, OrderChange
 from emporium.contracts.failures import Unavailable
 from emporium.contracts.order_requests import RecordSales, SalesRecorded
 from emporium.ledger.checkpoints import Checkpoints
+from emporium.ledger.columns import rows_of, section
 from emporium.ledger.json_text import BadState, check_snapshot_layout, dump, load_object
 from emporium.ledger.records import change_of
 from emporium.ledger.sales import Ledger, check_side, keys_of_rows
 from emporium.migrations import commands
+from emporium.order.totals import COLUMNS, Totals
 from emporium.replication import levels, unsupported, wire
 from emporium.replication.messages import SetLevel
 from emporium.replication.migrated import MigratedCommand
@@ -33,6 +35,9 @@ _SNAPSHOT_KEYS = {"level", "version", "stamp", "base", "orders", "pieces"}
 
 def _check_layout(plain: dict[str, Any]) -> None:
     check_snapshot_layout(plain, _VERSION, _SNAPSHOT_KEYS, "orders")
+    if levels.of_document(plain) >= EVENTS_LEVEL:
+        unsupported.check_keys("snapshot table", plain["pieces"], COLUMNS)
+        return
     for totals in dict(plain.get("pieces", {})).values():
         unsupported.check_fields("an item's totals", totals, 2)
 
@@ -44,6 +49,7 @@ class OrderState:
     stamp: int  # of the newest order, in the catalog's time, ms since 1970
     level: int  # the feature level
     orders: Ledger
+    totals: Totals
 
     def __init__(self, table: RowTable | None = None) -> None:
         """`table` has the orders that are on the disk; None: all stay in memory."""
@@ -59,6 +65,11 @@ class OrderState:
     def chain(self) -> str:
         """The ledger's chain hash at the watermark; empty before the first order."""
         return self.orders.chain
+
+    @property
+    def totals_digest(self) -> int:
+        """The digest of the per-item totals, equal to the catalog's at the same ledger row."""
+        return self.totals.digest
 
     def start(self, data: str) -> tuple[object, ...]:
         """Start without orders (data "" or "{}"), or from a backup {"restored": a snapshot}. Raises
@@ -86,6 +97,9 @@ class OrderState:
         if isinstance(record, MigratedCommand):
             record = commands.decode(record)
         if isinstance(record, SetLevel):
+            if self.level < EVENTS_LEVEL <= levels.checked(record.level):
+                # Snapshots now list items by first sale, an order that earlier snapshots have lost.
+                self.totals = Totals(self.totals.by_id())
             self.level = max(self.level, levels.checked(record.level))
             return Outcome(record)
         if not isinstance(record, RecordSales):
@@ -103,20 +117,27 @@ class OrderState:
 
     def head(self) -> str:
         """The state but for its orders as JSON text, the same for equal states."""
-        return dump(
-            {
-                **levels.key_for(self.level),
-                "version": _VERSION,
-                "stamp": self.stamp,
-                "base": self.orders.base,
-                "orders": [self.orders.length, self.orders.chain],
-                "pieces": dict(sorted(self._pieces.items())),
-            }
-        )
+        head, sections = self.sections(())
+        return head + "".join([text for _, text in sections])
 
-    def sections(self, _stored: Container[str]) -> tuple[str, Sequence[Section]]:
-        """The head, which is small."""
-        return self.head(), ()
+    def sections(self, stored: Container[str]) -> tuple[str, Sequence[Section]]:
+        """The same text in parts. From feature level 3 on, the totals are in pages."""
+        plain = {
+            **levels.key_for(self.level),
+            "version": _VERSION,
+            "stamp": self.stamp,
+            "base": self.orders.base,
+            "orders": [self.orders.length, self.orders.chain],
+        }
+        head = f'{dump(plain)[:-1]},"pieces":'
+        if self.level >= EVENTS_LEVEL:
+            return head, [*self.totals.columns.sections(stored), section("}")]
+        return head + dump({item: totals for item, *totals in self.totals.by_id()}) + "}", ()
+
+    def changed_sections(self, stored: Container[str]) -> Iterator[Section]:
+        """The pages of totals that the next snapshot must encode or write."""
+        if self.level >= EVENTS_LEVEL:
+            yield from self.totals.columns.changed_sections(stored)
 
     def resume(self, head: str) -> None:
         """Replace the whole state by one that had this `head`, whose orders are in the table.
@@ -139,8 +160,8 @@ class OrderState:
 
     def pieces_text(self) -> str:
         """Pieces by item as JSON text: {item: {"bought": pieces, "sold_back": pieces}}."""
-        items = sorted(self._pieces.items())
-        return dump({item: {"bought": row[0], "sold_back": row[1]} for item, row in items})
+        items = self.totals.by_id()
+        return dump({item: {"bought": row[0], "sold_back": row[1]} for item, *row in items})
 
     def _record(self, index: int, sale: LedgerRecord) -> bool:
         """Whether the sale was the next one, and has its order now."""
@@ -148,6 +169,7 @@ class OrderState:
             return False
         self.orders.append(index, sale)
         self._count(sale)
+        self.totals.remember(sale.number, sale.chain)
         return True
 
     def _accepts(self, sale: LedgerRecord) -> bool:
@@ -157,17 +179,19 @@ class OrderState:
     def _count(self, sale: LedgerRecord) -> None:
         self.stamp = max(self.stamp, sale.stamp)
         change = change_of(sale)
-        if isinstance(change, OrderChange) and change.sign:
+        if isinstance(change, OrderChange):
+            bought, sold = (change.sign, 0) if change.side == BUY else (0, change.sign)
+            held = (change.state == HELD) - (change.previous == HELD)
             for line in change.lines:
-                pieces = self._pieces.setdefault(line.item, [0, 0])
-                pieces[0 if change.side == BUY else 1] += change.sign * line.quantity
+                units = line.quantity
+                self.totals.add(line.item, bought * units, sold * units, held * units)
 
     def _clear(self, base: str) -> None:
         self.checkpoints = Checkpoints(self.digest)
         self.level = levels.BASE
         self.stamp = 0
         self.orders = Ledger(self.rows, base)
-        self._pieces: dict[str, list[int]] = {}  # by item: bought, sold back
+        self.totals = Totals()
 
     def _load(self, plain: dict[str, Any]) -> None:
         _check_layout(plain)
@@ -176,7 +200,11 @@ class OrderState:
         match plain["orders"]:
             case [int(length), str(chain)]:
                 self.orders.resume(length, chain)
-                self._pieces = {item: list(pieces) for item, pieces in plain["pieces"].items()}
+                pieces = plain["pieces"]
+                if self.level >= EVENTS_LEVEL:
+                    self.totals = Totals(rows_of(pieces, COLUMNS))
+                else:
+                    self.totals = Totals((item, *totals) for item, totals in pieces.items())
             case rows:  # of a backup of version 2
                 self.orders.load(rows)
                 for sale in self.orders.after(0, self.orders.length, self.orders.length):

@@ -6,8 +6,8 @@ from functools import partial
 
 from flask import Flask
 
+from emporium.contracts.audit_requests import CopyDigest
 from emporium.contracts.edition import Edition
-from emporium.contracts.order_requests import AskOrderDigest
 from emporium.node.app import create_app, dependencies_of
 from emporium.node.replica import build_replica
 from emporium.ops.config.settings import OrderSettings
@@ -21,4 +21,4 @@ def build(settings: OrderSettings, edition: Edition) -> Flask:
     sold = answers_when_sold(settings.order_acknowledge, settings.order_mode)
     service = partial(OrderService, sides=edition.sides, sold=sold)
     replica = build_replica(settings, edition, OrderState, service)
-    return create_app(dependencies_of(settings, replica), edition, AskOrderDigest())
+    return create_app(dependencies_of(settings, replica), edition, CopyDigest())

@@ -6,7 +6,7 @@ then its head follows, with which a restart begins: the entries after it are app
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from typing import Final
 
 from msgspec.structs import replace
@@ -19,10 +19,21 @@ from emporium.replication.log import Log
 from emporium.replication.log_writer import raise_fence
 from emporium.replication.outbox import Outbox
 from emporium.replication.state import ReplicaState
-from emporium.replication.state_machine import Outcome, StateMachine
+from emporium.replication.state_machine import Outcome, Section, StateMachine
 
 ROWS_A_WRITE: Final = 64
 """So many rows wait in memory before they are written. One by one they would cost more pages."""
+WRITE_CHARACTERS: Final = 16 * 1024
+"""Fewer rows are written if they have this total size."""
+APPLY_CHARACTERS: Final = 32 * 1024
+"""A step stops applying entries at this size, counting the larger of each command and its rows."""
+SNAPSHOT_CHARACTERS: Final = 1024 * 1024
+"""A snapshot is due after this total size, however few entries it took."""
+STAGE_CHARACTERS: Final = 1024 * 1024
+"""The size of the changed sections that one step encodes and writes."""
+MAX_STAGING_STEPS: Final = 64
+"""After this many, the snapshot is taken even if the tables change faster than they are written."""
+_SECTION_CHARACTERS: Final = 8 * 1024  # the cost of encoding a section, however short it is
 
 
 class Applier:
@@ -31,6 +42,15 @@ class Applier:
     def __init__(self, replica: ReplicaState, outbox: Outbox, machine: StateMachine) -> None:
         """`machine` has no state yet."""
         self.replica, self.outbox, self.machine = replica, outbox, machine
+        self._characters = 0  # applied since the last snapshot
+        self._staged: set[str] = set()  # sections on disk for the next snapshot
+        self._staging_steps = 0
+        self.begin_step()
+
+    def begin_step(self) -> None:
+        """Renew the work budget."""
+        self._room = APPLY_CHARACTERS
+        self._postponed = False  # the snapshot, in this step
 
     # --- entries ---
 
@@ -47,13 +67,17 @@ class Applier:
         replica, most = self.replica, self.replica.settings.apply_entries
         rows, most_rows = self.machine.rows, self.machine.rows.length + most
         limit = replica.applied + min(self.behind, most)
-        while replica.applied < limit and rows.length < most_rows:
+        while replica.applied < limit and rows.length < most_rows and self._room > 0:
             entry, outcome = replica.log.entry(replica.applied + 1), None
             replica.applied = entry.index
             facts: tuple[object, ...] = ()
             if entry.kind == m.COMMAND:
+                before = rows.appended_characters
                 outcome = self.machine.apply(entry.index, entry.command)
                 facts = outcome.activity
+                size = max(len(entry.command), rows.appended_characters - before)
+                self._characters += size
+                self._room -= size
             elif entry.kind == m.BOOTSTRAP:
                 facts = self._start(data_within(entry))
             self._update_level()
@@ -78,14 +102,45 @@ class Applier:
 
     # --- to the disk ---
 
+    @property
+    def staging(self) -> bool:
+        """Whether a snapshot is under way, which continues even without new entries."""
+        return self._staging_steps > 0
+
     def write_state(self, *, at_once: bool) -> None:
         """Write the rows that wait, if they are many; write the head if it is due, or `at_once`
         after a change of the voters: a replica that starts must know that the change is committed,
         or neither incarnation counts for it."""
-        if at_once or self._head_due():
+        rows = self.machine.rows
+        many = rows.waiting >= ROWS_A_WRITE or rows.waiting_characters >= WRITE_CHARACTERS
+        if at_once or (self._head_due() and not self.replica.gets_state and not self._postpone()):
             self._take_snapshot()
-        elif self.machine.rows.waiting >= ROWS_A_WRITE and (rows := self.machine.rows.take()):
-            self.outbox.persist().rows += rows
+        elif many and (taken := rows.take()):
+            self.outbox.persist().rows += taken
+
+    def _postpone(self) -> bool:
+        """Whether the due snapshot is too much work for this step."""
+        changed = getattr(self.machine, "changed_sections", None)
+        if changed and not self._postponed and self._staging_steps < MAX_STAGING_STEPS:
+            self._staging_steps += 1
+            self._postponed = self._room < -APPLY_CHARACTERS or self._stage(changed)
+        return self._postponed
+
+    def _stage(self, changed: Callable[[Container[str]], Iterator[Section]]) -> bool:
+        """Write some changed sections ahead of the snapshot, if they are too many for one step."""
+        stored, batch, room = self._stored(), {}, STAGE_CHARACTERS
+        for name, text in changed(stored):
+            if name not in stored:
+                batch[name] = text
+            room -= len(text) + _SECTION_CHARACTERS
+            if room < 0:
+                self.outbox.persist().sections |= batch
+                self._staged.update(batch)
+                return True
+        return False
+
+    def _stored(self) -> set[str]:
+        return self._staged.union(self.replica.snapshot.sections if self.replica.snapshot else ())
 
     def _head_due(self) -> bool:
         """Whether a restart would have many entries to apply, or many rows to make: an entry of the
@@ -95,8 +150,10 @@ class Applier:
         size = len(head.head) // 256 if head else 0
         entries = replica.applied - (head.index if head else 0)
         rows = self.machine.rows.length - (head.rows if head else 0)
-        return entries >= max(settings.snapshot_entries, size) or (
-            rows >= max(settings.snapshot_rows, size)
+        return (
+            entries >= max(settings.snapshot_entries, size)
+            or rows >= max(settings.snapshot_rows, size)
+            or self._characters >= max(SNAPSHOT_CHARACTERS, 256 * size)
         )
 
     def snapshot(self) -> m.Snapshot:
@@ -120,7 +177,7 @@ class Applier:
         replica.voters.settle(snapshot.index)
         persist = self.outbox.persist()
         persist.rows += self.machine.rows.take()
-        self._write_head(snapshot, set(replica.snapshot.sections) if replica.snapshot else ())
+        self._write_head(snapshot, self._stored())
         settings = replica.settings
         start = log.start_of(snapshot.index, settings.keep_characters)
         # A peer fetches 64 sections in the time in which it applies some thousand entries.
@@ -138,6 +195,7 @@ class Applier:
         persist.sections |= {name: text for name, text in sections if name not in stored}
         names = tuple([name for name, _ in sections])
         persist.snapshot = self.replica.snapshot = replace(snapshot, head=head, sections=names)
+        self._characters, self._staging_steps, self._staged = 0, 0, set()
 
     # --- a state that comes from elsewhere ---
 

@@ -174,6 +174,7 @@ class Core:
         """Open a step at `now` (ms, monotonic) and `clock` (ms since 1970)."""
         self.replica.now, self.replica.clock = max(now, self.replica.now), clock
         self.outbox.begin()
+        self.applier.begin_step()
         self.state_transfer.take_waiting()
 
     def handle(self, event: object) -> None:
@@ -459,7 +460,7 @@ class Core:
 
     def _apply(self) -> None:
         replica, replaced = self.replica, False
-        if replica.applied == replica.commit:
+        if replica.applied == replica.commit and not self.applier.staging:
             return  # nothing to apply, and so no new state for a snapshot
         for entry, outcome in self.applier.apply_committed():
             if outcome is not None:

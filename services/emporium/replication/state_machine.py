@@ -26,7 +26,9 @@ class Outcome:
 class StateMachine(Protocol):
     """Deterministic: the same commands in the same order give the same state and outcomes.
 
-    A machine that applies `SetLevel` also has the attribute `level`."""
+    A machine that applies `SetLevel` also has the attribute `level`. A machine with large tables
+    also has `changed_sections(stored)`, which lazily yields the sections that are expensive to
+    write, so that they can be stored over several steps before the snapshot."""
 
     stamp: int  # newest stamped time, in ms since 1970; 0 where the machine has none
     rows: Rows  # the part of the state that grows for ever

@@ -52,6 +52,7 @@ def paths() -> Document:
                 "showAudit",
                 "Audit the replicas and the stock",
                 audit,
+                parameters=[declared(fields.AFTER_ITEM), declared(fields.ITEM_LIMIT)],
                 description="Requires a token if orders are private.",
                 security=[{}, *READER],
             )

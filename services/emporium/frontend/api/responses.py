@@ -101,8 +101,9 @@ class PurchaseState(Struct):
     reason: str | UnsetType = UNSET
 
 
-class AuditedItem(Struct):
-    """An item's stock movements. `good` means that first + restocked + sold - bought = stock."""
+class AuditedItem(Struct, gc=False):
+    """An item's stock movements. `good` means that first + restocked + sold - bought = stock.
+    `bought` includes the `held` units."""
 
     item: str
     first: int
@@ -111,6 +112,7 @@ class AuditedItem(Struct):
     sold: int
     stock: int
     good: bool
+    held: int
 
 
 class AuditedReplica(Struct):
@@ -125,12 +127,15 @@ class AuditedReplica(Struct):
 
 
 class Audit(Struct):
-    """The result of comparing the replicas with each other, and the stock with the orders."""
+    """The result of comparing the replicas with each other, and the stock with the orders. It
+    covers all `item_count` items, also if `items` is one page. `next` is null on the last page."""
 
     items: list[AuditedItem]
     replicas: list[AuditedReplica]
     replicas_equal: Conclusion
     good: Conclusion
+    item_count: int
+    next: str | None
 
 
 class Fault(Struct):

@@ -38,13 +38,22 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
     @routes.get("/v1/audit")
     def show_audit() -> Response:
-        web.parameters()
-        return web.answer(_document(dependencies.checks.auditor.audit()), 200, NO_STORE)
+        query = web.parameters("after", "limit")
+        after, limit = fields.AFTER_ITEM.read(query), fields.ITEM_LIMIT.read(query)
+        audit = dependencies.checks.auditor.audit(after or "", limit or 0)
+        return web.answer(_document(audit), 200, NO_STORE)
 
     return routes
 
 
 def _document(audit: Audit) -> responses.Audit:
-    items = [responses.AuditedItem(**asdict(each), good=each.good) for each in audit.items]
+    items = [
+        responses.AuditedItem(
+            i.item, i.first, i.restocked, i.bought, i.sold, i.stock, i.good, i.held
+        )
+        for i in audit.items
+    ]
     replicas = [responses.AuditedReplica(**asdict(each)) for each in audit.replicas]
-    return responses.Audit(items, replicas, audit.replicas_equal, audit.good)
+    return responses.Audit(
+        items, replicas, audit.replicas_equal, audit.good, audit.item_count, audit.next or None
+    )

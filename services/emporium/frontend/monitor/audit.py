@@ -4,16 +4,27 @@ from __future__ import annotations
 
 import json
 import threading
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
 from typing import Final
 
+from msgspec.structs import astuple
+
+from emporium.contracts.audit_requests import (
+    MAX_PAGE_ITEMS,
+    MESSAGE_VERSION,
+    AskItemCounts,
+    AskSummary,
+    ItemCountsPage,
+    StateSummary,
+)
 from emporium.contracts.catalog_requests import AskDigest, StateDigest
 from emporium.contracts.order_requests import AskOrderDigest, OrderDigest
 from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.ledger.compared_states import ComparedStates, item_errors
+from emporium.ledger.compared_summaries import ComparedSummaries
 from emporium.ops.clock import SYSTEM, Clock
-from emporium.ops.errors import EmporiumError, NotServing
+from emporium.ops.errors import BadRequest, EmporiumError, NotServing
 
 QUESTIONS: Final[Mapping[str, object]] = {"catalog": AskDigest(), "order": AskOrderDigest()}
 ANSWER_MS: Final = 1_000.0
@@ -36,6 +47,7 @@ class ItemAudit:
     bought: int
     sold: int  # back by customers
     stock: int
+    held: int = 0  # included in `bought`
 
     @property
     def good(self) -> bool:
@@ -68,6 +80,8 @@ class Audit:
     items: tuple[ItemAudit, ...] = ()
     replicas: tuple[ReplicaAudit, ...] = ()
     books_agree: bool | None = None
+    item_count: int = 0  # of the whole catalog
+    next: str = ""  # the `after` of the next page of items
 
     @property
     def replicas_equal(self) -> bool | None:
@@ -86,23 +100,90 @@ class Audit:
 class Auditor:
     """Asks the replicas. Safe for several threads, of which one asks at a time."""
 
-    def __init__(self, cluster: ClusterClient, clock: Clock = SYSTEM) -> None:
-        """No audit has been made."""
+    def __init__(
+        self,
+        cluster: ClusterClient,
+        clock: Clock = SYSTEM,
+        versions: Callable[[], Mapping[str, int]] = dict,
+    ) -> None:
+        """`versions` returns the message version of each connected process, by name."""
         self.last = Audit()
-        self._cluster, self._clock = cluster, clock
+        self._cluster, self._clock, self._versions = cluster, clock, versions
         self._lock = threading.Lock()
         self._made_at = -FRESH_MS
 
-    def audit(self) -> Audit:
-        """A fresh audit, or one that was made within the last second. Raises NotServing when no
-        catalog replica answers."""
+    @property
+    def uses_summaries(self) -> bool:
+        """False while a replica of an older release is connected, which can only send all its items
+        at once."""
+        versions = [v for name, v in self._versions().items() if name.startswith(tuple(QUESTIONS))]
+        return min(filter(None, versions), default=0) >= MESSAGE_VERSION
+
+    def audit(self, after: str = "", limit: int = 0) -> Audit:
+        """A comparison that is at most a second old, with up to `limit` items after the item
+        `after`; 0 means all. Raises BadRequest for an unknown item, and NotServing when no catalog
+        replica responds."""
         with self._lock:
             if self._clock.now_ms() - self._made_at >= FRESH_MS:
-                self.last = self._audit()
+                self.last = self._by_summaries() if self.uses_summaries else self._by_digests()
                 self._made_at = self._clock.now_ms()
-            return self.last
+            audit = self.last
+            if len(audit.items) < audit.item_count:
+                if after or limit:
+                    return self._with_items(audit, after, limit)
+                audit = self.last = self._with_items(audit, "", 0)
+        return _sliced(audit, after, limit)
 
-    def _audit(self) -> Audit:
+    def _by_summaries(self) -> Audit:
+        compared = ComparedSummaries()
+        asked = {role: self._cluster.serving(role) for role in QUESTIONS}
+        for _ in range(ROUNDS):
+            for role, replicas in asked.items():
+                responses = {n: self._call(role, n, AskSummary(compared.rows)) for n in replicas}
+                found = {n: each for n, each in responses.items() if isinstance(each, StateSummary)}
+                compared.add(role, {f"{role}-{n}": each for n, each in found.items()})
+                asked[role] = tuple(found)
+            if compared.complete:
+                break
+            self._clock.sleep_ms(PAUSE_MS)
+        if not compared.rows:
+            raise NotServing("no catalog replica returned its state digest")
+        wrong = compared.states.differences or compared.mismatches
+        agree = False if wrong else compared.groups_compared or None
+        return Audit((), self._replicas(compared.states), agree, compared.items)
+
+    def _with_items(self, audit: Audit, after: str, limit: int) -> Audit:
+        """Read the items page by page, from the most advanced replica that responds."""
+        sources = [each for each in audit.replicas if each.role == "catalog" and each.index]
+        items: list[ItemAudit] = []
+        for source in sorted(sources, key=lambda each: each.index or 0, reverse=True):
+            while True:
+                query = AskItemCounts(after, limit - len(items) if limit else MAX_PAGE_ITEMS)
+                page = self._call("catalog", source.id, query)
+                if not isinstance(page, ItemCountsPage):
+                    break
+                items += [ItemAudit(*astuple(each)) for each in page.items]
+                after = page.next
+                if not after or len(items) == limit:
+                    return replace(audit, items=tuple(items), next=after)
+        raise NotServing("no catalog replica returned its items")
+
+    def _call(self, role: str, replica: int, query: object) -> object:
+        """The response, or None. Raises BadRequest."""
+        if self._versions().get(f"{role}-{replica}", 0) < MESSAGE_VERSION:
+            return None
+        try:
+            return self._cluster.call(role, replica, query, self._cluster.now_ms() + ANSWER_MS)[0]
+        except BadRequest:
+            raise
+        except EmporiumError:
+            return None
+
+    def _replicas(self, states: ComparedStates[str]) -> tuple[ReplicaAudit, ...]:
+        sizes = {role: len(self._cluster.addresses(role)) for role in QUESTIONS}
+        return tuple(_replicas(states, sizes))
+
+    def _by_digests(self) -> Audit:
         states = ComparedStates[str]()
         asked = [(role, replica) for role in QUESTIONS for replica in self._cluster.serving(role)]
         for _ in range(ROUNDS):
@@ -111,8 +192,7 @@ class Auditor:
                 break  # another round could add nothing
             self._clock.sleep_ms(PAUSE_MS)
         items, agree = _compare_items(states)
-        sizes = {role: len(self._cluster.addresses(role)) for role in QUESTIONS}
-        return Audit(items, tuple(_replicas(states, sizes)), agree)
+        return Audit(items, self._replicas(states), agree, len(items))
 
     def _ask(self, role: str, replica: int, states: ComparedStates[str]) -> bool:
         """Whether the replica answers."""
@@ -126,6 +206,18 @@ class Auditor:
             state = (answer.digest, length, answer.chain)
             states.add(role, f"{role}-{replica}", answer.applied, state, answer.items)
         return True
+
+
+def _sliced(audit: Audit, after: str, limit: int) -> Audit:
+    """One page of an audit that has all items. Raises BadRequest."""
+    items, start = audit.items, 0
+    if after:
+        start = next((n for n, each in enumerate(items, 1) if each.item == after), 0)
+        if not start:
+            raise BadRequest("after", f"item {after} is not in this list")
+    end = start + (limit or len(items))
+    cursor = items[end - 1].item if end < len(items) else ""
+    return replace(audit, items=items[start:end], next=cursor)
 
 
 def _compare_items(states: ComparedStates[str]) -> tuple[tuple[ItemAudit, ...], bool | None]:

@@ -27,6 +27,8 @@ PERIOD_MS: Final = 1_000.0
 AUDIT_MS: Final = 5_000.0
 AUDIT_SHARE: Final = 50
 """An audit that takes long is repeated after so many times its duration."""
+AUDIT_ITEMS: Final = 500
+"""Each audit compares the totals of all items, and reads the stock of this many in rotation."""
 MOST_PAGES: Final = 20
 KEPT: Final = 20_000
 LATE_MS: Final = 30_000.0
@@ -55,7 +57,7 @@ class Checks:
         monitor: DivergenceMonitor | None = None,
     ) -> None:
         """Begin with the first order. With a `monitor`, audits are skipped while the replicas'
-        states are unchanged, and for large catalogs."""
+        states are unchanged."""
         self.verdict = Verdict()
         self.ticker = Ticker("checks", self._tick, clock)
         self.auditor = auditor
@@ -71,6 +73,8 @@ class Checks:
         self._audited_at, self._audit_ms = -AUDIT_MS, 0.0
         self._monitor = monitor
         self._audited_states: object = None
+        self._next_item = ""
+        self._oversold: set[str] = set()
 
     def acknowledged(self, sale: Sale) -> None:
         """A customer is told of this order: from now on it must be there."""
@@ -93,7 +97,7 @@ class Checks:
         self.verdict = Verdict(
             len(self._lost),
             self._double,
-            sum(item.oversold for item in audit.items),
+            len(self._oversold),
             False if self._monitor and self._monitor.found.diverged else equal,
             self._clock.stamp_ms(),
         )
@@ -104,13 +108,17 @@ class Checks:
         if self._monitor is not None:
             if self._monitor.items is None:
                 raise NotServing("no catalog replica has reported its size")
-            if self._monitor.items > MAX_AUDITED_ITEMS:
+            if self._monitor.items > MAX_AUDITED_ITEMS and not self.auditor.uses_summaries:
                 return Audit()  # a replica that oversells stops by itself (`catalog/inventory.py`)
             states = self._monitor.states()
         now, audit = self._clock.now_ms(), self.auditor.last
         due = now - self._audited_at >= max(AUDIT_MS, AUDIT_SHARE * self._audit_ms)
         if due and (states != self._audited_states or audit.good is None):
-            audit = self.auditor.audit()
+            after, self._next_item = self._next_item, ""  # a restore may have removed that item
+            audit = self.auditor.audit(after, AUDIT_ITEMS)
+            self._next_item = audit.next
+            self._oversold -= {item.item for item in audit.items}
+            self._oversold |= {item.item for item in audit.items if item.oversold}
             self._audited_at, self._audit_ms = now, self._clock.now_ms() - now
             self._audited_states = states
         return audit
@@ -131,6 +139,8 @@ class Checks:
                 self._begin_again()
                 continue
             new = page.orders if last is None else page.orders[1:]
+            if last is not None and not new and page.watermark > last.number:
+                new = self._reader.orders_since(last.number, LOCAL).orders  # `last` filled the page
             for sale in new:
                 self._take(sale)
             if not new:

@@ -29,7 +29,7 @@ from emporium.ops.ticker import Ticker
 PERIOD_MS: Final = 2_000.0
 STARTUP_PERIOD_MS: Final = 500.0
 MAX_AUDITED_ITEMS: Final = 10_000
-"""Larger catalogs get no periodic query for all items, which would stall their replicas."""
+"""Replicas of older releases send all items at once, so a larger catalog would stall them."""
 FULL_DIGEST_BACKOFF: Final = 100
 """After a query that transfers all items, the next one waits this many times its duration."""
 

@@ -97,6 +97,12 @@ def test_a_double_order_is_counted() -> None:
     assert verdict(shop)[1] == 1
 
 
+def test_an_order_that_fills_a_page_hides_no_later_order(monkeypatch):
+    """A large cart does that."""
+    monkeypatch.setattr("tests.support.fake_store.PAGE_ORDERS", 1)
+    assert verdict(sold(5)) == (0, 0, 0, True)
+
+
 def test_an_oversold_item_is_counted() -> None:
     """Its stock is below zero."""
     shop = sold(5)

@@ -10,14 +10,16 @@ from emporium.catalog.service import CatalogService
 from emporium.contracts.catalog_requests import Sale
 from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import Edition
-from emporium.contracts.order_requests import OrderPage, OrdersSince
 from emporium.editions import find_edition
+from emporium.ledger.order_book import OrderBook
 from emporium.ledger.tables import order_lines
 from emporium.node import table_writer
 from emporium.node.table_writer import PAGES, TableWriter
 from emporium.ops.errors import NotServing
+from emporium.order import audit_queries
 from tests.support.catalog_data import open_catalog, take
 from tests.support.fake_context import Replica
+from tests.support.paired_states import PairedStates
 
 HEADER = "order_no,name,quantity,price\n"
 PAGE = 2
@@ -37,32 +39,35 @@ class Catalog:
         return self.replica.context.take_said()[0].payload, {}
 
 
-class Orders:
+@pytest.fixture(autouse=True)
+def small_pages(monkeypatch):
+    """Two ledger rows per page."""
+    monkeypatch.setattr(audit_queries, "PAGE_ROWS", PAGE)
+
+
+class Orders(PairedStates):
     """Answers as an order replica, two orders a page. It serves when `serving`."""
 
-    def __init__(self, count: int) -> None:
+    def __init__(self, count: int, level: int = 2) -> None:
+        super().__init__(level=level)
         self.count = count
         self.serving = True
         self.asked: list[int] = []
 
     def ask(self, payload: object, _timeout_ms: float) -> tuple[object, dict[str, float]]:
         """One page."""
-        assert isinstance(payload, OrdersSince)
         if not self.serving:
             raise NotServing("not yet")
-        self.asked.append(payload.after)
-        last = min(payload.after + PAGE, self.count)
-        return OrderPage(tuple(map(sale, range(payload.after + 1, last + 1))), self.count), {}
-
-
-def sale(number: int) -> Sale:
-    """An order."""
-    return Sale(number, f"r{number}", "Tux", 2, "buy", 2_599, 1, "")
+        self.asked.append(payload.row)
+        for number in range(self.catalog.ledger.orders, self.count):
+            self.apply(take(f"r{number}", "1", 2))
+        self.record()
+        return audit_queries.respond(self.order, 0, payload), {}
 
 
 def rows(count: int) -> str:
     """The file with so many orders."""
-    return HEADER + "".join(f"{number},Tux,2,25.99\n" for number in range(1, count + 1))
+    return HEADER + "".join(f"{number},1,2,25.99\n" for number in range(1, count + 1))
 
 
 def edition() -> Edition:
@@ -98,7 +103,7 @@ def test_a_new_store_has_a_header_and_then_all_orders(tmp_path: Path) -> None:
     assert file.read_text() == rows(5)
     orders.count, orders.asked = 6, []
     writer.tick()
-    assert (file.read_text(), orders.asked) == (rows(6), [5, 6])
+    assert (file.read_text(), orders.asked) == (rows(6), [5])
     file.write_text("somebody's own")
     TableWriter(orders, "order", 0, edition(), tmp_path).tick()
     assert file.read_text() == rows(6)
@@ -146,6 +151,28 @@ def test_a_write_that_fails_is_made_good(tmp_path: Path) -> None:
     hidden.rmdir()
     writer.tick()
     assert file.read_text() == rows(4)
+
+
+def test_only_confirmed_orders_are_listed_with_a_row_per_line(tmp_path):
+    """A running replica, a restarted replica and the export agree after every change."""
+    orders = Orders(0, level=3)
+    writer = TableWriter(orders, "order", 0, edition(), tmp_path)
+    for act, expected in (
+        (lambda: orders.place("0", "1", hold_seconds=1), []),
+        (lambda: orders.apply(take("old form", "2", 2)), ["2,2"]),
+        (lambda: orders.place("3", hold_seconds=1), ["2,2"]),
+        (lambda: orders.settle(1, "confirmed"), ["1,0", "1,1", "2,2"]),
+        (orders.expire, ["1,0", "1,1", "2,2"]),
+        (lambda: orders.settle(2, "cancelled"), ["1,0", "1,1"]),
+        (lambda: orders.place("4"), ["1,0", "1,1", "4,4"]),
+    ):
+        act()
+        writer.tick()
+        TableWriter(orders, "order", 1, edition(), tmp_path).tick()
+        text = "".join(f"{row},2,25.99\n" for row in expected)
+        assert [file.read_text() for file in tmp_path.glob("*/orders.csv")] == [HEADER + text] * 2
+        exported, _ = OrderBook(orders.order.orders).page(0, 9)
+        assert order_lines(edition().orders_table, exported) == text
 
 
 def test_a_name_with_a_comma_is_one_field() -> None:

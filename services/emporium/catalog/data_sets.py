@@ -1,0 +1,53 @@
+"""The data set from which a new catalog starts."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from emporium.contracts.activity import InitialItem
+from emporium.contracts.events import EVENTS_LEVEL
+from emporium.ledger.json_text import BadState, dump
+from emporium.replication import levels, unsupported
+
+DATA_KEYS = {"level", "items", "ledger_chain", "sells_within_stock"}
+_ITEM_KEYS = ("item", "title", "topic", "price", "stock")
+_ITEM_DEFAULTS = {"on_sale": True, "limit_per_customer": 0}  # from feature level 3 on
+
+
+def data_set(
+    items: Sequence[InitialItem], *, sells_within_stock: bool = False, level: int = levels.BASE
+) -> str:
+    """The data set of a new catalog, which its bootstrap entry carries: the same text for the same
+    items."""
+    plain: dict[str, Any] = {
+        **levels.key_for(level),
+        "items": [_first_item(item) for item in items],
+    }
+    return dump(plain | ({"sells_within_stock": True} if sells_within_stock else {}))
+
+
+def sells_within_stock_of(plain: dict[str, Any]) -> bool:
+    """That option of a data set or snapshot. Raises Unsupported."""
+    value = plain.get("sells_within_stock", False)
+    if not isinstance(value, bool):
+        raise unsupported.unknown("sells_within_stock", value)
+    return value
+
+
+def _first_item(item: InitialItem) -> dict[str, Any]:
+    details = [name for name, default in _ITEM_DEFAULTS.items() if getattr(item, name) != default]
+    return {name: getattr(item, name) for name in (*_ITEM_KEYS, *details)}
+
+
+def first_row(item: dict[str, Any], level: int) -> list[Any]:
+    """An item of a data set, for `Inventory.load`. Raises BadState, Unsupported."""
+    stock, price = item["stock"], item["price"]
+    unsupported.check_keys(
+        "item", item, (*_ITEM_KEYS, *(_ITEM_DEFAULTS if level >= EVENTS_LEVEL else ()))
+    )
+    if type(stock) is not int or type(price) is not int or price < 0:
+        raise BadState(f"item {item['item']}: price and stock must be non-negative integers")
+    names = [str(item["item"]), str(item["title"]), str(item["topic"])]
+    details = [item.get(name, default) for name, default in _ITEM_DEFAULTS.items()]
+    return [*names, price, stock, 0, 0, 0, stock, 0, *details]

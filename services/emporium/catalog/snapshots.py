@@ -1,0 +1,76 @@
+"""The text of a catalog snapshot, which has the whole state except the ledger's rows."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Sequence
+from typing import TYPE_CHECKING, Any
+
+from emporium.catalog.data_sets import sells_within_stock_of
+from emporium.ledger.json_text import check_snapshot_layout, dump
+from emporium.replication import levels, unsupported
+from emporium.replication.state_machine import Section
+
+if TYPE_CHECKING:
+    from emporium.catalog.state_machine import CatalogState
+
+_VERSION = 3
+_SNAPSHOT_KEYS = {
+    *("level", "version", "stamp", "orders", "items", "base", "sales", "deleted"),
+    *("sells_within_stock", "refusals", "outcomes", "holds"),
+}
+_OUTCOMES, _COMMA, _END = ("outcomes", '","outcomes":['), (",", ","), ("end", "]}")
+_REFUSALS = ("refusals", ',"refusals":"')
+_HOLDS = ("holds", '],"holds":[')
+"""Sections that are between the others."""
+
+
+def encode(state: CatalogState, stored: Container[str]) -> tuple[str, Sequence[Section]]:
+    """See `StateMachine.sections`. Below feature level 3, the items are not paged."""
+    plain: dict[str, Any] = {
+        **levels.key_for(state.level),
+        "version": _VERSION,
+        "stamp": state.stamp,
+        "orders": [state.order_group, state.order_epoch, state.former_groups],
+        **({} if state.has_events else {"items": state.inventory.rows()}),
+        "base": state.ledger.base,
+        "sales": [state.ledger.length, state.ledger.chain],
+        "deleted": [state.refusals.deleted, state.outcomes.deleted],
+    }
+    if state.sells_within_stock:
+        plain["sells_within_stock"] = True
+    tables = [*state.refusals.pages(stored), _OUTCOMES, *_listed(state.outcomes.pages(stored))]
+    if state.holds:
+        tables += [_HOLDS, *_listed(state.holds.sections(stored))]
+    tables.append(_END)
+    if state.has_events:
+        items = state.inventory.columns.sections(stored)
+        return f'{dump(plain)[:-1]},"items":', [*items, _REFUSALS, *tables]
+    return f'{dump(plain)[:-1]},"refusals":"', tables
+
+
+def check(plain: dict[str, Any]) -> None:
+    """Raise Unsupported for an unknown layout."""
+    check_snapshot_layout(plain, _VERSION, _SNAPSHOT_KEYS, "sales")
+    unsupported.check_fields("'orders'", plain["orders"], 3)
+    unsupported.check_fields("'deleted'", plain.get("deleted"), 2)
+
+
+def load(state: CatalogState, plain: dict[str, Any]) -> None:
+    """Fill an empty state, except for its ledger, from a checked snapshot."""
+    state.level = levels.of_document(plain)
+    state.stamp = plain["stamp"]
+    state.order_group, state.order_epoch, state.former_groups = plain["orders"]
+    if state.has_events:
+        state.inventory.load_columns(plain["items"])
+    else:
+        state.inventory.load(plain["items"])
+    state.sells_within_stock = sells_within_stock_of(plain)
+    refusals, outcomes = plain.get("deleted", (0, 0))  # not in a backup of version 2
+    state.refusals.load(plain["refusals"], refusals)
+    state.outcomes.load(plain["outcomes"], outcomes)
+    state.holds.load(plain.get("holds", ()))
+
+
+def _listed(pages: Sequence[Section]) -> list[Section]:
+    """The pages with commas between them."""
+    return [part for page in pages for part in (_COMMA, page)][1:]

@@ -1,0 +1,23 @@
+"""A digest of the units bought, sold back and held of every item, updated in constant time.
+
+It is the sum of the totals, each weighted by a hash of its item. The catalog and the order group
+compute it independently, and must agree at every ledger row. Items without orders add nothing.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import struct
+from typing import Final
+
+_MODULUS: Final = 2**127 - 1
+_WEIGHTS: Final = struct.Struct(">3Q")
+
+
+def add_totals(digest: int, item: str, bought: int, sold_back: int, held: int) -> int:
+    """The digest after an item's totals have changed by these amounts."""
+    if not (bought or sold_back or held):
+        return digest
+    hashed = hashlib.blake2b(item.encode("utf-8", "surrogatepass")).digest()
+    weights: tuple[int, ...] = _WEIGHTS.unpack_from(hashed)
+    return (digest + weights[0] * bought + weights[1] * sold_back + weights[2] * held) % _MODULUS

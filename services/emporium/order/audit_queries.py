@@ -1,0 +1,44 @@
+"""The order group's responses to audits and exports, from this replica's applied state."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from emporium.contracts import audit_requests as audit
+from emporium.contracts.events import EVENTS_LEVEL, OrderChange
+from emporium.contracts.order_requests import AskOrderDigest, OrderDigest
+from emporium.ledger.order_book import OrderBook
+from emporium.ledger.records import change_of
+from emporium.ledger.sales import Ledger
+from emporium.order.state_machine import OrderState
+from emporium.order.totals import COLUMNS
+
+QUERIES: Final = (AskOrderDigest, audit.CopyDigest, audit.AskSummary, audit.ExportOrders)
+PAGE_ROWS: Final = 256
+
+
+def respond(state: OrderState, applied: int, query: object) -> object:
+    """The response to one of `QUERIES`."""
+    ledger, totals = state.orders, state.totals
+    match query:
+        case audit.AskSummary(rows):
+            now = audit.TotalsAt(ledger.length, ledger.chain, f"{totals.digest:x}")
+            return audit.StateSummary(state.checkpoints.digests(applied), (*totals.at(rows), now))
+        case audit.ExportOrders(first, row):
+            return _changes(ledger, first, row)
+    digest = OrderDigest(applied, state.digest(), ledger.orders, OrderBook(ledger).chain, "")
+    if isinstance(query, AskOrderDigest) or state.level < EVENTS_LEVEL:
+        return replace(digest, items=state.pieces_text())
+    return audit.DigestCopy(digest, ledger.length, totals.columns.copy(COLUMNS))
+
+
+def _changes(ledger: Ledger, first: int, row: int) -> audit.OrderChanges:
+    if not row:
+        placed = OrderBook(ledger).placement(first + 1)
+        row = ledger.length if placed is None else placed.number - 1
+    changes = [change_of(record) for record in ledger.after(row, ledger.length, PAGE_ROWS)]
+    row += len(changes)
+    orders = tuple(c for c in changes if isinstance(c, OrderChange) and c.number > first)
+    return audit.OrderChanges(orders, row, row < ledger.length, ledger.orders)

@@ -1,0 +1,73 @@
+"""The units of each item according to the orders, which the audit compares with the catalog."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable, Sequence
+from typing import Any, Final
+
+from msgspec import Struct
+
+from emporium.contracts.audit_requests import MAX_SUMMARY_ROWS, TotalsAt
+from emporium.ledger.columns import Columns
+from emporium.ledger.totals_digest import add_totals
+
+COLUMNS: Final = ("item", "bought", "sold_back", "held")
+RECENT_ROWS: Final = 4_096
+
+
+class Total(Struct, gc=False):
+    """`bought` is net of releases and includes `held`."""
+
+    item: str
+    place: int
+    bought: int = 0
+    sold_back: int = 0
+    held: int = 0
+
+
+class Totals:
+    """The totals of all ordered items, and their digests at the most recent ledger rows."""
+
+    def __init__(self, rows: Iterable[Sequence[Any]] = ()) -> None:
+        """Start from rows with the values of `COLUMNS`; `held` is optional."""
+        self.digest = 0
+        self._items: dict[str, Total] = {}
+        self._all: list[Total] = []
+        self._recent: deque[tuple[int, str, int]] = deque(maxlen=RECENT_ROWS)
+        self.columns = Columns(self._all, COLUMNS)
+        for row in rows:
+            self.add(*row)
+
+    def add(self, item: str, bought: int, sold_back: int, held: int = 0) -> None:
+        """Change the totals of an item by these amounts."""
+        total = self._items.get(item)
+        if total is None:
+            total = self._items[item] = Total(item, len(self._all))
+            self._all.append(total)
+            self.columns.added(total.place)
+        if bought:
+            total.bought += bought
+            self.columns.changed(total.place, "bought")
+        if sold_back:
+            total.sold_back += sold_back
+            self.columns.changed(total.place, "sold_back")
+        if held:
+            total.held += held
+            self.columns.changed(total.place, "held")
+        self.digest = add_totals(self.digest, item, bought, sold_back, held)
+
+    def by_id(self) -> list[tuple[str, int, int]]:
+        """Each item with its units bought and sold back, sorted by id."""
+        return sorted((each.item, each.bought, each.sold_back) for each in self._all)
+
+    def remember(self, row: int, chain: str) -> None:
+        """Keep the current digest as that of the next ledger row."""
+        self._recent.append((row, chain, self.digest))
+
+    def at(self, rows: Sequence[int]) -> list[TotalsAt]:
+        """The digests at those of the rows that are still remembered."""
+        first = self._recent[0][0] if self._recent else 0
+        offsets = (row - first for row in rows[:MAX_SUMMARY_ROWS])
+        found = (self._recent[each] for each in offsets if 0 <= each < len(self._recent))
+        return [TotalsAt(row, chain, f"{digest:x}") for row, chain, digest in found]

@@ -1,0 +1,57 @@
+"""Searching and paging the inventory."""
+
+import pytest
+
+from emporium.catalog import search
+from emporium.catalog.inventory import Inventory
+from emporium.contracts.events import ItemState
+from emporium.contracts.shop_requests import ItemEdit
+
+
+@pytest.fixture
+def inventory():
+    """Several blocks of items."""
+    found = Inventory()
+    for n in range(1_000):
+        title = f"{('Red', 'Blue', 'Größe')[n % 3]} mug"
+        found.create(ItemState(f"sku-{n}", title, ("Cups", "cups")[n % 2], 1, 1))
+    return found
+
+
+def ids(page):
+    """The ids of a page's items."""
+    return [item.item for item in page[0]]
+
+
+@pytest.mark.parametrize("work", [0, search.MAX_WORK])
+@pytest.mark.parametrize("topic", ["", "Cups", "none"])
+@pytest.mark.parametrize(
+    "text", ["", "MUG red", "red blue", "GRÖSSE 25", "u-99 cup", ".*", "mugcups"]
+)
+def test_pages_add_up_to_a_plain_scan(inventory, monkeypatch, text, topic, work):
+    """Also when each query reaches its work limit."""
+    monkeypatch.setattr(search, "MAX_WORK", work)
+    pages = [inventory.search(text, topic, "", 70)]
+    while pages[-1][1]:
+        pages.append(inventory.search(text, topic, pages[-1][1], 70))
+    words = text.casefold().split()
+    assert [item for page in pages for item in ids(page)] == [
+        each.item
+        for each in inventory.topic(topic)
+        if all(word in f"{each.item} {each.title} {each.topic}".casefold() for word in words)
+    ]
+
+
+def test_an_edited_item_is_found_on_the_first_page(inventory):
+    """Its former title no longer matches."""
+    inventory.edit(inventory["sku-998"], ItemEdit("sku-998", title="Red and blue"))
+    assert ids(inventory.search("blue red", "", "", 0)) == ["sku-998"]
+    assert inventory.search("998 mug", "", "", 0) == ([], "")
+
+
+def test_a_cursor_survives_a_change_of_topic(inventory):
+    """The list continues where the item was."""
+    _, cursor = inventory.page("Cups", "", 2)
+    inventory.edit(inventory[cursor], ItemEdit(cursor, topic="other"))
+    assert ids(inventory.page("Cups", cursor, 1)) == ["sku-4"]
+    assert ids(inventory.search("mug", "Cups", cursor, 1)) == ["sku-4"]

@@ -1,0 +1,108 @@
+"""The audit by summaries, over real state machines."""
+
+import json
+
+import pytest
+from flask import Flask
+
+from emporium.catalog import audit_queries as catalog_queries
+from emporium.contracts.audit_requests import AskSummary, CopyDigest
+from emporium.frontend.monitor.audit import Auditor
+from emporium.frontend.monitor.checks import LATE_MS
+from emporium.http.digest_response import digest_response
+from emporium.order import audit_queries as order_queries
+from emporium.replication import wire
+from tests.support.frontend import make_frontend
+from tests.support.paired_states import PairedStates
+
+
+def respond(pair, role, query):
+    """The response of the pair's replica of that role."""
+    if role == "order":
+        return order_queries.respond(pair.order, pair.applied[role], query)
+    return catalog_queries.respond(pair.catalog, pair.applied[role], query, None)
+
+
+class Store:
+    """Three replicas of each group. While `busy`, all of them advance before each summary."""
+
+    def __init__(self):
+        self.pairs, self.busy = [PairedStates() for _ in range(3)], False
+        self.shop = shop = make_frontend()
+        versions = {f"{role}-{n}": 5 for role in ("catalog", "order") for n in range(3)}
+        shop.checks.auditor = Auditor(shop.cluster, shop.clock, versions.copy)
+        shop.connections.rule = self._respond
+        self._trade(lag=0)
+
+    def audit(self, query=""):
+        """The response of a new audit."""
+        self.shop.clock.advance(LATE_MS)
+        return self.shop.client.get(f"/v1/audit{query}")
+
+    def _trade(self, lag):
+        for pair in self.pairs:
+            pair.expire()
+            number = pair.place("0", "1", hold_seconds=1)
+            pair.settle(number, "confirmed")
+            pair.place("2", "3", hold_seconds=1)
+            pair.settle(number, "cancelled")
+            pair.record(lag)
+
+    def _respond(self, role, replica, query):
+        if self.busy and isinstance(query, AskSummary):
+            self._trade(lag=1)
+        return wire.decode(wire.encode(respond(self.pairs[replica], role, query)))
+
+
+@pytest.fixture(params=[False, True], ids=["idle", "busy"])
+def store(request):
+    """When it is busy, the groups have equal order counts but never the same totals."""
+    found = Store()
+    found.busy = request.param
+    return found
+
+
+def test_a_sound_store_passes(store, monkeypatch):
+    """Without a limit, the response has the items of all pages."""
+    monkeypatch.setattr("emporium.catalog.inventory.MAX_PAGE_ITEMS", 2)
+    audit = store.audit().json
+    assert (audit["good"], audit["item_count"], audit["next"]) == (True, 5, None)
+    assert [item["held"] for item in audit["items"]] == [0, 0, 2, 2, 0]
+
+
+@pytest.mark.parametrize("amounts", [(1, 0, 0), (0, 1, 0), (0, 0, 1)])
+def test_a_wrong_total_is_found_outside_the_page(store, amounts):
+    """The verdict covers all items."""
+    store.pairs[1].order.totals.add("4", *amounts)
+    store.pairs[1].order.totals.add("3", *(-each for each in amounts))
+    assert store.audit("?limit=1").json["good"] is False
+
+
+def test_a_diverged_replica_is_found(store):
+    """Its totals are right, but a price is not."""
+    inventory = store.pairs[2].catalog.inventory
+    inventory.change(inventory["4"], 1, None)
+    assert store.audit().json["replicas_equal"] is False
+
+
+@pytest.mark.parametrize("cached", ["", "?limit=1"])
+def test_items_are_paged(cached):
+    """Pages are the same whether or not a complete audit is cached."""
+    store = Store()
+    store.audit(cached)
+    for after, expected in (("0", (["1", "2"], "2")), ("2", (["3", "4"], None))):
+        page = store.shop.client.get(f"/v1/audit?after={after}&limit=2").json
+        assert ([item["item"] for item in page["items"]], page["next"]) == expected
+    assert store.shop.client.get("/v1/audit?after=none").status_code == 400
+
+
+@pytest.mark.parametrize("role", ["catalog", "order"])
+def test_the_digest_route_returns_all_pages(monkeypatch, role):
+    """Its items are JSON text, under both released names."""
+    monkeypatch.setattr("emporium.ledger.columns.PAGE_RECORDS", 2)
+    pair = Store().pairs[0]
+    with Flask(__name__).test_request_context():
+        found = digest_response(lambda query: respond(pair, role, query), CopyDigest()).json
+    items = json.loads(found["items"])
+    assert [(items[n]["bought"], items[n]["held"]) for n in "03"] == [(0, 0), (2, 2)]
+    assert (found["books"], found["rows"]) == (found["items"], pair.catalog.ledger.length)
