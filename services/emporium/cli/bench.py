@@ -18,6 +18,7 @@ from emporium.cli.options import Commands
 from emporium.contracts.roles import GROUPS
 from emporium.lab.bench import (
     failover,
+    large_catalog,
     one_request,
     overload,
     process_costs,
@@ -40,7 +41,7 @@ from emporium.local.interrupts import stop_signals_interrupt
 from emporium.ops.config.arguments import whole_number, whole_numbers
 
 RATES = dict(zip(("cached", "uncached", "buy"), throughput.COMPARISONS, strict=True))
-PARTS = ("failover", *RATES, "request", "cost", "overload", "viewers", "scale")
+PARTS = ("failover", *RATES, "request", "cost", "overload", "viewers", "scale", "items")
 RIVALS = "rivals"  # only on request: it needs PostgreSQL and Redis
 COST_BUYS, QUICK_COST_BUYS = 3_000, 500
 
@@ -50,8 +51,8 @@ def register(commands: Commands) -> None:
     parser = commands.add_parser(
         "bench",
         help="run benchmarks",
-        description="Benchmark temporary stores on this machine. A full run takes about 45 minutes,"
-        " or 10 with --quick. A missed target does not affect the exit code.",
+        description="Benchmark temporary stores on this machine. A full run takes about 50 minutes,"
+        " or 12 with --quick. A missed target does not affect the exit code.",
     )
     parser.add_argument(
         "parts",
@@ -60,7 +61,8 @@ def register(commands: Commands) -> None:
         help="benchmarks to run: failover (write downtime), cached and uncached (lookup"
         " throughput), buy (purchase throughput), request (telemetry overhead), cost (CPU time per"
         " purchase), overload (1 to 512 clients), viewers (event streams), scale (large stores),"
-        " rivals (comparison with PostgreSQL and Redis) (default: all except rivals)",
+        " items (100,000 items and holds), rivals (comparison with PostgreSQL and Redis)"
+        " (default: all except rivals)",
     )
     parser.add_argument("--quick", action="store_true", help="run fewer and shorter rounds")
     parser.add_argument(
@@ -103,7 +105,7 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
     effort = throughput.QUICK if arguments.quick else throughput.FULL
     times = arguments.times or (failover.QUICK_TIMES if arguments.quick else failover.TIMES)
     found: dict[str, list[Any]] = {"failover": [], "rates": [], "cost": [], "overload": []}
-    found |= {"request": [], "viewers": [], "scale": []}
+    found |= {"request": [], "viewers": [], "scale": [], "items": []}
 
     def progress(text: str) -> None:
         console.line(text, "dim" if text.startswith(" ") else "")
@@ -135,16 +137,30 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
             found["viewers"] += viewers.measure(progress)
             show_values(console, "event streams of one frontend", found["viewers"])
         if "scale" in parts:
-            default = scale.QUICK_SALES if arguments.quick else scale.SALES
-            for sales in arguments.sales or default:
-                figures_of_size = scale.run(sales, effort, progress, write_sold_store)
-                show_values(console, f"store with {sales:,} sales", figures_of_size)
-                found["scale"] += figures_of_size
-            if arguments.plots:
-                scale.draw(found["scale"], Path(arguments.plots))
+            found["scale"] += _run_scale(arguments, effort, console, progress)
+        if "items" in parts:
+            effort = large_catalog.QUICK if arguments.quick else large_catalog.FULL
+            found["items"] += large_catalog.run(effort, progress)
+            show_values(console, f"store with {large_catalog.ITEMS:,} items", found["items"])
     if arguments.json:
         _write(Path(arguments.json), found, quick=arguments.quick)
     return 0
+
+
+def _run_scale(
+    arguments: argparse.Namespace,
+    effort: throughput.Effort,
+    console: Console,
+    progress: scale.Progress,
+) -> list[ScaleFigure]:
+    found = []
+    for sales in arguments.sales or (scale.QUICK_SALES if arguments.quick else scale.SALES):
+        figures = scale.run(sales, effort, progress, write_sold_store)
+        show_values(console, f"store with {sales:,} sales", figures)
+        found += figures
+    if arguments.plots:
+        scale.draw(found, Path(arguments.plots))
+    return found
 
 
 def show_rates(console: Console, figures: Sequence[Figure]) -> None:

@@ -15,6 +15,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
 
+from emporium.client.addresses import direct_request
 from emporium.client.http_client import Recorded
 from emporium.contracts.roles import GROUPS
 from emporium.lab.bench import systems_under_test
@@ -120,6 +121,7 @@ def _figures(
             counts, faults=False, prepare=lambda folder: write(folder, sales, progress)
         ) as sold,
     ):
+        wait_until(lambda: _finalize(sold), PATIENCE_S, "the newest feature level", poll_s=0.5)
         systems = [
             SystemUnderTest(name, systems_under_test.frontends_of(cluster)[0], BUYS)
             for name, cluster in ((SOLD, sold), (EMPTY, empty))
@@ -148,13 +150,21 @@ def _figures(
         yield from processes.figures()
 
 
+def _finalize(cluster: LocalCluster) -> bool:
+    """The generated store starts at the first feature level, and the empty store at the newest."""
+    url = f"http://{systems_under_test.frontends_of(cluster)[0]}/v1/cluster/finalize"
+    headers = {"Authorization": f"Bearer {cluster.operator_token()}"}
+    return direct_request("POST", url, headers=headers, timeout=PATIENCE_S).ok
+
+
 def _disk(cluster: LocalCluster, sales: int) -> ScaleFigure:
     folder = cluster.folder.replica("catalog-0")
     size = sum(path.stat().st_size for path in folder.iterdir() if path.is_file())
-    return ScaleFigure("disk for a sale and replica", size / sales, "bytes", _most(400, "bytes"))
+    return ScaleFigure("disk for a sale and replica", size / sales, "bytes", at_most(400, "bytes"))
 
 
-def _most(bound: float, unit: str) -> Aim:
+def at_most(bound: float, unit: str) -> Aim:
+    """A target that is an upper bound."""
     return Aim(bound, f"<= {bound:g} {unit}", most=True)
 
 
@@ -177,12 +187,12 @@ class _Processes:
     def figures(self) -> Iterator[ScaleFigure]:
         """Memory and steps. A step waits for the disk, and for a processor on a machine that has
         much else to do. So what needs each of them for so long is counted, too."""
-        yield ScaleFigure(MEMORY, self._memory / MIB, "MiB", _most(200, "MiB"))
+        yield ScaleFigure(MEMORY, self._memory / MIB, "MiB", at_most(200, "MiB"))
         for name, histogram in (
             ("steps longer than 50 ms", "emporium_step_seconds"),
             ("steps with more than 50 ms of processor time", "emporium_step_processor_seconds"),
         ):
-            yield ScaleFigure(name, self.slow_steps(histogram), "steps", _most(0, "steps"))
+            yield ScaleFigure(name, self.slow_steps(histogram), "steps", at_most(0, "steps"))
         writes = self.slow_steps("emporium_journal_sync_seconds")
         yield ScaleFigure("durable writes longer than 50 ms", writes, "writes")
         steps = sum(found["emporium_step_seconds_count"] for found in self._metrics.values())
@@ -198,7 +208,7 @@ def _behind(cluster: LocalCluster, effort: Effort, progress: Progress) -> ScaleF
     """How long a replica needs for what it missed: the median of some times."""
     entries, times = (BEHIND, 3) if effort is FULL else (QUICK_BEHIND, 1)
     seconds = statistics.median(_catch_up(cluster, entries, progress) for _ in range(times))
-    return ScaleFigure(f"a replica {entries:,} entries behind", seconds, "s", _most(0.5, "s"))
+    return ScaleFigure(f"a replica {entries:,} entries behind", seconds, "s", at_most(0.5, "s"))
 
 
 def _catch_up(cluster: LocalCluster, entries: int, progress: Progress) -> float:
@@ -242,7 +252,7 @@ def _restart(cluster: LocalCluster, progress: Progress) -> ScaleFigure:
     progress(f"  restarting {name}")
     cluster.kill(name)
     seconds = _returns(cluster, name, PATIENCE_S)
-    return ScaleFigure(RESTART, seconds, "s", _most(3, "s"))
+    return ScaleFigure(RESTART, seconds, "s", at_most(3, "s"))
 
 
 def _backup(cluster: LocalCluster) -> str:
@@ -290,7 +300,7 @@ def _restart_all(cluster: LocalCluster, progress: Progress) -> ScaleFigure:
         cluster.launcher.start(name)
     wait_until(lambda: _buys(cluster), PATIENCE_S, "a purchase succeeds")
     seconds = time.monotonic() - began
-    return ScaleFigure("restart of all, until the first buy", seconds, "s", _most(10, "s"))
+    return ScaleFigure("restart of all, until the first buy", seconds, "s", at_most(10, "s"))
 
 
 def _buys(cluster: LocalCluster) -> bool:
@@ -333,7 +343,7 @@ def _return_without_disk(
     share = during / before if before else 0.0
     yield ScaleFigure("buys meanwhile, to those before", share, "x", Aim(0.7, ">= 0.7x"))
     changes = _epoch(cluster) - epoch
-    yield ScaleFigure("changes of the leader meanwhile", changes, "", _most(0, "changes"))
+    yield ScaleFigure("changes of the leader meanwhile", changes, "", at_most(0, "changes"))
 
 
 def _epoch(cluster: LocalCluster) -> int:
@@ -348,15 +358,15 @@ def _commands(cluster: LocalCluster, progress: Progress) -> Iterator[ScaleFigure
     try:
         time.sleep(BEFORE_S)
         began = time.monotonic()
-        yield from _command(root, root, progress, "backup", backup)
+        yield from run_command(root, root, progress, "backup", backup)
         ended = time.monotonic()
         gap = longest_gap(buyers.end()["successes"], began, ended)
     finally:
         buyers.kill()
-    yield ScaleFigure("longest time without a buy meanwhile", gap, "s", _most(0.5, "s"))
-    yield from _command(root, root / "restored", progress, "restore", backup)
-    yield from _command(root, root, progress, "verify")
-    yield from _command(root, root, progress, "export", str(root / "export"))
+    yield ScaleFigure("longest time without a buy meanwhile", gap, "s", at_most(0.5, "s"))
+    yield from run_command(root, root / "restored", progress, "restore", backup)
+    yield from run_command(root, root, progress, "verify")
+    yield from run_command(root, root, progress, "export", str(root / "export"))
 
 
 def _customers(cluster: LocalCluster) -> systems_under_test.BackgroundBuyers:
@@ -365,14 +375,14 @@ def _customers(cluster: LocalCluster) -> systems_under_test.BackgroundBuyers:
     return systems_under_test.BackgroundBuyers(frontends, CLIENTS, THINK_S)
 
 
-def _command(root: Path, data: Path, progress: Progress, *words: str) -> Iterator[ScaleFigure]:
+def run_command(root: Path, data: Path, progress: Progress, *words: str) -> Iterator[ScaleFigure]:
     """Time a command, and how much memory it needs. Raises LocalError."""
     progress(f"  running emporium {words[0]}")
     began = time.monotonic()
     memory = _run([*words, "--data", str(data)], root / "output of a command")
     seconds = time.monotonic() - began
     yield ScaleFigure(f"emporium {words[0]}", seconds, "s")
-    yield ScaleFigure(f"emporium {words[0]}, memory", memory, "MiB", _most(200, "MiB"))
+    yield ScaleFigure(f"emporium {words[0]}, memory", memory, "MiB", at_most(200, "MiB"))
 
 
 def _run(words: list[str], output: Path) -> float:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from pathlib import Path
 from typing import Any, Final
 
 from emporium.catalog.state_machine import CatalogState, data_set
@@ -52,9 +53,21 @@ def write_sold_store(
         "catalog": _catalog_head(data, ledger),
         "order": _changed(OrderState().head(), orders=ledger, pieces={ITEM: [sales, 0]}),
     }
+    place_replicas(folder, table, heads, (sales, ledger[1]), progress)
+
+
+def place_replicas(
+    folder: StoreFolder,
+    table: Path,
+    heads: dict[str, str],
+    end: tuple[int, str],
+    progress: Progress,
+) -> None:
+    """Give each replica its group's snapshot and the rows in `table`, which is then deleted. `end`
+    is the ledger's length and hash."""
     for role in GROUPS:
         voters = tuple(range(REPLICAS))
-        backup = Backup(role, "", sales, 1, "", voters, sales, ledger[1], heads[role], STAMP)
+        backup = Backup(role, "", end[0], 1, "", voters, *end, heads[role], STAMP)
         for number in voters:
             progress(f"  journal of {role}-{number}")
             replica = folder.replica(f"{role}-{number}")

@@ -13,10 +13,12 @@ from __future__ import annotations
 
 import itertools
 import json
+import random
 import sys
 import threading
 import time
 from collections import Counter
+from collections.abc import Iterator
 from contextlib import ExitStack, closing
 from typing import Any
 
@@ -48,11 +50,14 @@ class RequestSequence:
     """The requests of one client, in turn. Clients start at different positions of the list."""
 
     def __init__(self, requests_of: dict[str, list[str]], first: int) -> None:
-        """`requests_of` is {"get": paths} or {"buy": items}."""
+        """`requests_of` is {"get": paths}, {"buy": items}, or {"buy_any": items} to choose items at
+        random."""
         ((kind, arguments),) = requests_of.items()
-        self._make = {"get": get, "buy": buy}[kind]
-        start = first % len(arguments)
-        self._arguments = itertools.cycle(arguments[start:] + arguments[:start])
+        self._make = {"get": get, "buy": buy, "buy_any": buy}[kind]
+        self._arguments: Iterator[str] = map(random.choice, itertools.repeat(arguments))
+        if kind != "buy_any":
+            start = first % len(arguments)
+            self._arguments = itertools.cycle(arguments[start:] + arguments[:start])
 
     def next(self) -> LoadRequest:
         """The next request."""

@@ -7,13 +7,24 @@ from pathlib import Path
 from emporium.admin.pods import starting_states
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts.roles import GROUPS
+from emporium.lab.bench.held_store import write_held_store
 from emporium.lab.bench.sold_store import REPLICAS, write_sold_store
 from emporium.ledger.sales import row_of
 from emporium.local.folder import StoreFolder
 from emporium.order.state_machine import OrderState
+from tests.support.paired_states import numbered_items
 from tests.support.store_journals import state_at_start
 
 SALES = 300
+
+
+def test_a_held_store_has_a_hold_for_each_item(tmp_path):
+    """Both groups start from it, with equal totals."""
+    folder = StoreFolder(tmp_path)
+    write_held_store(folder, numbered_items(20), lambda _: None)
+    catalog, order = (state_at_start(folder.replica(f"{role}-0"), role) for role in GROUPS)
+    assert len(catalog.holds) == order.orders.orders == 20
+    assert catalog.totals_digest == order.totals_digest
 
 
 def test_both_groups_have_the_same_whole_ledger(tmp_path: Path) -> None:

@@ -1,0 +1,47 @@
+"""Writes the data directory of a store with one open hold for each item, as if it were restored."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from emporium.catalog.fingerprints import fingerprint_of
+from emporium.catalog.state_machine import CatalogState, data_set
+from emporium.contracts.activity import InitialItem
+from emporium.contracts.order_requests import RecordSales
+from emporium.contracts.shop_limits import MAX_HOLD_SECONDS
+from emporium.contracts.shop_requests import CartLine, PlaceOrder
+from emporium.lab.bench.sold_store import place_replicas
+from emporium.ledger.records import fingerprint_digest
+from emporium.ledger.sales import keys_of_rows
+from emporium.local.folder import StoreFolder
+from emporium.ops.clock import SYSTEM
+from emporium.ops.random_ids import new_request_id
+from emporium.order.state_machine import OrderState
+from emporium.replication import levels, wire
+from emporium.replication.messages import SetLevel
+from emporium.replication.rows import PAGE_ROWS
+from emporium.storage.restore import write_rows
+
+
+def write_held_store(
+    folder: StoreFolder, items: Sequence[InitialItem], progress: Callable[[str], None]
+) -> None:
+    """Each hold has its own customer and the longest duration. Raises OSError."""
+    progress(f"  generating {len(items):,} holds")
+    catalog, order = CatalogState(), OrderState()
+    catalog.start(data_set(items, level=levels.NEWEST))
+    catalog.stamp = SYSTEM.stamp_ms()
+    for number, item in enumerate(items):
+        lines = (CartLine(item.item, 1),)
+        cart = PlaceOrder(new_request_id(), lines, f"customer-{number}", MAX_HOLD_SECONDS)
+        fingerprint = fingerprint_digest(fingerprint_of(cart)).hex()
+        catalog.ordering.place(0, catalog.stamp, cart, fingerprint)
+    ledger = catalog.ledger
+    order.apply(0, wire.encode(SetLevel(levels.NEWEST)))
+    while records := ledger.after(order.watermark, ledger.length, PAGE_ROWS):
+        order.apply(0, wire.encode(RecordSales(records)))
+    folder.make()
+    table = folder.root / "table"
+    write_rows(table, iter(order.rows.after(0, ledger.length, ledger.length)), keys_of_rows)
+    heads = {"catalog": catalog.head(), "order": order.head()}
+    place_replicas(folder, table, heads, (ledger.length, ledger.chain), progress)
