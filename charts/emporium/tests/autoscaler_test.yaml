@@ -49,6 +49,7 @@ tests:
           gvr: {group: apps, version: v1, resource: statefulsets}
           namespaced: true
       objects:
+        - {apiVersion: v1, kind: Secret, metadata: {name: other, namespace: other}}
         - apiVersion: apps/v1
           kind: StatefulSet
           metadata: {name: bookstore-emporium-frontend, namespace: shop}
