@@ -26,7 +26,7 @@ def sender(cluster):
 
 def call(send, request, status=200, body=None, key=""):
     """The JSON response to "METHOD PATH", which is retried while the store is unavailable."""
-    key, responses = key or str(uuid.uuid4()), []
+    key, responses = None if request.startswith("GET") else key or str(uuid.uuid4()), []
 
     def answered():
         responses.append(send(*request.split(), key, body))

@@ -139,6 +139,6 @@ def test_restore_fails_before_it_replaces_a_journal(case, folder, tmp_path, caps
         rows = [row[:-1] + ",7]" for row in backup.row_texts("order")]
         write_store_backup(newer, replace(backup, row_texts=lambda _: rows), lambda _: None)
     else:
-        part = replace(backup.part(case), head=backup.part(case).head[:-1] + ',"holds":1}')
+        part = replace(backup.part(case), head=backup.part(case).head[:-1] + ',"coupons":1}')
         write_store_backup(newer, replace(backup, **{case: part}), lambda _: None)
     expect_rejection(folder, capsys, "restore", newer, "--yes")

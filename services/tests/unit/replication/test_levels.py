@@ -24,6 +24,7 @@ from emporium.replication.level_change import LevelChange
 from emporium.replication.settings import CoreSettings
 from emporium.storage.backup import Backup, decode_backup, encode_backup, verify_journal
 from emporium.storage.journal import Journal
+from emporium.storage.memory_journal import MemoryJournal
 from tests.support.loopback import SECRET, dialling, listening
 from tests.support.parts import Parts
 from tests.support.waiting import eventually
@@ -84,22 +85,25 @@ def test_a_dry_run_and_a_follower_change_nothing(leader):
 def test_the_level_is_in_snapshot_digest_and_backup(kind, data):
     """Only level 1 has the backup version that b93e8d8 accepts."""
     state, digests = kind(), set()
+    journal = MemoryJournal(lambda: "one")
+    journal.open()
     state.start(data)
-    for level, version in ((1, 3), (2, 4)):
+    for level, version in ((1, 3), (2, 4), (3, 5)):
         state.apply(level, wire.encode(m.SetLevel(level)))
         line = encode_backup(Backup("catalog", "g", 1, 1, "c", (0,), 0, "", state.head()))
         assert json.loads(line)["version"] == version
-        restored = kind()
+        journal.write(fx.Persist(rows=state.rows.take()))
+        restored = kind(journal.table)
         restored.start(json.dumps({"restored": decode_backup(line).head}))
         assert (restored.level, restored.digest()) == (level, state.digest())
         digests.add(state.digest())
-    assert len(digests) == 2
+    assert len(digests) == 3
     with pytest.raises(wire.Unsupported, match="99"):
         state.apply(3, wire.encode(m.SetLevel(99)))
 
 
 @pytest.mark.parametrize("bootstrap_bytes", [0, 65_536])
-@pytest.mark.parametrize(("level", "version"), [(1, 7), (2, 8)])
+@pytest.mark.parametrize(("level", "version"), [(1, 7), (2, 8), (3, 9)])
 def test_the_first_transaction_sets_the_format(tmp_path, level, version, bootstrap_bytes):
     """It does so for a data set inside or beside the bootstrap entry."""
     data = data_set(ITEMS, level=level)

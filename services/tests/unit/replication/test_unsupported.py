@@ -29,7 +29,7 @@ FIRST, SECOND = sales_of(2)
 RENTED = replace(SECOND, side="rent", chain=next_chain(FIRST.chain, replace(SECOND, side="rent")))
 ITEM = json.loads(DATA)["items"][0]
 CHANGE = ["change", "1", None, 1]
-COMMON_SNAPSHOTS = ({"holds": []}, {"version": 99}, {"level": 99})
+COMMON_SNAPSHOTS = ({"coupons": []}, {"version": 99}, {"level": 99})
 
 
 def leader_of(group):
@@ -161,8 +161,10 @@ def test_a_transferred_snapshot_with_an_unknown_key_is_not_stored():
     core = Group("order", "").members[2].core
     snapshot = core.applier.snapshot()
     core.outbox.begin()
-    with pytest.raises(Unsupported, match=r"4711.*holds"):
-        core.applier.install(replace(snapshot, index=4711, head=snapshot.head[:-1] + ',"holds":1}'))
+    with pytest.raises(Unsupported, match=r"4711.*coupons"):
+        core.applier.install(
+            replace(snapshot, index=4711, head=snapshot.head[:-1] + ',"coupons":1}')
+        )
     assert core.outbox.effects.persist is None
 
 

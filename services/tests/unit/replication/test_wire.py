@@ -10,7 +10,14 @@ from typing import Any
 
 import pytest
 
-from emporium.contracts import cache_requests, catalog_requests, failures, order_requests
+from emporium.contracts import (
+    cache_requests,
+    catalog_requests,
+    events,
+    failures,
+    order_requests,
+    shop_requests,
+)
 from emporium.contracts.catalog_requests import Change, ChangeItem, Sale, Take, TakeStock
 from emporium.contracts.order_requests import RecordSales
 from emporium.replication import messages
@@ -18,7 +25,15 @@ from emporium.replication.log import chain_hash
 from emporium.replication.messages import Append, Entry, Envelope, Invalidate, Renew
 from emporium.replication.wire import Record, WireError, decode, encode
 
-MODULES = (messages, failures, catalog_requests, order_requests, cache_requests)
+MODULES = (
+    messages,
+    failures,
+    catalog_requests,
+    order_requests,
+    cache_requests,
+    events,
+    shop_requests,
+)
 RECORDS = [
     kind
     for module in MODULES
@@ -33,8 +48,10 @@ def value_of(annotation: Any, random: Random) -> Any:
     origin, arguments = typing.get_origin(annotation), typing.get_args(annotation)
     if annotation is object:
         return random.choice((None, Entry(1, 2, "noop", "", "c")))
-    if isinstance(annotation, type) and issubclass(annotation, Record):
+    if isinstance(annotation, type) and issubclass(annotation, Record | events.Part):
         return record_of(annotation, random)
+    if origin is typing.Literal:
+        return random.choice(arguments)
     if origin in (types.UnionType, typing.Union):
         return value_of(random.choice(arguments), random)
     if origin is tuple and arguments[-1] is Ellipsis:
