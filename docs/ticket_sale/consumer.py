@@ -1,0 +1,71 @@
+"""Keeps the stock and a guest list in SQLite, from the event feed alone."""
+
+import argparse
+import os
+import sqlite3
+
+from emporium import Client, CursorInvalidError, Event
+
+SCHEMA = """
+CREATE TABLE IF NOT EXISTS feed AS SELECT '' AS cursor;
+CREATE TABLE IF NOT EXISTS stock (item TEXT PRIMARY KEY, available INTEGER);
+CREATE TABLE IF NOT EXISTS guests (number INTEGER, customer TEXT, item TEXT, tickets INTEGER);
+"""
+ACTIVE = ("held", "confirmed")
+
+
+def apply(db: sqlite3.Connection, event: Event) -> None:
+    """Apply one event."""
+    if item := event.item:
+        db.execute("REPLACE INTO stock VALUES (?, ?)", (item.item, item.stock))
+    if order := event.order:
+        taken = (order.state in ACTIVE) - (event.previous_state in ACTIVE)
+        for line in order.lines:
+            change = (taken * line.quantity, line.item)
+            db.execute("UPDATE stock SET available = available - ? WHERE item = ?", change)
+            if order.state == "confirmed":
+                guest = (order.number, order.customer, line.item, line.quantity)
+                db.execute("INSERT INTO guests VALUES (?, ?, ?, ?)", guest)
+        if event.previous_state == "confirmed":
+            db.execute("DELETE FROM guests WHERE number = ?", (order.number,))
+
+
+def consume(db: sqlite3.Connection, store: Client, *, follow: bool) -> None:
+    """Apply all new events. Each page commits with its cursor, so a crash repeats nothing."""
+    while True:
+        with db:
+            (cursor,) = db.execute("SELECT cursor FROM feed").fetchone()
+            try:
+                events, cursor = store.read_events(cursor, wait_s=30 if follow else 0)
+            except CursorInvalidError:
+                print("the store was restored; rebuilding")
+                db.execute("DELETE FROM stock")
+                db.execute("DELETE FROM guests")
+                events, cursor = store.read_events()
+            for event in events:
+                apply(db, event)
+            db.execute("UPDATE feed SET cursor = ?", (cursor,))
+        if events:
+            print(f"events applied: {len(events)}", flush=True)
+        elif not follow:
+            return
+
+
+def main() -> None:
+    """Catch up with the feed and print the result."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("database", help="SQLite file; created if missing")
+    parser.add_argument("--follow", action="store_true", help="keep waiting for new events")
+    arguments = parser.parse_args()
+    db = sqlite3.connect(arguments.database)
+    db.executescript(SCHEMA)
+    with Client(os.environ["FRONTENDS"].split(","), token=os.environ["READ_TOKEN"]) as store:
+        consume(db, store, follow=arguments.follow)
+    for item, available in db.execute("SELECT * FROM stock"):
+        print(f"{item}: {available} available")
+    for number, customer, item, tickets in db.execute("SELECT * FROM guests"):
+        print(f"order {number}: {customer}, {tickets} x {item}")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,31 @@
+"""The commands of docs/TICKET_SALE.md run as written and print the output shown there."""
+
+import pytest
+
+from tests.support.documented_commands import is_seen, repository_terminal, steps
+from tests.support.repository import ROOT
+
+pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(600)]
+
+
+@pytest.fixture
+def terminal(tmp_path):
+    """A shell in the repository."""
+    yield from repository_terminal(tmp_path)
+
+
+def test_the_guide_sells_tickets(terminal):
+    """The consumer also rebuilds the same state when its cursor has become invalid."""
+    (up, _), *sale, (down, _) = steps((ROOT / "docs" / "TICKET_SALE.md").read_text("utf-8"))
+    terminal.up(up)
+    for commands, expected in sale:
+        output = terminal.run(commands)
+        assert is_seen(expected, output), output
+    state = output[output.index("concert: ") :]
+    assert "ada" not in state
+
+    invalidate = f"UPDATE feed SET cursor = '2-{'0' * 32}'"  # noqa: S608
+    script = "import sqlite3, sys; sqlite3.connect(sys.argv[1]).executescript(sys.argv[2])"
+    terminal.run(f'python -c "{script}" ~/guests.db "{invalidate}"')
+    assert terminal.run("python docs/ticket_sale/consumer.py ~/guests.db").endswith(state)
+    terminal.run(down)
