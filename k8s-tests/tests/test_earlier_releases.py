@@ -11,7 +11,10 @@ from typing import Any
 
 import pytest
 
-from emporium.client.http_client import Recorded
+from emporium.client.http_client import Order, Recorded
+from emporium.contracts.events import EVENTS_LEVEL
+from emporium.lab.scenarios.feed_consumer import FeedConsumer
+from emporium.lab.scenarios.flash_sale_checks import check_feed
 from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium.ops.telemetry.meanings import VERSION
 from emporium_e2e.client import wait_until
@@ -79,12 +82,16 @@ def upgrade_reusing_values(shop: Shop, *options: str) -> None:
     shop.helm.raw(*words, deadline_s=ROLL_S)
 
 
-def finalize(shop: Shop) -> None:
+def finalize(shop: Shop, from_level: int = 1) -> None:
     """Raise the feature level with the chart value, which must replace no pod."""
     before = pod_tags(shop)
-    assert set(replica_status(shop, "feature_level")) == {1}
+    assert set(replica_status(shop, "feature_level")) == {from_level}
     shop.helm.upgrade(FINALIZE, wait_s=ROLL_S)
-    wait_until("the level rises", READY_S, lambda: min(replica_status(shop, "feature_level")) > 1)
+    wait_until(
+        "the level rises",
+        READY_S,
+        lambda: set(replica_status(shop, "feature_level")) == {EVENTS_LEVEL},
+    )
     assert pod_tags(shop) == before
 
 
@@ -146,6 +153,23 @@ def test_rolling_upgrade_rollback_and_fencing(
                 store.helm.raw("rollback", RELEASE, str(old_revision))
                 expect_fencing_and_recover(store)
         assert replica_status(store, "incarnation") == incarnations
+    with store.evidence_of_failure():
+        expect_holds_and_feed(store)
+
+
+def expect_holds_and_feed(shop: Shop) -> None:
+    """A cart holds an old and a new item, and the feed also covers the earlier release's orders."""
+    consumer = FeedConsumer()
+    with shop.open_store() as client:
+        client.create_item("ticket", price=100, stock=5, limit_per_customer=2)
+        held = client.place_order({"ticket": 2, LOAD_ITEMS[0]: 1}, "ada", hold_seconds=600)
+        assert isinstance(held, Order), held
+        assert client.confirm(held.number) == replace(held, state="confirmed")
+        assert client.cancel(1) == client.order(1)
+        for event in client.events():
+            consumer.apply(event)
+        findings = check_feed(consumer, client.items(), client.orders())
+    assert all(finding.passed for finding in findings), findings
 
 
 def buy(shop: Shop, keys: range) -> list[int]:
@@ -201,5 +225,6 @@ def test_full_stop_upgrade(store: Shop, steps: Steps) -> None:
         store.smoke()
         assert buy(store, range(100)) == numbers
         assert (store.orders(), stock(store)) == before
-        assert set(replica_status(store, "feature_level")) == {2}
         assert buy(store, range(100, 101)) == [numbers[-1] + 1]
+        finalize(store, from_level=2)
+        expect_holds_and_feed(store)

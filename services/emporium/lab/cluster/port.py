@@ -84,6 +84,7 @@ class MemberStatus:
     group: str = ""
     message_version: int = 0  # the lowest on any of its connections
     mode: str = ""  # of its group
+    feature_level: int = 0
 
     @property
     def healthy(self) -> bool:
@@ -204,6 +205,7 @@ def with_status(member: Member, status: Mapping[str, Any] | None) -> MemberStatu
         group=str(status.get("group", "")),
         message_version=int(status.get("message_version", 0)),
         mode=str(status.get("mode", "")),
+        feature_level=int(status.get("feature_level", 0)),
     )
 
 

@@ -73,6 +73,7 @@ class ScenarioContext(FaultRunner):
         self.log = ClientLog(output / "client_log")
         self.load: Load | None = None
         self.all_answered = False  # whether the load must get an answer to every call
+        self.items_with_holds: set[str] = set()  # exempt from the linearizability check
         self.memory = {} if memory is None else memory  # the killed replicas as they were, by name
 
     # --- findings ---

@@ -31,7 +31,7 @@ from emporium.ops.terminal import show_everything
 
 NAMESPACE: Final = "STORE_NAMESPACE"
 STORE: Final = "STORE_NAME"
-KNOWN: Final = (*runner.SCENARIOS, *runner.KUBERNETES)
+KNOWN: Final = (*runner.SCENARIOS, runner.FLASH_SALE, *runner.KUBERNETES)
 MOST_REPEATS, MOST_PURCHASES, MOST_GAP_S = 1000, 1_000_000, 600
 MALFORMED: Final = 2
 """Exit code for invalid arguments and settings."""

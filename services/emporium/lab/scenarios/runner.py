@@ -17,6 +17,7 @@ from emporium.lab.scenarios import (
     cluster_scenarios,
     crash_scenarios,
     fault_scenarios,
+    flash_sale,
     frontend_scenarios,
     kill_scenarios,
     pod_deletion_scenarios,
@@ -49,6 +50,7 @@ class Scenario:
     follows_a_crash: bool = False  # and begins with the replica that it killed
     fresh_store: bool = False  # needs the first stock or empty logs
     gap_s: float = 0.0  # its own bound for the time without a buy; 0: the run's
+    unsupported: Callable[[Cluster], str] = lambda _: ""  # why a store has to skip it
 
     def options(self, run: Options) -> Options:
         """The run's options, with the scenario's own bound where the run has a bound."""
@@ -99,10 +101,13 @@ SCENARIOS = (
     Scenario(16, "both-primaries", kill_scenarios.both_primaries, under_load=True),
 )
 
+FLASH_SALE = Scenario(19, "flash-sale", flash_sale.run, unsupported=flash_sale.unsupported)
+
 ONE_MACHINE = (
     *SCENARIOS,
     Scenario(17, "two-frontends", frontend_scenarios.two_frontends, under_load=True),
     Scenario(18, "frontends-gone", frontend_scenarios.frontends_gone, under_load=True),
+    FLASH_SALE,
 )
 """Those of one machine: in Kubernetes all frontends have one name and one address."""
 
@@ -192,6 +197,7 @@ def run(
     report = Report(f"Emporium scenarios: {modes_of(cluster)}")
     why = ONCE if again else "" if customers.edition_of(cluster.frontends()) == BOOKSTORE else BOOKS
     report.left_out = {s.name: why for s in chosen if why and s.fresh_store}
+    report.left_out |= {s.name: reason for s in chosen if (reason := s.unsupported(cluster))}
     audit, memory = StoreAudit(), dict[str, MemberStatus]()
     for name, why in report.left_out.items():
         progress(f"{name} skipped: {why}")
