@@ -16,12 +16,12 @@ from emporium.admin.replay import (
     read_log,
     replay,
 )
-from emporium.catalog.inventory import Item, view_of
+from emporium.catalog.inventory import details_of
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.csv_table import Table, csv_lines
+from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import SHOP, Edition
 from emporium.ledger.json_text import BadState
-from emporium.ledger.tables import ITEM_COLUMNS, order_lines
+from emporium.ledger.tables import item_lines, order_lines
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.ops.errors import JournalError
@@ -75,7 +75,7 @@ def _tables_of(
 
 
 def _items(catalog: CatalogState, edition: Edition, like: str) -> Iterator[str]:
-    items = catalog.inventory.all()
+    items = [details_of(item, 0) for item in catalog.inventory.all()]
     table = edition.items_table
     implied = all((item.title, item.topic) == (item.item, edition.name) for item in items)
     if not (implied and like in DESIGNS_WITH_ITEM_FILES):
@@ -84,15 +84,10 @@ def _items(catalog: CatalogState, edition: Edition, like: str) -> Iterator[str]:
     extended = edition.name == SHOP or any(
         item.held or item.limit_per_customer or not item.on_sale for item in items
     )
-    header = [*table.columns, *(SALE_COLUMNS if extended else ())]
-    text = csv_lines([header]) + csv_lines(_cells(item, table)[: len(header)] for item in items)
+    if extended:
+        table = replace(table, columns=tuple(dict.fromkeys(table.columns + SALE_COLUMNS)))
+    text = table.header + item_lines(table, items)
     yield text if text.isascii() else BOM + text
-
-
-def _cells(item: Item, table: Table) -> list[object]:
-    view = view_of(item, 0)
-    cells = [ITEM_COLUMNS[column](view) for column in table.columns]
-    return [*cells, item.held, str(item.on_sale).lower(), item.limit_per_customer or ""]
 
 
 def _orders(name: str, history: OrderHistory, table: Table, progress: Progress) -> Iterator[str]:

@@ -8,6 +8,7 @@ import pytest
 from emporium.admin.replay import has_sales
 from emporium.cli.main import main
 from emporium.lab.cluster.local import LocalCluster
+from emporium.local.folder import write_json
 from emporium.local.readiness import status_of, wait_until_answers
 from tests.support import level_3
 from tests.support.in_process import run_here
@@ -19,6 +20,7 @@ pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(300)]
 def store():
     """A store with four orders, one in each state. Every test leaves it that way."""
     with LocalCluster.fresh({"frontend": 1, "catalog": 3, "order": 1}, cache_mode="off") as cluster:
+        write_json(cluster.folder.store_file, {"edition": "bookstore", "catalog": 3, "order": 1})
         assert not has_sales(cluster.folder)
         assert level_3.use_everything(level_3.sender(cluster)) == 4
         yield cluster

@@ -13,7 +13,7 @@ from emporium.lab.scenarios.context import Options, ScenarioContext
 from emporium.lab.scenarios.items import SCARCE_ITEM, scenario_items
 from emporium.lab.scenarios.post_run_checks import StoreAudit
 from emporium.lab.scenarios.runner import Scenario, play
-from emporium.local.folder import StoreFolder
+from emporium.local.folder import StoreFolder, write_json
 from emporium.local.launcher import SERVE, Launcher
 from emporium.local.readiness import status_of, wait_until_answers
 from emporium.replication import levels
@@ -31,7 +31,8 @@ WAIT_S = 60.0
 
 def previous_release():
     """The command that runs a role of the previous release."""
-    return ("env", f"PYTHONPATH={checkout(PREVIOUS) / 'services'}", *SERVE)
+    unknown = ("-u", "EMPORIUM_SELL_TOKEN_FILE", "-u", "EMPORIUM_READ_TOKEN_FILE")
+    return ("env", *unknown, f"PYTHONPATH={checkout(PREVIOUS) / 'services'}", *SERVE)
 
 
 @pytest.fixture(
@@ -198,4 +199,5 @@ def test_upgrade_rollback_and_finalize_under_load(old_store, tmp_path, capsys):
     assert level_3.call(send, "GET /v1/items/4")["stock"] == 6
     level_3.use_everything(send)
     level_3.expect_everything_kept(send)
+    write_json(old_store.folder.store_file, {"edition": "bookstore", "catalog": 3, "order": 3})
     run_here("verify", "--all", "--data", str(old_store.folder.root))

@@ -113,7 +113,9 @@ def test_the_first_transaction_sets_the_format(tmp_path, level, version, bootstr
     journal.write(core.step([], 1.0, 1).persist)
     journal.close()
     assert verify_journal(tmp_path).format_version == version
-    assert Core(settings, CatalogState(), journal.open(), 0.0, LeaseManager).replica.fence == level
+    durable = journal.open()
+    core = Core(settings, CatalogState(journal.table), durable, 0.0, LeaseManager)
+    assert core.replica.fence == level
     journal.close()
 
 
