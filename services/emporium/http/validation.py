@@ -153,6 +153,8 @@ def _rule(info: inspect.Type) -> str:
             return f"must be a list of {low} to {high} elements"
         case inspect.UnionType(types=(inner, inspect.NoneType())) if _rule(inner):
             return f"{_rule(inner)}, or null"
+        case inspect.BoolType():
+            return "must be true or false"
         case inspect.LiteralType(values=values):
             return f"must be one of {', '.join(map(str, values))}"
         case inspect.StrType(pattern=None, min_length=None, max_length=None):

@@ -213,6 +213,18 @@ def test_the_largest_requests_fit_and_larger_ones_name_the_limit(api):
         assert limit in api(status, route, body)["detail"]
 
 
+@pytest.mark.acceptance
+def test_a_plain_purchase_stays_readable_without_the_catalog():
+    """Only a local read still has a state."""
+    with LocalCluster.fresh(COUNTS, cache_mode="off") as cluster:
+        api = Api(cluster)
+        order = api(201, "POST orders", line("1"))
+        cluster.kill("catalog-0")
+        assert api(200, "GET orders/1?read=local") == order
+        del order["state"]
+        assert api(200, "GET orders/1") == order
+
+
 RELEASED_CLIENT = """
 import sys
 from emporium import Client
@@ -241,7 +253,8 @@ def test_the_released_sdk_and_cli_read_carts(api):
 @pytest.mark.acceptance
 def test_released_replicas_serve_existing_requests_and_reject_new_ones(tmp_path):
     """Only the frontend runs this code, as during a rolling upgrade."""
-    released = ("env", f"PYTHONPATH={checkout('b93e8d8') / 'services'}", *SERVE)
+    unknown = ("-u", "EMPORIUM_SELL_TOKEN_FILE", "-u", "EMPORIUM_READ_TOKEN_FILE")
+    released = ("env", *unknown, f"PYTHONPATH={checkout('b93e8d8') / 'services'}", *SERVE)
     plan = temporary_plan(COUNTS, cache_mode="off")
     launcher = Launcher(StoreFolder(tmp_path / "data"), plan, released)
     try:

@@ -124,7 +124,7 @@ def alive(pid: int) -> bool:
 def test_what_never_reaches_the_app_is_refused_in_the_editions_form(tmp_path: Path) -> None:
     """Outside of `/v1`, as the edition's document promises."""
     requests = {
-        413: ("POST", "orders", {"Content-Length": "100000"}),
+        413: ("POST", "orders", {"Content-Length": "2000000"}),
         414: ("GET", f"products/{'x' * 5_000}", {}),
         431: ("GET", "products/Tux", {"X-Long": "x" * 5_000}),
     }

@@ -53,7 +53,7 @@ def unused():
         ("POST orders/1/cancel", {"lines": [LINE]}, "lines", ""),
         ("POST items", {"item": "a", "price": 1}, "stock", ""),
         ("POST items", ITEM | {"title": "a\n"}, "title", "500"),
-        ("POST items", ITEM | {"on_sale": 1}, "on_sale", ""),
+        ("POST items", ITEM | {"on_sale": 1}, "on_sale", "true"),
         ("POST items", {"items": [ITEM, ITEM]}, "items[1].item", ""),
         ("POST items", {"items": [ITEM], "price": 1}, "price", ""),
         ("PATCH items", {"items": [{"item": "a"}]}, "items[0].price", ""),
