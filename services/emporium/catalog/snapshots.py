@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Container, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from emporium.catalog.data_sets import sells_within_stock_of
+from emporium.catalog.holds import Holds
+from emporium.catalog.inventory import Inventory
+from emporium.catalog.outcomes import Outcomes
+from emporium.catalog.refusals import Refusals
 from emporium.ledger.json_text import check_snapshot_layout, dump
+from emporium.ledger.sales import Ledger
 from emporium.replication import levels, unsupported
 from emporium.replication.state_machine import Section
-
-if TYPE_CHECKING:
-    from emporium.catalog.state_machine import CatalogState
 
 _VERSION = 3
 _SNAPSHOT_KEYS = {
@@ -24,7 +26,27 @@ _HOLDS = ("holds", '],"holds":[')
 """Sections that are between the others."""
 
 
-def encode(state: CatalogState, stored: Container[str]) -> tuple[str, Sequence[Section]]:
+class Contents(Protocol):
+    """The parts of the catalog's state that a snapshot stores."""
+
+    level: int
+    stamp: int
+    order_group: str
+    order_epoch: int
+    former_groups: list[str]
+    sells_within_stock: bool
+    inventory: Inventory
+    ledger: Ledger
+    refusals: Refusals
+    outcomes: Outcomes
+    holds: Holds
+
+    @property
+    def has_events(self) -> bool:
+        """Whether the ledger's new rows are events."""
+
+
+def encode(state: Contents, stored: Container[str]) -> tuple[str, Sequence[Section]]:
     """See `StateMachine.sections`. Below feature level 3, the items are not paged."""
     plain: dict[str, Any] = {
         **levels.key_for(state.level),
@@ -55,7 +77,7 @@ def check(plain: dict[str, Any]) -> None:
     unsupported.check_fields("'deleted'", plain.get("deleted"), 2)
 
 
-def load(state: CatalogState, plain: dict[str, Any]) -> None:
+def load(state: Contents, plain: dict[str, Any]) -> None:
     """Fill an empty state, except for its ledger, from a checked snapshot."""
     state.level = levels.of_document(plain)
     state.stamp = plain["stamp"]

@@ -16,6 +16,7 @@ from typing import Any, Final
 
 from emporium.client.addresses import direct_request
 from emporium.contracts.activity import InitialItem
+from emporium.contracts.roles import GROUPS
 from emporium.editions.files import init_line
 from emporium.lab.bench import process_costs
 from emporium.lab.bench.failover import wait_healthy
@@ -86,8 +87,7 @@ def _measure(
         steps = _steps(cluster) - startup
         yield ScaleFigure("longest step, at most", _longest_ms(steps), "ms", at_most(50, "ms"))
         yield ScaleFigure("steps over 50 ms", max(steps.values()) - steps[SLOW_STEP], "steps")
-        metrics = [read_metrics(each.health) for each in cluster.replicas()]
-        peak = max(each["emporium_peak_memory_bytes"] for each in metrics)
+        peak = max(each["emporium_peak_memory_bytes"] for each in _replica_metrics(cluster))
         yield ScaleFigure("peak replica memory", peak / 1e6, "MB", at_most(200, "MB"))
 
 
@@ -128,11 +128,15 @@ def _idle(cluster: LocalCluster, seconds: float) -> ScaleFigure:
     return ScaleFigure("idle CPU of the busiest replica", percent, "%", at_most(2, "%"))
 
 
+def _replica_metrics(cluster: LocalCluster) -> list[dict[str, float]]:
+    return [read_metrics(each.health) for each in cluster.members() if each.role in GROUPS]
+
+
 def _steps(cluster: LocalCluster) -> Counter[str]:
     """The cumulative histogram of all replicas' steps, by the upper bound of their CPU time."""
     steps: Counter[str] = Counter()
-    for replica in cluster.replicas():
-        for name, count in read_metrics(replica.health).items():
+    for metrics in _replica_metrics(cluster):
+        for name, count in metrics.items():
             if name.startswith(_STEPS):
                 steps[name.removeprefix(_STEPS)] += int(count)
     return steps

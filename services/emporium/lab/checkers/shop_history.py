@@ -1,15 +1,11 @@
 """What the clients of a shop observed: requests with their responses and times, and feed events.
 
-Requests are the records of `contracts`. Responses hold only what the HTTP API shows, so the
-simulation and real scenarios share one checker.
+Requests are the records of `contracts`. Responses hold only what the HTTP API shows.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass, field
-from datetime import datetime
-from typing import Any
 
 from emporium.contracts.catalog_requests import BUY, QueryItem, QueryTopic
 from emporium.contracts.events import ItemState
@@ -86,40 +82,3 @@ class Call:
         """One line, with times in ms."""
         times = f"{self.invoked / 1e6:.3f} to {self.returned / 1e6:.3f} ms"
         return f"{self.process}, {times}: {self.request!s:.600} -> {self.response!s:.1200}"
-
-
-def order_from_json(order: Mapping[str, Any]) -> SeenOrder:
-    """Convert an order of the HTTP API."""
-    return SeenOrder(
-        order["number"],
-        order["state"],
-        tuple(CartLine(each["item"], each["quantity"], each["price"]) for each in order["lines"]),
-        order.get("customer") or "",
-        order["side"],
-        _milliseconds(order["expires_at"]),
-    )
-
-
-def item_from_json(item: Mapping[str, Any]) -> ItemState:
-    """Convert an item of the HTTP API."""
-    return ItemState(
-        item["item"],
-        item["title"],
-        item["topic"],
-        item["price"],
-        item["stock"],
-        item["held"],
-        item["on_sale"],
-        item["limit_per_customer"] or 0,
-    )
-
-
-def event_from_json(event: Mapping[str, Any]) -> Event:
-    """Convert an event of the HTTP API."""
-    subject = order_from_json(event["order"]) if "order" in event else item_from_json(event["item"])
-    previous = event.get("previous_state") or ""
-    return Event(event["type"], _milliseconds(event["at"]), subject, previous)
-
-
-def _milliseconds(time: str | None) -> int:
-    return round(datetime.fromisoformat(time).timestamp() * 1000) if time else 0

@@ -9,8 +9,7 @@ from flask.testing import FlaskClient
 from msgspec.structs import replace
 
 from emporium.contracts.cache_requests import CopiesDropped, DropCopies
-from emporium.contracts.catalog_requests import ItemFound, QueryItem
-from emporium.contracts.catalog_requests import Order
+from emporium.contracts.catalog_requests import ItemFound, Order, QueryItem
 from emporium.contracts.events import Line
 from emporium.contracts.order_requests import OrderPage
 from emporium.editions import find_edition
