@@ -9,6 +9,7 @@ from emporium.cli.main import main
 from emporium.client.http_client import Client, StoreError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
+from emporium.local.readiness import status_of
 from tests.support.up_process import Up, config_text
 from tests.support.waiting import eventually
 
@@ -24,7 +25,10 @@ def store(tmp_path_factory):
     up = Up("--like", "003", "--faults", "--data", str(folder.root), "--config", str(config))
     try:
         up.ready()
-        yield Launcher.running(folder)
+        launcher = Launcher.running(folder)
+        preferred = launcher.plan.endpoint("order-2")  # replicas return 421 during a failback
+        eventually(lambda: (status_of(preferred) or {}).get("leading"), "order-2 leads")
+        yield launcher
     finally:
         up.close([])
 

@@ -10,6 +10,7 @@ from emporium.cli.main import main
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.drafts import ReadOptions
 from emporium.lab.cluster.local import LocalCluster
+from emporium.local.folder import write_json
 
 ITEMS = "id,price,stock,on_sale,limit_per_customer\nticket,45,50,,2\nposter,5,50,,\nlater,1,1,no,\n"
 
@@ -21,6 +22,7 @@ def store():
     with LocalCluster.fresh(
         counts, items=ITEMS, edition="shop", cache_mode="off", faults=False
     ) as cluster:
+        write_json(cluster.folder.store_file, {"edition": "shop", "catalog": 1, "order": 1})
         yield cluster
 
 

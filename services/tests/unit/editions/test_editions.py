@@ -123,7 +123,7 @@ def test_an_edition_is_found_by_its_name() -> None:
 @pytest.mark.parametrize("name", ["market", "shoes", "json", "os.path", "", "../bookstore"])
 def test_what_is_no_edition_is_refused_by_name(name: str) -> None:
     """Editions that aren't built, and other modules."""
-    with pytest.raises(EditionError, match=f"'{name}'.*bookstore, stocks, toys"):
+    with pytest.raises(EditionError, match=f"'{name}'.*bookstore, shop, stocks, toys"):
         find_edition(name)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import re
 
 import pytest
@@ -34,6 +35,18 @@ def test_a_file_of_the_page_comes_once(shop: Frontend) -> None:
     assert (again.status_code, again.data) == (304, b"")
     assert not tag.startswith("W/")
     assert shop.client.get("/page/main.js", headers={"If-None-Match": '"x"'}).data == first.data
+
+
+def test_a_file_is_compressed_only_for_a_client_that_accepts_gzip(shop: Frontend) -> None:
+    """Each encoding has its own tag, so a cache never confuses them."""
+    packed, plain = (
+        shop.client.get("/page/style.css", headers={"Accept-Encoding": accepted})
+        for accepted in ("gzip, br", "gzip;q=0")
+    )
+    assert packed.headers["Content-Encoding"] == "gzip"
+    assert gzip.decompress(packed.data) == plain.data
+    assert packed.headers["ETag"] != plain.headers["ETag"]
+    assert plain.headers["Vary"] == "Accept-Encoding"
 
 
 @pytest.mark.parametrize("file", ["", "none.js", "../app.py", "%2e%2e/app.py", "/etc/passwd"])
