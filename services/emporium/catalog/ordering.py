@@ -172,6 +172,9 @@ class Ordering:
             self._holds.add(change.number, change.expires_at)
         elif held < 0:
             self._holds.remove(change.number)
+        if change.customer and change.sign:
+            units = {line.item: line.customer_units for line in change.lines}
+            self.book.update_units(change.customer, units)
         for line in change.lines:
             item = self._inventory[line.item]
             self._inventory.allocate(item, change.sign * line.quantity, held * line.quantity)

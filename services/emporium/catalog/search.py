@@ -11,6 +11,8 @@ from collections.abc import Iterator
 from typing import Final
 
 BLOCK_ITEMS: Final = 256
+PENDING_EDITS: Final = 32
+"""A block is rebuilt after this many edits, or when it is searched."""
 MAX_WORK: Final = 30_000_000
 """The bytes that one query may scan: several passes over 100,000 typical items."""
 _LINE_WORK: Final = 16  # the overhead of testing one line, in bytes
@@ -21,6 +23,7 @@ class SearchIndex:
 
     def __init__(self) -> None:
         self._blocks: list[str] = []
+        self._edits: dict[int, dict[int, str]] = {}  # new lines, by block and offset
         self._count = 0
 
     def put(self, place: int, item: str, title: str, topic: str) -> None:
@@ -28,15 +31,24 @@ class SearchIndex:
         line = _normalized(f"{item} {title}\t{topic}\t")
         block, offset = divmod(place, BLOCK_ITEMS)
         if place < self._count:
-            lines = self._blocks[block].split("\n", offset + 1)
-            lines[offset] = line
-            self._blocks[block] = "\n".join(lines)
+            edits = self._edits.setdefault(block, {})
+            edits[offset] = line
+            if len(edits) >= PENDING_EDITS:
+                self._rebuild(block)
             return
         self._count += 1
         if offset:
             self._blocks[block] += "\n" + line
         else:
             self._blocks.append(line)
+
+    def _rebuild(self, block: int) -> int:
+        """Merge the block's edits, and return the work done."""
+        lines = self._blocks[block].split("\n")
+        for offset, line in self._edits.pop(block).items():
+            lines[offset] = line
+        self._blocks[block] = "\n".join(lines)
+        return 2 * len(self._blocks[block])
 
     def scan(self, text: str, topic: str, first: int) -> Iterator[tuple[list[int], int]]:
         """Yield, block by block, the positions from `first` on that match, and the position after
@@ -47,6 +59,7 @@ class SearchIndex:
         work = 0
         for block in range(first // BLOCK_ITEMS, len(self._blocks)):
             start = block * BLOCK_ITEMS
+            work += self._rebuild(block) if block in self._edits else 0
             offsets, cost = _matches(self._blocks[block], words)
             yield [start + each for each in offsets if start + each >= first], start + BLOCK_ITEMS
             work += cost

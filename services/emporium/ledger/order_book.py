@@ -1,10 +1,12 @@
 """Orders, their states and their customers, read from the ledger's rows (PROTOCOL 6.1).
 
-Nothing here is kept in memory, so the cost does not grow with the number of orders or customers.
+Only a bounded cache is kept in memory, so the cost does not grow with the number of orders or
+customers.
 """
 
 from __future__ import annotations
 
+from collections import OrderedDict
 from collections.abc import Iterable, Iterator
 from typing import Final
 
@@ -14,7 +16,6 @@ from emporium.ledger import event_keys
 from emporium.ledger.records import (
     change_of,
     order_change_of,
-    order_count,
     order_of,
     payload_bytes,
     places_order,
@@ -22,6 +23,8 @@ from emporium.ledger.records import (
 from emporium.ledger.sales import Ledger
 
 PAGE_BYTES: Final = 128 * 1024
+CACHED_UNITS: Final = 20_000
+"""A cart needs its customer's units when it is proposed, checked, placed and released."""
 
 
 def first_page(records: Iterable[LedgerRecord], limit: int) -> tuple[list[LedgerRecord], bool]:
@@ -41,6 +44,7 @@ class OrderBook:
 
     def __init__(self, ledger: Ledger) -> None:
         self._ledger = ledger
+        self._units: OrderedDict[tuple[str, str], int] = OrderedDict()  # by customer and item
 
     @property
     def chain(self) -> str:
@@ -77,16 +81,33 @@ class OrderBook:
         ledger, number = self._ledger, max(after, 0)
         last = min(number + count, ledger.orders)
         while number < last:
-            for record in ledger.after(self._locate(number + 1) - 1, ledger.length, last - number):
-                if places_order(record):
-                    number = order_count(record)
-                    yield record
+            for record in ledger.placements(self._locate(number + 1), number, last - number):
+                number += 1
+                yield record
 
     def customer_units(self, customer: str, items: Iterable[str]) -> dict[str, int]:
-        """The customer's units of each item in held and confirmed orders."""
+        """The customer's units of each item in held and confirmed orders. Whoever appends to
+        the ledger must call `update_units`."""
+        if not customer:
+            return dict.fromkeys(items, 0)
+        units = {item: self._units.get((customer, item), -1) for item in items}
+        if missing := [item for item, count in units.items() if count < 0]:
+            stored = self._stored_units(customer, missing)
+            self.update_units(customer, stored)
+            units |= stored
+        return units
+
+    def update_units(self, customer: str, units: dict[str, int]) -> None:
+        """Cache the customer's units as of the ledger's newest row."""
+        for item, count in units.items():
+            self._units[customer, item] = count
+        while len(self._units) > CACHED_UNITS:
+            self._units.popitem(last=False)
+
+    def _stored_units(self, customer: str, items: list[str]) -> dict[str, int]:
         units, rows = dict.fromkeys(items, 0), self._ledger.rows
         key = event_keys.of_customer(customer)
-        if not customer or next(rows.matching_numbers(key), None) is None:
+        if next(rows.matching_numbers(key), None) is None:
             return units
         decoded: dict[int, dict[str, int]] = {}
         for item in units:

@@ -17,7 +17,7 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 import msgspec
@@ -221,6 +221,16 @@ class Ledger:
         shorten the page."""
         size = None if self.orders == self.length else _PAGE_CHARACTERS
         return tuple([_sale(text) for text in self._rows.after(number, last, limit, size)])
+
+    def placements(self, first: int, orders: int, limit: int) -> Iterator[LedgerRecord]:
+        """The new orders in a page of at most `limit` rows from row `first`, before which there
+        are `orders` orders. Other rows are not decoded."""
+        size = None if self.orders == self.length else _PAGE_CHARACTERS
+        for text in self._rows.after(first - 1, self.length, limit, size):
+            event = _event_start(text)
+            if event is None or int(event[1]) > orders:
+                orders += 1
+                yield _sale(text)
 
     def visible(self, visible_index: int) -> int:
         """The number of the newest sale whose log index is at most `visible_index`."""

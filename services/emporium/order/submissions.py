@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from emporium.contracts import shop_limits
-from emporium.contracts.catalog_requests import TakeConflict, TakeDecided, TakeFenced
+from emporium.contracts.catalog_requests import Order, TakeConflict, TakeDecided, TakeFenced
 from emporium.contracts.failures import (
     Malformed,
     NotLeader,
@@ -46,6 +46,7 @@ from emporium.order.known_orders import KnownOrders
 from emporium.order.ledger_follower import RETRY_MS, LedgerFollower
 
 RESUBMIT_MS: Final = 500.0
+"""Doubles with each unanswered attempt at the same catalog leader."""
 MAX_LINES_IN_FLIGHT: Final = 10 * shop_limits.MAX_LINES
 """Keeps the catalog's backlog short enough that resubmissions do not add to it."""
 
@@ -58,6 +59,7 @@ class _Submission:
     numbers: list[int] = field(default_factory=list)  # of its attempts
     waiters: list[CorrelationId] = field(default_factory=list)
     retry_at: float = math.inf
+    wait_ms: float = RESUBMIT_MS
 
 
 class Submissions:
@@ -83,7 +85,8 @@ class Submissions:
 
     def submit(self, context: Context, request: PlaceOrder | SettleOrder, deadline: float) -> Steps:
         """Serve a valid request at the leader."""
-        lines = len(request.lines) if isinstance(request, PlaceOrder) else 1
+        order = request if isinstance(request, PlaceOrder) else self._orders.order(request.number)
+        lines = len(order.lines) if isinstance(order, PlaceOrder | Order) else 1
         if len(self._open) >= IN_FLIGHT_LIMIT or self._lines + lines > MAX_LINES_IN_FLIGHT:
             return HeldReply(Overloaded())
         submission, started = _Submission(request, deadline, context.epoch), context.now
@@ -121,13 +124,13 @@ class Submissions:
                     self._watch.observe_stamp(outcome.stamp)
                     if outcome.reason == GROUP:
                         self._follower.register_again()
-                self._schedule(submission, context.now + RETRY_MS)
+                self._retry(submission, context.now + RETRY_MS)
         return True
 
     def retry_all(self, context: Context) -> None:
         """Resubmit or fail every request in this step, because a leader has changed."""
         for submission in self._open:
-            self._schedule(submission, context.now)
+            self._retry(submission, context.now)
 
     def tick(self, context: Context) -> None:
         """Resubmit the requests that are due."""
@@ -153,7 +156,8 @@ class Submissions:
             until = self._watch.stamp + int(min(submission.deadline - context.now, TAKE_LIFE_MS))
             message = SubmitOrder(number, submission.request, context.group, context.epoch, until)
             context.push("catalog", self._watch.leader, message)
-            self._schedule(submission, context.now + RESUBMIT_MS)
+            self._schedule(submission, context.now + submission.wait_ms)
+            submission.wait_ms *= 2
             outcome = yield JoinWaiters(submission.waiters)
         return outcome
 
@@ -176,6 +180,10 @@ class Submissions:
         if not context.leading:
             return NotLeader(context.leader, context.epoch)
         return Unavailable(self._follower.mismatch or "the catalog cannot be reached")
+
+    def _retry(self, submission: _Submission, when: float) -> None:
+        submission.wait_ms = RESUBMIT_MS
+        self._schedule(submission, when)
 
     def _schedule(self, submission: _Submission, when: float) -> None:
         submission.retry_at = when

@@ -42,6 +42,7 @@ SMALL_LIMITS = {
     "emporium.catalog.item_writes.ROW_CHARACTERS": 1,
     "emporium.catalog.ordering.MAX_EXPIRED_HOLDS": 1,
     "emporium.ledger.event_feed.PAGE_ROWS": 5,
+    "emporium.ledger.order_book.CACHED_UNITS": 2,
     "emporium.ledger.order_book.PAGE_BYTES": 1_500,
 }
 """Limits that a short run would otherwise never reach."""

@@ -55,3 +55,15 @@ def test_a_cursor_survives_a_change_of_topic(inventory):
     inventory.edit(inventory[cursor], ItemEdit(cursor, topic="other"))
     assert ids(inventory.page("Cups", cursor, 1)) == ["sku-4"]
     assert ids(inventory.search("mug", "Cups", cursor, 1)) == ["sku-4"]
+
+
+@pytest.mark.parametrize("count", [1, search.PENDING_EDITS, 700])
+def test_edits_are_found_whether_or_not_their_block_was_rebuilt(inventory, count):
+    """The second edit of an item replaces the first."""
+    names = [f"sku-{n}" for n in range(999, 999 - count, -1)]
+    for title in ("Plate", "Bowl"):
+        for name in names:
+            inventory.edit(inventory[name], ItemEdit(name, title=title))
+    inventory.create(ItemState("new", "Bowl", "", 1, 1))
+    assert inventory.search("plate", "", "", 0) == ([], "")
+    assert ids(inventory.search("bowl", "", "", 2)) == [*names[::-1], "new"][:2]

@@ -1,0 +1,71 @@
+"""Large orders cost a bounded amount of work, which these tests count instead of timing."""
+
+from unittest import mock
+
+import pytest
+
+from emporium.contracts import shop_limits
+from emporium.contracts import shop_requests as shop
+from emporium.contracts.events import ItemState
+from emporium.contracts.failures import Overloaded
+from emporium.ledger import order_book, sales
+from emporium.order.submissions import MAX_LINES_IN_FLIGHT, RESUBMIT_MS
+from tests.support.wired_shop import WiredShop, cancel, cart, edit, key
+
+LINES = [(f"i{n}", 1) for n in range(shop_limits.MAX_LINES)]
+
+
+@pytest.fixture
+def store():
+    """Each item is limited to three units per customer."""
+    wired = WiredShop()
+    items = tuple(ItemState(name, "t", "", 1, 99, limit_per_customer=3) for name, _ in LINES)
+    wired.operate(shop.CreateItems(key(), items))
+    return wired
+
+
+def test_cancellations_count_with_the_lines_of_their_orders(store):
+    """The first one beyond the budget is rejected before it reaches the catalog."""
+    admitted = MAX_LINES_IN_FLIGHT // len(LINES)
+    for number in range(admitted + 1):
+        store.ask(cart(*LINES, customer=f"c{number}"))
+    store.wait(100)
+    *replies, last = store.race(*(cancel(number + 1) for number in range(admitted + 1)))
+    assert {reply.order.state for reply in replies} == {"cancelled"}
+    assert isinstance(last, Overloaded)
+
+
+def test_resubmissions_back_off(store):
+    """A catalog that is behind must not get a copy of every request twice a second."""
+    store.orders.ask(cart(("a", 1)), "cart")
+    sent = []
+    for _ in range(7):
+        pushes = store.orders.context.take_pushes()
+        sent.append(sum(isinstance(each.message, shop.SubmitOrder) for each in pushes))
+        store.orders.wait(RESUBMIT_MS)
+    assert sent == [1, 1, 0, 1, 0, 0, 0]
+
+
+@pytest.mark.parametrize("cached", [0, order_book.CACHED_UNITS])
+def test_a_recent_customers_units_are_not_read_again(store, monkeypatch, cached):
+    """The limit holds with and without the cache."""
+    monkeypatch.setattr(order_book, "CACHED_UNITS", cached)
+    store.ask(cart(*LINES, customer="c"))
+    rows = store.state.rows
+    with mock.patch.object(rows, "matching_numbers", wraps=rows.matching_numbers) as lookups:
+        assert store.ask(cart(("i0", 2), *LINES[1:], customer="c")).order.number == 2
+        assert store.ask(cart(*LINES, customer="c")).reason == "customer_limit"
+        store.ask(cancel(1))
+        assert store.ask(cart(*LINES, customer="c")).order.number == 3
+    assert bool(lookups.call_count) != bool(cached)
+
+
+def test_a_list_of_orders_decodes_no_other_rows(store):
+    """Item batches between the orders may be far larger than the orders."""
+    for price in range(4):
+        store.operate(edit("a", price=price))
+        store.ask(cart(("a", 1)))
+    with mock.patch.object(sales, "_sale", wraps=sales._sale) as decoded:
+        orders, _ = store.state.ordering.book.page(0, 10)
+    assert [order.price for order in orders] == [0, 1, 2, 3]
+    assert decoded.call_count == len(orders)
