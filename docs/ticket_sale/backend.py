@@ -1,6 +1,6 @@
 """A ticket shop's backend. It holds tickets during payment, then confirms or cancels the order."""
 
-import hashlib
+import hmac
 import os
 
 from flask import Flask, request
@@ -10,6 +10,7 @@ from emporium import Client, Line, Order, Refused, Unknown
 
 FRONTENDS = os.environ["FRONTENDS"].split(",")
 TOKEN = os.environ["SELL_TOKEN"]
+KEY_SECRET = os.environ["KEY_SECRET"].encode()
 HOLD_SECONDS = 600
 
 app = Flask(__name__)
@@ -26,7 +27,9 @@ def checkout(checkout_id: str) -> ResponseReturnValue:
     """Buy tickets. Repeating a checkout continues it, and never buys or charges twice."""
     form = request.form
     customer = form["customer"]  # in production, take this from the login session
-    key = hashlib.sha256(f"{customer}/{checkout_id}".encode()).hexdigest()
+    card = form["card"]
+    # The key confirms the order, so the customer must not be able to compute it.
+    key = hmac.new(KEY_SECRET, f"{customer}/{checkout_id}".encode(), "sha256").hexdigest()
     quantity, price = form.get("quantity", 0, int), form.get("price", -1, int)
     if quantity < 1 or price < 0:
         return {"error": "quantity must be a positive integer, and price must be in cents"}, 400
@@ -34,7 +37,7 @@ def checkout(checkout_id: str) -> ResponseReturnValue:
     with Client(FRONTENDS, token=TOKEN) as store:
         order = store.place_order([Line("concert", quantity, price)], customer, HOLD_SECONDS, key)
         if isinstance(order, Order) and order.state == "held":
-            paid = charge(form["card"], order.total, order.number, key)
+            paid = charge(card, order.total, order.number, key)
             order = store.confirm(order.number) if paid else store.cancel(order.number)
 
     if isinstance(order, Unknown):

@@ -1,5 +1,7 @@
 """The commands of docs/TICKET_SALE.md run as written and print the output shown there."""
 
+import hashlib
+
 import pytest
 
 from tests.support.documented_commands import is_seen, repository_terminal, steps
@@ -15,7 +17,8 @@ def terminal(tmp_path):
 
 
 def test_the_guide_sells_tickets(terminal):
-    """The consumer also rebuilds the same state when its cursor has become invalid."""
+    """The consumer also rebuilds the same state when its cursor has become invalid.
+    A customer cannot compute a key, which would confirm an unpaid hold."""
     (up, _), *sale, (down, _) = steps((ROOT / "docs" / "TICKET_SALE.md").read_text("utf-8"))
     terminal.up(up)
     for commands, expected in sale:
@@ -23,6 +26,12 @@ def test_the_guide_sells_tickets(terminal):
         assert is_seen(expected, output), output
     state = output[output.index("concert: ") :]
     assert "ada" not in state
+
+    available = terminal.run("emporium items --data ~/sale")
+    terminal.run("checkout c1 'customer=eve&quantity=2'")  # without a card
+    assert terminal.run("emporium items --data ~/sale") == available
+    guess = hashlib.sha256(b"bob/b2").hexdigest()
+    assert "unknown" in terminal.run(f"curl -s http://127.0.0.1:8000/v1/purchases/{guess}")
 
     invalidate = f"UPDATE feed SET cursor = '2-{'0' * 32}'"  # noqa: S608
     script = "import sqlite3, sys; sqlite3.connect(sys.argv[1]).executescript(sys.argv[2])"
