@@ -12,7 +12,10 @@ Synonyms = Mapping[str, Sequence[str]]
 """For each field, ranks of space-separated column keys. The first rank with a match wins, and two
 matches in one rank are ambiguous."""
 
-SALE_RULES: Final[Synonyms] = {"on_sale": ("onsale",), "limit_per_customer": ("limitpercustomer",)}
+SALE_RULES: Final[Synonyms] = {
+    "on_sale": ("onsale",),
+    "limit_per_customer": ("limitpercustomer maxpercustomer maximumpercustomer",),
+}
 """Optional columns of every kind of table."""
 SYNONYMS: Final[Synonyms] = {
     "id": (
@@ -140,6 +143,11 @@ def positions(
 def may_mean_discounted(name: str) -> bool:
     """Shops use "On sale" for a reduced price, so only the spelling `on_sale` is unambiguous."""
     return key_of(name) == "onsale" and name.casefold() != "on_sale"
+
+
+def may_mean_limit(name: str) -> bool:
+    """Whether a column could be a limit per customer. It could also be a limit per order."""
+    return bool(re.search(r"(?<!download)limit(?!ed)|per(customer|person|buyer)", key_of(name)))
 
 
 def _matches(header: Sequence[str], ranks: Sequence[str]) -> list[int]:

@@ -14,6 +14,7 @@ from emporium.editions.item_files.columns import (
     Synonyms,
     key_of,
     may_mean_discounted,
+    may_mean_limit,
     positions,
 )
 from emporium.editions.item_files.drafts import (
@@ -107,6 +108,11 @@ class Sheet:
             for name in filter(may_mean_discounted, self.header):
                 advice = f'if it means that the item can be bought, pass --column on_sale="{name}"'
                 self.report.warnings[f"column {name} is ignored; {advice}"] = []
+        if "limit_per_customer" not in self.fields:
+            for name in filter(may_mean_limit, self.header):
+                if name not in self.report.columns.values():
+                    advice = f'if it is per customer, pass --column limit_per_customer="{name}"'
+                    self.report.warnings[f"column {name} is ignored; {advice}"] = []
 
     def completed(self, row: SheetRow, draft: Draft, *other_names: str) -> Draft:
         """The draft with the row's optional columns."""
