@@ -17,6 +17,7 @@ from emporium.cli.store_client import (
     token_hint,
 )
 from emporium.client.http_client import Line, OrderOutcome, Refused, Unknown
+from emporium.client.responses import MALFORMED_STATUSES
 from emporium.contracts.limits import ITEM_ID, LAST_NUMBER, QUANTITY_LIMIT
 from emporium.contracts.prices import format_price
 from emporium.contracts.shop_limits import MAX_HOLD_SECONDS
@@ -104,6 +105,9 @@ def settle(arguments: argparse.Namespace, console: Console) -> int:
 
 def _report(outcome: OrderOutcome, retry: str, console: Console, *, as_json: bool) -> int:
     if isinstance(outcome, Unknown):
+        if outcome.reason.startswith(tuple(f"{status} " for status in MALFORMED_STATUSES)):
+            hint = "only an earlier attempt can have taken effect; see `emporium orders`"
+            raise LocalError(f"the request is invalid: {outcome.reason}", hint)
         hint = "; ".join(filter(None, (token_hint(outcome.reason), retry)))
         raise LocalError(f"the outcome is unknown: {outcome.reason}", hint)
     if isinstance(outcome, Refused):

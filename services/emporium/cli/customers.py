@@ -12,7 +12,7 @@ from pathlib import Path
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, folder_of
 from emporium.client.addresses import frontends
-from emporium.client.http_client import StoreError
+from emporium.client.http_client import Client, StoreError
 from emporium.editions import DEFAULT
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.report import writer
@@ -88,12 +88,25 @@ def edition_of(frontends: Sequence[str], named: str) -> str:
     return edition
 
 
+def require_open_ordering(frontends: Sequence[str]) -> None:
+    """Raise LocalError unless anonymous clients can order. Raises StoreError."""
+    with Client(frontends, retry_s=customers.START_S) as client:
+        access = client.get("/v1/cluster").get("access") or {}
+    if access.get("ordering_needs_token"):
+        raise LocalError(
+            "this store accepts orders only with the sell token, which simulated clients lack",
+            "pass --p 0 to read only, or use a test store started with `emporium up --faults`",
+        )
+
+
 def run_client(arguments: argparse.Namespace, console: Console) -> int:
     """Let the customers buy, and print what they found. Raises LocalError."""
     urls = arguments.frontends or LocalCluster.running(folder_of(arguments)).frontends()
     try:
         with stop_signals_interrupt():
             edition = edition_of(urls, arguments.edition)
+            if arguments.p:
+                require_open_ordering(urls)
             visit = customers_of(arguments, arguments.p, edition)
             report = customers.run(
                 urls,

@@ -8,7 +8,7 @@ import sys
 import time
 
 from emporium.cli.console import Console
-from emporium.cli.customers import add_shop, edition_of
+from emporium.cli.customers import add_shop, edition_of, require_open_ordering
 from emporium.cli.options import Commands, add_data, add_json, folder_of
 from emporium.client.http_client import StoreError
 from emporium.lab.cluster.local import LocalCluster
@@ -83,6 +83,8 @@ def run_load(arguments: argparse.Namespace, console: Console) -> int:
     try:
         if arguments.edition:
             edition_of(urls, arguments.edition)
+        if arguments.p:
+            require_open_ordering(urls)
         load = SteadyLoad(urls, settings)
     except StoreError as error:
         raise LocalError(str(error)) from None

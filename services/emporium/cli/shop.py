@@ -21,7 +21,7 @@ from emporium.cli.store_client import (
 from emporium.client.catalog import item_from
 from emporium.client.http_client import Client, StoreError
 from emporium.contracts.catalog_requests import MOST_STOCK
-from emporium.contracts.limits import LAST_NUMBER
+from emporium.contracts.limits import ITEM_ID, LAST_NUMBER
 from emporium.contracts.prices import format_price
 from emporium.editions.money import LARGEST_CENTS, text_as_cents
 from emporium.local.errors import CommandLineError, LocalError
@@ -112,7 +112,7 @@ def _add_item_fields(parser: argparse.ArgumentParser, *, is_new: bool) -> None:
 
     add_store_options(parser)
     units = whole_number(0, MOST_STOCK)
-    parser.add_argument("item", type=nonempty_text, metavar="ITEM", help="item ID")
+    parser.add_argument("item", type=_item_id, metavar="ITEM", help="item ID")
     option("--price", "unit price, such as 12.50", "", type=cents, metavar="AMOUNT")
     option("--stock", "units that can be bought, excluding held units", "", type=units, metavar="N")
     option("--title", "name shown to customers", "the ID")
@@ -126,6 +126,15 @@ def _add_item_fields(parser: argparse.ArgumentParser, *, is_new: bool) -> None:
         metavar="N",
     )
     add_json(parser)
+
+
+def _item_id(text: str) -> str:
+    if not ITEM_ID.fullmatch(text):
+        raise argparse.ArgumentTypeError(
+            f"{text!r} must be 1 to 64 characters from A-Z a-z 0-9 . _ -, starting with a letter"
+            " or digit"
+        )
+    return text
 
 
 def cents(text: str) -> int:
@@ -143,7 +152,9 @@ def operate(
 ) -> dict[str, Any]:
     """Have a frontend do something, once. Returns its answer. Raises LocalError with its reason."""
     with operator_of(arguments) as store:
-        store.get("/v1/cluster")  # fails over to a frontend that is running
+        cluster = store.get("/v1/cluster")  # fails over to a frontend that is running
+        if path == "/v1/cluster/faults" and cluster.get("controls", {}).get("enabled") is False:
+            raise LocalError("this store has no fault controls", "start it with --faults")
         answer, reason = store.attempt(method, path, body=wanted)
     if answer is None or answer.status >= 300:  # noqa: PLR2004 (not a success)
         raise LocalError(reason if answer is None else str(answer.body.get("detail", reason)))

@@ -116,9 +116,8 @@ class Client(FrontendPool):
     ) -> OrderOutcome:
         """Buy all lines or none, or hold them for `hold_seconds`. Keys and retries work as in
         `buy`. A retry returns the order in its current state, which may be `expired`."""
-        body = _given(
-            lines=request_lines(lines), customer=customer or None, hold_seconds=hold_seconds
-        )
+        named = None if customer == "" else customer  # the store rejects an id such as 0
+        body = _given(lines=request_lines(lines), customer=named, hold_seconds=hold_seconds)
         judge, key = partial(outcomes.of_cart, body), request_id or new_request_id()
         return self._decide(
             "POST", "/v1/orders", body, judge, key, deadline_s, is_open=bool(request_id)

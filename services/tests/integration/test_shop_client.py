@@ -185,3 +185,18 @@ def test_concurrent_writes_do_not_inflate_the_stock(client):
     other.apply(other.plan(), print)
     job.apply(plan, print)
     assert [client.lookup(each).stock for each in ("sold", "twice", "raced")] == [18, 20, 20]
+
+
+@pytest.mark.parametrize(
+    ("command", "advice"),
+    [("load --seconds 1", "sell token"), ("client", "sell token"), ("heal", "--faults")],
+)
+def test_demo_commands_explain_why_a_shop_rejects_them(run, command, advice):
+    """They would otherwise count rejections, or report an unknown path."""
+    assert advice in run(command, 1)
+
+
+def test_an_invalid_request_is_not_worth_repeating(run, client):
+    """The store rejects the sum of these lines, and a customer id that is a number."""
+    assert "repeat" not in run(f"buy poster:600000 poster:600000 --key {'k' * 16}", 1)
+    assert client.place_order({"poster": 1}, customer=0).reason == "malformed"

@@ -197,13 +197,17 @@ def _settle(
                     "this route requires the sell or operator token, or the idempotency key of"
                     " an order whose key is not public"
                 )
-        outcome, timings = dependencies.writer.submit(
-            ORDER, change, change.request_id, in_turn=False
-        )
+        try:
+            outcome, timings = dependencies.writer.submit(
+                ORDER, change, change.request_id, in_turn=False
+            )
+        except errors.OutcomeUnknown:
+            outcome, timings = None, {}
     if isinstance(outcome, OrderMissing):
         raise errors.NotFound(f"order {change.number} does not exist")
     if not isinstance(outcome, OrderResult):
-        raise errors.OutcomeUnknown(change.request_id)
+        detail = f"the outcome for order {change.number} is unknown; repeat the request"
+        raise errors.OutcomeUnknown(change.request_id, detail)
     order = outcome.order
     if order.state != change.state:
         cause = "a sale to the store" if order.side == SELL else order.state

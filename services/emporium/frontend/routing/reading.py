@@ -176,6 +176,8 @@ class Reader:
             self._cluster.wait_for_change(seen, min(pause_ms, left_ms))
             pause_ms = min(2 * pause_ms, LONGEST_PAUSE_MS)
             tried = frozenset()
+        if role == "order" and level != LOCAL and self._cluster.leader("catalog") is None:
+            role, reason = "catalog", "no leader is known"  # order reads consult the catalog
         raise errors.NotServing(f"the {role} group is unavailable: {reason}")
 
     def _target(self, role: str, level: str, tried: frozenset[int]) -> int:

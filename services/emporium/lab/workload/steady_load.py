@@ -50,6 +50,8 @@ class SteadyLoad:
         self._frontends = list(frontends)
         with Client(frontends) as client:
             self._items = [each.item for each in client.items()]
+        if not self._items:
+            raise StoreError("the store has no items")
         self._engine = LoadEngine[float](settings.seed, max_samples=LATENCIES)
 
     def start(self) -> None:
