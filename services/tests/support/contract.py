@@ -20,6 +20,7 @@ EVERYWHERE = {"Content-Type", "Content-Length", "Cache-Control", "Server-Timing"
 EVERYWHERE |= {"Idempotency-Key"}
 """Headers that API.md tells of for many routes; and those that a page for people has."""
 OF_THE_PAGE = {"Content-Security-Policy", "X-Content-Type-Options", "Referrer-Policy"}
+OF_THE_PAGE |= {"Content-Encoding", "Vary"}
 
 
 @cache

@@ -7,9 +7,11 @@ else: no inline script, no inline style, no other host than those of the fronten
 
 from __future__ import annotations
 
+import gzip
 import hashlib
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from functools import cached_property
 from importlib import resources
 from importlib.resources.abc import Traversable
 from typing import Final
@@ -25,13 +27,18 @@ KINDS: Final = {
 PLAIN: Final = "text/plain; charset=utf-8"
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class PageFile:
     """A file and what its answer says of it."""
 
     content: bytes
     kind: str
     tag: str
+
+    @cached_property
+    def compressed(self) -> PageFile:
+        """The same file in the gzip encoding, which needs an entity tag of its own."""
+        return PageFile(gzip.compress(self.content, mtime=0), self.kind, f"{self.tag}-gzip")
 
 
 def headers(others: Iterable[str] = ()) -> dict[str, str]:

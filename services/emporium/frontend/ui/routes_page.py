@@ -33,13 +33,17 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         web.parameters()
         if name not in files:
             raise errors.NotFound(f"the page has no file {name[:64]!r}")
-        found = files[name]
+        compress = request.accept_encodings["gzip"] > 0
+        found = files[name].compressed if compress else files[name]
         headers = {
             **page_files.headers(_others(dependencies.observer.peers)),
             "ETag": f'"{found.tag}"',
+            "Vary": "Accept-Encoding",
         }
         if request.if_none_match.contains(found.tag):
             return Response(b"", HTTPStatus.NOT_MODIFIED, headers)
+        if compress:
+            headers["Content-Encoding"] = "gzip"
         return Response(found.content, HTTPStatus.OK, headers, content_type=found.kind)
 
     return routes
