@@ -51,9 +51,11 @@ class Browser:
         self.chromium = driver.chromium.launch(executable_path=CHROMIUM, args=arguments)
 
     @contextlib.contextmanager
-    def visit(self, address: str, size: dict[str, int] = SCREEN, **more: Any) -> Iterator[Any]:
-        """A page of a browser without history, once it shows cluster and items. An error of a
-        script, or something that the content security policy refuses, fails the test."""
+    def visit(
+        self, address: str, size: dict[str, int] = SCREEN, shows: str = BUY, **more: Any
+    ) -> Iterator[Any]:
+        """A page of a browser without history, once it has the cluster and the element `shows`. A
+        script error, or something that the content security policy refuses, fails the test."""
         problems: list[str] = []
         with contextlib.closing(self.chromium.new_context(viewport=size, **more)) as context:
             context.set_default_timeout(PATIENCE_MS)
@@ -61,7 +63,7 @@ class Browser:
             page.on("pageerror", lambda error: problems.append(str(error)))
             page.on("console", lambda line: problems.extend(_refusal(line.text)))
             page.goto(address)
-            ready(page)
+            ready(page, shows)
             yield page
         assert problems == []
 
@@ -70,10 +72,10 @@ def _refusal(line: str) -> list[str]:
     return [line] if "Content Security Policy" in line else []
 
 
-def ready(page: Any) -> None:
+def ready(page: Any, shows: str = BUY) -> None:
     """Wait until the page shows the cluster and the items."""
     page.wait_for_selector("#picture .leader .name")
-    page.wait_for_selector(BUY)
+    page.wait_for_selector(shows)
 
 
 def says(page: Any, selector: str, words: str, timeout_ms: int | None = None) -> None:

@@ -19,6 +19,7 @@ from tests.browser.browsing import (
     start_customers,
 )
 from tests.browser.running_store import RunningStore, running_store
+from tests.browser.shopping import HOLD, fill_cart, order_is
 from tests.support.waiting import eventually
 
 FOLDER = Path(__file__).parents[3] / "docs" / "images" / "page"
@@ -83,6 +84,10 @@ def show_views(page: Any) -> None:
     """A picture for each view, while four customers buy."""
     for name, selector in VIEWS.items():
         shoot(page, name, selector)
+    fill_cart(page, "2", "2", "7")
+    shoot(page, "cart", "#panel")
+    page.locator(HOLD).click()
+    order_is(page, "held")
     for tab in TABS:
         page.locator(f"#tab-{tab}").click()
         page.wait_for_selector(f"#view-{tab} :is(li, tbody tr)")

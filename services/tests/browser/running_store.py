@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import http.client
 import json
+import uuid
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -31,9 +32,15 @@ class RunningStore:
     """A store of nine processes, whose faults and operator's routes are open."""
 
     def __init__(
-        self, folder: Path, *options: str, counts: dict[str, int] = COUNTS, host: str = HOST
+        self,
+        folder: Path,
+        *options: str,
+        counts: dict[str, int] = COUNTS,
+        host: str = HOST,
+        demo: bool = True,
     ) -> None:
-        """Start it with its data in this folder, and with further options of `up`."""
+        """Start it with its data in this folder, and with further options of `up`. Without `demo`
+        it has its edition's own items and access rules."""
         self.data = folder / "data"
         config, items = folder / "config", folder / "items"
         config.write_text(config_text(counts).replace(HOST, host))
@@ -42,8 +49,10 @@ class RunningStore:
             for number, (title, topic, cost) in enumerate(BOOKS, 1)
         ]
         items.write_text("".join(lines))
-        words = ("--data", str(self.data), "--config", str(config), "--items", str(items))
-        self.up = Up(*words, "--faults", "--no-restart", *options).ready()
+        words = ["--data", str(self.data), "--config", str(config), "--no-restart"]
+        if demo:
+            words += ["--items", str(items), "--faults"]
+        self.up = Up(*words, *options).ready()
         lines = config.read_text().split()
         served = [line.partition(",")[2] for line in lines if line.startswith("frontend")]
         self.addresses = [f"http://{each}/" for each in served]
@@ -58,15 +67,31 @@ class RunningStore:
         return run_apart(*words, "--data", str(self.data))
 
     def get(self, path: str, frontend: int = 0) -> Any:
-        """The answer of a frontend."""
+        """The answer of a frontend to the operator."""
         with self._answer(path, frontend) as answer:
             return json.loads(answer.read())
 
+    def write(self, method: str, path: str, body: object) -> Any:
+        """Send a write as the operator, and return its successful response."""
+        with self._answer(path, 1, method, json.dumps(body)) as answer:
+            document = json.loads(answer.read())
+        assert answer.status < 300, document
+        return document
+
+    def token(self, scope: str) -> str:
+        """The `read`, `sell` or `operator` token."""
+        return (self.data / f"{scope}-token").read_text().strip()
+
     @contextlib.contextmanager
-    def _answer(self, path: str, frontend: int) -> Iterator[http.client.HTTPResponse]:
+    def _answer(
+        self, path: str, frontend: int, method: str = "GET", body: str | None = None
+    ) -> Iterator[http.client.HTTPResponse]:
         host = self.addresses[frontend].removeprefix("http://").rstrip("/")
+        headers = {"Authorization": f"Bearer {self.token('operator')}"}
+        if body:
+            headers |= {"Content-Type": "application/json", "Idempotency-Key": uuid.uuid4().hex}
         with contextlib.closing(http.client.HTTPConnection(host, timeout=30)) as line:
-            line.request("GET", f"/{path}")
+            line.request(method, f"/{path}", body, headers)
             yield line.getresponse()
 
     def stream(self) -> contextlib.AbstractContextManager[http.client.HTTPResponse]:

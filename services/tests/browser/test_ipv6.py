@@ -27,4 +27,4 @@ def test_the_ui_buys_and_changes_frontend_over_ipv6(browser: Browser, tmp_path: 
         page.wait_for_url(store.addresses[1])
         page.locator(BUY).last.click()
         ordered(page, 2)
-        assert page.locator("#view-mine li").count() == store.orders() == 2
+        assert page.locator("#view-mine .purchases > li").count() == store.orders() == 2

@@ -84,7 +84,7 @@ def test_a_request_that_the_store_forbids_is_retried_only_by_hand(
 
 def test_a_foreign_response_to_a_read_is_an_error(browser: Browser, address: str) -> None:
     """It is not shown as an empty shop, ledger or audit."""
-    views = {"orders": "ledger*", "audit": "audit", "scenarios": "scenarios", "shop": "items"}
+    views = {"orders": "ledger*", "audit": "audit*", "scenarios": "scenarios", "shop": "items*"}
     empty: dict[str, Any] = {"items": [], "orders": []}
     with browser.visit(address) as page:
         for view, path in views.items():
@@ -124,7 +124,8 @@ def test_a_resumed_purchase_is_shown_without_its_card(
     fake.unknown = 10_000
     with browser.visit(address) as page:
         page.locator(BUY).last.click()
-        fake.store.longest_page = 2
+        empty: dict[str, Any] = {"items": [], "next": None, "commit_index": 1}
+        page.route("**/v1/items?*", lambda route: route.fulfill(json=empty))
         page.reload()
         fake.unknown = 0
         ordered(page, 1, ".resumed")
@@ -186,7 +187,7 @@ def test_requests_wait_as_long_as_the_store_may_take(
     held: list[Any] = []
     with browser.visit(address) as page:
         page.clock.install()
-        page.route(re.compile("/v1/(orders|items)$"), lambda route: held.append(route))  # noqa: PLW0108
+        page.route(re.compile("/v1/(orders$|items[?])"), lambda route: held.append(route))  # noqa: PLW0108
         page.locator(BUY).first.click()
         eventually(lambda: page.evaluate("1") and len(held) == 2, "a purchase and a read")
         page.clock.fast_forward(60_000)

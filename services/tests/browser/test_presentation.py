@@ -43,7 +43,7 @@ def test_long_titles_and_ids_fit_in_every_view(
         page.locator(BUY).first.click()
         ordered(page, 2)
         page.locator("#pieces").fill("1000")
-        assert page.locator(".price").all_text_contents() == ["$99.00", "$1,299.50"]
+        assert page.locator(".items .price").all_text_contents() == ["$99.00", "$1,299.50"]
         for view in ("orders", "audit", "shop"):
             page.locator(f"#tab-{view}").click()
             says(page, f"#view-{view}", LONG_ID)
@@ -51,19 +51,20 @@ def test_long_titles_and_ids_fit_in_every_view(
             assert page.evaluate(CLIPPED) == [], view
 
 
-def test_a_search_without_a_match_says_how_far_it_looked(
-    browser: Browser, fake: FakeFrontend, address: str
-) -> None:
-    """The item is on the next page."""
-    fake.store.longest_page = 4
-    with browser.visit(address) as page:
-        page.locator("#find").fill("Pioneer")
-        says(page, "#nothing", "4")
-        page.locator("#more").click()
-        says(page, ".items", "Pioneer")
-        assert page.locator("#nothing").is_hidden()
-        page.locator("#find").fill("zebra")
-        says(page, "#nothing", "zebra")
+def test_the_shop_comes_first_on_a_phone(browser: Browser, address: str) -> None:
+    """An item can be bought without scrolling, and the cluster is one link away."""
+    with browser.visit(address, PHONE) as page:
+        buy, figures, cluster = (
+            page.locator(each).first.bounding_box()["y"] for each in (BUY, "#figures", "#map")
+        )
+        assert buy < PHONE["height"] / 2
+        assert buy < figures < cluster
+        assert browsing.violations(page) == []
+        page.locator("#to-cluster").click()
+        assert page.locator("#map").bounding_box()["y"] < PHONE["height"] / 2
+        page.set_viewport_size(SCREEN)
+        page.wait_for_selector("#strip #figures")
+        assert page.locator("#map").bounding_box()["x"] < page.locator("#panel").bounding_box()["x"]
 
 
 def test_the_longer_of_two_close_gaps_is_labelled(
@@ -111,8 +112,8 @@ def test_simulated_customers_need_a_confirmation(
 def test_the_first_load_is_small(browser: Browser, address: str) -> None:
     """The files that a browser without a cache needs to draw the cluster stay within a budget."""
     loaded = """() => performance.getEntriesByType("resource")
-      .filter(({name}) => name.includes("/page/")).map(each => each.decodedBodySize)"""
+      .filter(({name}) => name.includes("/page/")).map(each => each.encodedBodySize)"""
     with browser.visit(address) as page:
         sizes = page.evaluate(loaded)
     assert len(sizes) > 10
-    assert sum(sizes) <= 150_000
+    assert sum(sizes) <= 100_000

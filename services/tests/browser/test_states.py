@@ -179,7 +179,7 @@ def test_an_audit_says_what_it_couldnt_compare(
         says(page, '#view-audit h3[data-state="partial"]', "catalog")
         says(page, '#view-audit li[data-state="silent"]', "catalog-2")
         fake.silent.clear()
-        page.locator("#view-audit button").click()
+        page.locator("#view-audit .fields button").click()
         reaches(page, "#view-audit .verdict", "good")
 
 
@@ -189,8 +189,8 @@ def test_an_audit_that_fails_leaves_nothing_green(browser: Browser, address: str
     with browser.visit(address) as page:
         page.locator("#tab-audit").click()
         says(page, "#view-audit", "✓")
-        page.route("**/v1/audit", lambda route: route.fulfill(status=503, json=problem))
-        page.locator("#view-audit button").click()
+        page.route("**/v1/audit*", lambda route: route.fulfill(status=503, json=problem))
+        page.locator("#view-audit .fields button").click()
         reaches(page, "#view-audit .verdict", "error")
         assert "✓" not in page.locator("#view-audit").inner_text()
 
@@ -200,7 +200,7 @@ def test_one_replica_is_equal_to_nothing(browser: Browser, address: str) -> None
     with browser.visit(address) as page:
         audit = page.evaluate("async () => (await fetch('v1/audit')).json()")
         audit["replicas"] = [each for each in audit["replicas"] if each["id"] == 0]
-        page.route("**/v1/audit", lambda route: route.fulfill(json=audit))
+        page.route("**/v1/audit*", lambda route: route.fulfill(json=audit))
         page.locator("#tab-audit").click()
         reaches(page, "#view-audit h3", "single")
         assert page.locator('#view-audit [data-state="equal"]').count() == 0
@@ -224,20 +224,6 @@ def test_copied_is_said_of_what_was_copied(
         page.locator("#break .command button").click()
         reaches(page, "#break .said", "copied")
         assert page.evaluate("window.copied") == "kubectl delete pod order-1"
-
-
-def test_items_of_further_pages_change_in_place(
-    browser: Browser, fake: FakeFrontend, address: str
-) -> None:
-    """Those that came with "Load more" are sold by others, too."""
-    fake.store.longest_page = 3
-    with browser.visit(address) as page:
-        for _ in range(2):
-            page.locator("#more").click()
-        says(page, '.items [data-item="7"][data-stock="998"] .stock', "998")
-        fake.store.set_item("7", stock=12)
-        says(page, '.items [data-item="7"][data-stock="12"] .stock', "12")
-        assert page.locator(".items li").count() == 7
 
 
 def test_news_dont_replace_a_found_order(
@@ -337,7 +323,10 @@ def test_private_orders_are_shown_to_the_operator(
     with browser.visit(address) as page:
         page.locator("#tab-orders").click()
         reaches(page, "#view-orders .said", "token-required")
-        page.evaluate("async token => (await import('/page/operator.js')).setToken(token)", TOKEN)
+        page.locator("#tab-shop").click()
+        page.locator(".operator summary").click()
+        page.locator(".operator input").fill(TOKEN)
+        page.keyboard.press("Enter")
         page.locator("#tab-orders").click()
         says(page, "#view-orders tbody td", "$10")
         page.locator("#tab-audit").click()

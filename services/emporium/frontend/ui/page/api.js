@@ -82,13 +82,20 @@ export const call = async (...parts) => (await request(...parts)).data;
 /** Recognizes a document by its fields. */
 export const having = (...fields) => (data) => fields.every((field) => data[field] !== undefined);
 
-const REJECTIONS = { 404: "not-found", 409: "out-of-stock", 422: "conflict" };
+/** Whether the store responded with a problem of this type. */
+export const isProblem = ({ problem }, type) => problem?.type === PROBLEM + type;
+
+const REJECTIONS = [
+  "not-found", "out-of-stock", "conflict", "price-changed", "not-on-sale", "customer-required",
+  "customer-limit", "hold-limit",
+];
 
 /** Whether the store rejected this idempotency key for good. Other problems concern one attempt,
  * and an earlier attempt may have succeeded. */
 export function rejectsKey({ problem }, key, item) {
-  if (!problem?.definite || problem.type !== PROBLEM + REJECTIONS[problem.status]) return false;
+  if (!problem?.definite || !REJECTIONS.some((type) => isProblem({ problem }, type))) return false;
   if (problem.request_id !== undefined) return problem.request_id === key;
+  if (!item) return false; // the rejection of a cart always names its key
   // Only frontends of earlier releases omit the key, so these are their fixed texts. They respond
   // during a rolling upgrade. An unknown path is also `not-found`.
   if (problem.status === 404) return problem.detail === `there is no item ${item}`;

@@ -1,12 +1,14 @@
 // The audit: for each item, first stock + restocked − bought + sold back = stock; and the replicas' digests.
 
+import { callAs, mayReadOrders, settingsKnown } from "./access.js";
 import { having } from "./api.js";
 import { clockTime, count, itemRows, make, report, set } from "./dom.js";
-import { model } from "./model.js";
-import { operate } from "./operator.js";
+import { model, on } from "./model.js";
 import { addView } from "./panel.js";
+import { signInPrompt } from "./signin.js";
 
 const AUDIT_MS = 30000;
+const PAGE_ITEMS = 100;
 const COLUMNS = ["Item", "Initial", "Added", "Bought", "Sold", "Stock", "Valid"];
 
 function rowsOf({ item, first, restocked, bought, sold, stock, good }) {
@@ -53,16 +55,22 @@ export function startAudit() {
   const rows = make("tbody");
   const copies = make("div", { class: "digests" });
   let busy = false;
-  const verify = async () => {
-    if (busy) return;
+  let next = null;
+  const verify = async (after) => {
+    await settingsKnown;
+    if (busy || !mayReadOrders()) return;
     busy = true;
     report(verdict, "running", "Auditing all orders and replicas…");
     set(verdict, "class", "verdict");
     rows.replaceChildren(); // if this one fails, the last one's would look like its result
     copies.replaceChildren();
+    more.hidden = true;
     try {
       const timeoutMs = AUDIT_MS + (model.cluster?.request_timeout_ms ?? 0);
-      const audit = await operate("v1/audit", having("items", "replicas", "good"), { timeoutMs });
+      const path = `v1/audit?limit=${PAGE_ITEMS}${after ? `&after=${encodeURIComponent(after)}` : ""}`;
+      const audit = await callAs("read", path, having("items", "replicas", "good"), { timeoutMs });
+      next = audit.next;
+      more.hidden = !next;
       rows.replaceChildren(...audit.items.flatMap(rowsOf));
       copies.replaceChildren(...digests(audit.replicas));
       const [kind, text] = VERDICTS[audit.good];
@@ -74,10 +82,19 @@ export function startAudit() {
     }
     busy = false;
   };
-  const button = make("button", { type: "button", click: verify }, "Run audit");
+  const button = make("button", { type: "button", click: () => verify() }, "Run audit");
+  const turn = () => {
+    button.focus();
+    verify(next);
+  };
+  const more = make("button", { type: "button", name: "more", class: "quiet", hidden: "", click: turn }, "Next page");
   const text = "On every replica, stock must equal initial + added − bought + sold back.";
   const heads = COLUMNS.map((name) => make("th", { scope: "col" }, name));
   const table = make("table", {}, make("thead", {}, make("tr", {}, ...heads)), rows);
   const head = make("div", { class: "fields" }, verdict, button);
-  addView("audit", "Audit", make("div", {}, head, make("p", { class: "soft" }, text), copies, table), verify);
+  const results = make("div", {}, head, make("p", { class: "soft" }, text), copies, table, more);
+  const prompt = "The audit is private. Enter the read, sell or operator token to run it.";
+  on("access", () => { results.hidden = !mayReadOrders(); });
+  const view = make("div", {}, signInPrompt("read", prompt, mayReadOrders, verify), results);
+  addView("audit", "Audit", view, verify);
 }

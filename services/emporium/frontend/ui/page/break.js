@@ -1,5 +1,6 @@
 // Break it: what can be done to the process that was chosen on the map, and the load.
 
+import { hasScope } from "./access.js";
 import { having } from "./api.js";
 import { confirmOrders } from "./confirm.js";
 import { announce, byId, choices, count, make, report, set, write } from "./dom.js";
@@ -73,7 +74,7 @@ function actions(replica) {
     const cut = button("cut", "Isolate from", () => (from.value ? { from: from.value } : {}));
     const delay = button("delay", "Delay by", () => ({ ms: Number(late.value) }));
     rows.push([cut, cut && from], [delay, delay && late], [button("heal", "Clear network faults")]);
-    if (allowed.length && !replica.leading) {
+    if ((allowed.length || hasScope("operator")) && !replica.leading) {
       rows.push([make("button", lead, `Promote to ${leaderWord(replica.role)}`)]);
     }
   }
@@ -144,7 +145,7 @@ function open({ name, node }) {
   const lines = command(replica);
   panel.replaceChildren(
     ...[make("header", {}, title, shut), parts.facts, ...buttons, ...lines],
-    ...(buttons.length || lines.length ? [] : [none]),
+    ...(buttons.length || lines.length || model.cluster.controls?.enabled === false ? [] : [none]),
     parts.said,
   );
   set(panel, "aria-labelledby", "break-title");
@@ -178,7 +179,8 @@ export function startBreaking() {
   byId("stage").append(panel);
   on("choose", open);
   on("cluster", ({ controls }) => {
-    write(byId("hint"), controls ? "Select a process to inject a fault" : "Select a process for details");
+    const faults = controls && controls.enabled !== false;
+    write(byId("hint"), faults ? "Select a process to inject a fault" : "Select a process for details");
     const replica = chosen && find(chosen.name);
     if (replica) parts.facts.replaceChildren(...facts(replica));
   });

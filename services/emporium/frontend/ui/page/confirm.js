@@ -1,4 +1,4 @@
-// A confirmation before simulated customers place real orders.
+// Dialogs that ask before an action that cannot be undone.
 
 import { make } from "./dom.js";
 
@@ -7,19 +7,23 @@ const WARNING =
   "The orders are permanent, and items may sell out.";
 let confirmed = false;
 
-/** Resolves to whether the operator accepts real orders. A yes lasts until the page is reloaded. */
-export async function confirmOrders(question) {
-  if (confirmed) return true;
+/** Resolves to whether the visitor chose the button `yes`. */
+export async function askFirst(question, warning, no, yes) {
   const dialog = make("dialog", { "aria-label": question });
   const button = (text, value, kind) =>
     make("button", { type: "button", class: kind, click: () => dialog.close(value) }, text);
-  const buttons = [button("Cancel", "no", "quiet"), button("Place real orders", "yes")];
-  dialog.append(make("h2", {}, question), make("p", {}, WARNING));
+  const buttons = [button(no, "no", "quiet"), button(yes, "yes")];
+  dialog.append(make("h2", {}, question), make("p", {}, warning));
   dialog.append(make("div", { class: "buttons" }, ...buttons));
   document.body.append(dialog);
   dialog.showModal();
   await new Promise((closed) => dialog.addEventListener("close", closed));
   dialog.remove();
-  confirmed = dialog.returnValue === "yes";
+  return dialog.returnValue === "yes";
+}
+
+/** Resolves to whether the operator accepts real orders. A yes lasts until the page is reloaded. */
+export async function confirmOrders(question) {
+  confirmed ||= await askFirst(question, WARNING, "Cancel", "Place real orders");
   return confirmed;
 }

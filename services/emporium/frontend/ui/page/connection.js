@@ -2,14 +2,14 @@
 //
 // It is read with `fetch`, not with EventSource: a planned end is followed by a new stream at once,
 // a refused or silent one by polling. When a frontend falls silent the page says so within two seconds
-// and moves to another frontend that answers. The purchases go with it (purchases.js).
+// and moves to another frontend that answers. The purchases go with it (luggage.js).
 
 import { BASE, call, having } from "./api.js";
 import { pause } from "./dom.js";
+import { luggage } from "./luggage.js";
 import {
   emit, expectHistory, model, on, takeCluster, takeEvent, takeHistory, takeStep,
 } from "./model.js";
-import { luggage } from "./purchases.js";
 
 const SILENT_MS = 1700; // the store sends a document each second
 const POLLED_MS = 1000;

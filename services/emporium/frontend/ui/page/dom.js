@@ -95,12 +95,6 @@ export function clockTime(at, exact = false) {
   return exact ? `${text}.${String(Math.floor(at) % 1000).padStart(3, "0")}` : text;
 }
 
-/** An amount such as 1,299.00, $5.50 or CHF 5.50. */
-export function money(cents, currency = "") {
-  const space = /[\p{L}.]$/u.test(currency) ? "\u00a0" : "";
-  return currency + space + (cents / 100).toLocaleString("en", { minimumFractionDigits: 2 });
-}
-
 /** Makes a function that runs `show` with the next picture of the screen, once for many calls. */
 export function soon(show) {
   let waits = false;

@@ -1,33 +1,74 @@
 // Orders: the ledger from its newest entry, and a search by number or key.
 
-import { having } from "./api.js";
-import { clockTime, itemRows, make, money, pause, report } from "./dom.js";
-import { model } from "./model.js";
-import { operate } from "./operator.js";
+import { callAs, mayReadOrders, settingsKnown } from "./access.js";
+import { call, having } from "./api.js";
+import { arrange, clockTime, count, make, pause, report } from "./dom.js";
+import { on } from "./model.js";
+import { money, totalOf } from "./money.js";
 import { addView, isShown } from "./panel.js";
+import { purchases } from "./purchases.js";
+import { signInPrompt } from "./signin.js";
 
 const PAGE = 25;
 const PERIOD_MS = 3000;
-const COLUMNS = ["Order", "Item", "Qty", "Price", "Time"];
+const COLUMNS = ["Order", "Items", "Total"];
+const FIRST_LINES = 3;
 
-function rowsOf({ number, item, quantity, side, price, committed_at: at }) {
-  const pieces = side === "sell" ? `+${quantity}` : quantity;
-  const time = clockTime(Date.parse(at), true);
-  const cost = money(price, model.cluster?.currency);
-  return itemRows(item, (id) => [number, id, pieces, cost, time].map((each) => make("td", {}, each)));
+function lineList(lines) {
+  const line = ({ item, quantity, price }) => make("li", {}, `${count(quantity)} × ${item} at ${money(price)}`);
+  return make("ul", {}, ...lines.map(line));
+}
+
+/** An order can have 2,000 lines, so the rest is built when it is opened. */
+function furtherLines(lines) {
+  if (!lines.length) return [];
+  const details = make("details", {}, make("summary", {}, `${count(lines.length)} more`));
+  details.addEventListener("toggle", () => details.append(lineList(lines)), { once: true });
+  return [details];
+}
+
+function makeRow(order) {
+  const { number, customer, committed_at: at, lines = [order] } = order; // earlier releases omit `lines`
+  const facts = [clockTime(Date.parse(at), true), customer].filter(Boolean).join(" · ");
+  const items = [lineList(lines.slice(0, FIRST_LINES)), ...furtherLines(lines.slice(FIRST_LINES))];
+  const cells = [
+    [number],
+    [...items, make("p", { class: "soft" }, facts)],
+    [make("p", { class: "total" }, money(totalOf(lines))), make("p", { class: "state" })],
+  ];
+  return make("tr", { "data-order": number }, ...cells.map((parts) => make("td", {}, ...parts)));
+}
+
+/** Returns a function that shows orders in `body`. Rows stay in place, so they keep the focus. */
+function rowsIn(body) {
+  let rows = new Map();
+  const idOf = ({ number, committed_at: at, customer }) => `${number} ${at} ${customer}`;
+  return (orders) => {
+    rows = new Map(orders.map((order) => [idOf(order), rows.get(idOf(order)) ?? makeRow(order)]));
+    for (const order of orders) {
+      const state = order.side === "sell" ? "sold back" : (order.state ?? "placed");
+      report(rows.get(idOf(order)).querySelector(".state"), state, state);
+    }
+    arrange(body, [...rows.values()]);
+  };
 }
 
 /** An order by its number, or what became of a key: a page of one. */
 async function find(text) {
-  const only = async (path) => {
-    const order = await operate(path, having("number", "request_id", "committed_at"));
+  const only = async (number, key) => {
+    const order = await callAs("read", `v1/orders/${number}`, having("number", "committed_at"), { key });
     return { orders: [order], next: null };
   };
-  if (/^\d{1,15}$/.test(text)) return only(`v1/orders/${text}`);
+  if (/^\d{1,15}$/.test(text)) {
+    if (mayReadOrders()) return only(text);
+    const own = purchases().find(({ number }) => number === Number(text));
+    if (own) return only(text, own.key);
+    throw new Error("Orders are private. Enter the order's idempotency key, or sign in.");
+  }
   if (!/^[\w.:-]{16,128}$/.test(text)) throw new Error("Enter an order number or an idempotency key.");
   const isOwn = (data) => data.request_id === text && data.state;
-  const found = await operate(`v1/purchases/${encodeURIComponent(text)}`, isOwn);
-  if (found.state === "recorded") return only(`v1/orders/${found.number}?request_id=${text}`);
+  const found = await call(`v1/purchases/${encodeURIComponent(text)}`, isOwn);
+  if (found.state === "recorded") return only(found.number, text);
   if (found.state === "unknown") throw new Error("No purchase with this key was found.");
   const state = found.state === "refused" ? "was rejected" : `is ${found.state}`;
   const reason = found.reason ? `: ${found.reason.replaceAll("_", " ")}` : "";
@@ -36,6 +77,7 @@ async function find(text) {
 
 export async function startOrders() {
   const rows = make("tbody");
+  const showRows = rowsIn(rows);
   const said = make("p", { class: "said", role: "status" });
   const older = make("button", { type: "button", id: "older", class: "quiet", hidden: "" }, "Older orders");
   const newest = make("button", { type: "button", id: "newest", class: "quiet", hidden: "" }, "Latest orders");
@@ -48,22 +90,25 @@ export async function startOrders() {
     last += 1;
     const own = last;
     try {
+      await settingsKnown;
       const found = await load();
       if (own !== last) return;
       next = found.next;
-      rows.replaceChildren(...found.orders.flatMap(rowsOf));
-      report(said, null, found.orders.length ? "" : "There are no orders yet.");
+      showRows(found.orders);
+      report(said, null, found.orders.length || !mayReadOrders() ? "" : "There are no orders yet.");
     } catch (error) {
       if (own !== last) return;
-      if (before === 0) rows.replaceChildren(); // nothing was found
+      if (before === 0) showRows([]); // nothing was found
       report(said, error.state || "error", error.message[0].toUpperCase() + error.message.slice(1));
     }
     older.hidden = !next;
     newest.hidden = before === null;
   };
-  // A store may show its orders only to the operator.
-  const page = () =>
-    operate(`v1/ledger?limit=${PAGE}${before ? `&before=${before}` : ""}`, having("orders", "next"));
+  const page = () => {
+    if (!mayReadOrders()) return { orders: [], next: null };
+    const path = `v1/ledger?limit=${PAGE}${before ? `&before=${before}` : ""}`;
+    return callAs("read", path, having("orders", "next"));
+  };
   const turn = (to) => {
     before = to;
     show(page);
@@ -83,7 +128,10 @@ export async function startOrders() {
   const head = make("thead", {}, make("tr", {}, ...heads));
   const form = make("form", { class: "fields", submit }, label, field, button);
   const buttons = make("div", { class: "buttons" }, newest, older);
-  const view = make("div", {}, form, said, make("table", {}, head, rows), buttons);
+  const prompt = "Orders are private. Enter the read, sell or operator token to list them.";
+  const signIn = signInPrompt("read", prompt, mayReadOrders, () => turn(null));
+  on("access", () => mayReadOrders() || turn(null)); // after a sign-out, no order stays on display
+  const view = make("div", {}, signIn, form, said, make("table", {}, head, rows), buttons);
   addView("orders", "Ledger", view, () => before === null && show(page));
   for (;;) {
     await pause(PERIOD_MS);

@@ -1,21 +1,45 @@
 // What the visitor reads about a purchase, and the notices about resumed purchases.
 
-import { arrange, clockTime, duration, make, plural, set, write } from "./dom.js";
+import { mayOrder } from "./access.js";
+import { linesOf } from "./attempts.js";
+import { arrange, clockTime, count, duration, make, plural, set, write } from "./dom.js";
 import { on } from "./model.js";
+import { money, totalOf } from "./money.js";
 import { acknowledge, purchases, repeats } from "./purchases.js";
+import { rejectionText } from "./rejections.js";
 
 const PAST = { buy: "bought", sell: "sold" };
+const INTENTS = { confirm: "Confirming", cancel: "Cancelling" };
+const STATES = { held: "is on hold", cancelled: "was cancelled", expired: "expired, so nothing was bought" };
 
-export const titleOf = ({ title, quantity }) => (quantity > 1 ? `${quantity} × ${title}` : title);
+export function titleOf(purchase) {
+  const lines = linesOf(purchase);
+  if (lines.length > 1) return `Cart with ${lines.length} items`;
+  const [{ title, quantity }] = lines;
+  return quantity > 1 ? `${count(quantity)} × ${title}` : title;
+}
+
+function orderText(purchase) {
+  const { number, status, intent, trouble, total, ms } = purchase;
+  if (intent) return `${INTENTS[intent]} order ${number}${trouble ? `: ${trouble}. Retrying` : ""}…`;
+  const note = trouble ? ` (${trouble})` : "";
+  if (status in STATES) return `Order ${number} ${STATES[status]}${note}`;
+  if (purchase.holdSeconds) return `Order ${number} ${status ? "is confirmed" : "placed"}${note}`;
+  // The store cannot check the price of a plain purchase.
+  const repriced = Math.abs(total - totalOf(linesOf(purchase))) > 0;
+  const price = repriced ? `. The price had changed; the total is ${money(total)}` : "";
+  return `Order ${number} placed${ms > 0 ? ` in ${duration(ms)}` : ""}${price}${note}`;
+}
 
 export function outcomeOf(purchase) {
-  const { state, number, reason, side, tries, why, blocked, ms } = purchase;
-  if (state === "order") return `Order ${number} placed${ms > 0 ? ` in ${duration(ms)}` : ""}`;
-  if (state === "refused") return `Not ${PAST[side]}: ${reason}`;
+  const { state, side, tries, why, blocked } = purchase;
+  if (state === "order") return orderText(purchase);
+  if (state === "refused") return `Not ${PAST[side]}: ${rejectionText(purchase)}`;
+  if (!mayOrder()) return "Still pending. Enter a valid sell token to continue.";
   if (!repeats(purchase)) {
     return `Not confirmed: ${blocked || why || "checking"}. You can retry it under “My orders”.`;
   }
-  if (!tries) return side === "sell" ? "Selling…" : "Buying…";
+  if (!tries) return side === "sell" ? "Selling…" : "Ordering…";
   return `Still pending after ${plural(tries, "attempt")}: ${why}. Retrying…`;
 }
 
@@ -25,6 +49,7 @@ export function showOutcome(node, purchase) {
   write(node, outcomeOf(purchase) + started);
   set(node, "class", `outcome ${purchase.state}`);
   set(node, "data-order", purchase.number);
+  set(node, "data-state", purchase.status ?? purchase.rejection?.reason);
   set(node, "data-attempts", purchase.tries);
   return node;
 }

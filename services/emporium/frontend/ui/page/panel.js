@@ -45,13 +45,20 @@ export function addView(name, title, view, shown = () => {}) {
   };
 }
 
+/** Shows or hides the tab of a view that not every store has. */
+export function offerView(name, offered) {
+  views.find((each) => each.name === name).tab.hidden = !offered;
+  if (!offered && current === name) show(views[0].name);
+}
+
 const STEPS = { ArrowRight: 1, ArrowLeft: -1 };
 
 export function startPanel() {
   byId("tabs").addEventListener("keydown", ({ key }) => {
     if (!(key in STEPS)) return;
-    const place = views.findIndex(({ name }) => name === current);
-    show(views[(place + STEPS[key] + views.length) % views.length].name, true);
+    const offered = views.filter(({ tab }) => !tab.hidden);
+    const place = offered.findIndex(({ name }) => name === current);
+    show(offered[(place + STEPS[key] + offered.length) % offered.length].name, true);
   });
   show(views[0].name);
 }

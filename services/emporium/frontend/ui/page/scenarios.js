@@ -3,9 +3,9 @@
 import { call, having } from "./api.js";
 import { confirmOrders } from "./confirm.js";
 import { announce, byId, make, set, write } from "./dom.js";
-import { on } from "./model.js";
+import { model, on } from "./model.js";
 import { asOperator, operate } from "./operator.js";
-import { addView } from "./panel.js";
+import { addView, offerView } from "./panel.js";
 
 const LASTING_MS = 15000;
 let clearing = 0;
@@ -57,5 +57,7 @@ export function startScenarios() {
     }
   };
   addView("scenarios", "Scenarios", make("div", {}, place, list), load);
+  offerView("scenarios", false);
+  on("access", () => offerView("scenarios", model.cluster?.controls?.enabled !== false));
   on("step", (step) => showStep(step, names));
 }

@@ -1,0 +1,107 @@
+// Follows the state of this browser's orders, and confirms or cancels them.
+//
+// Only a response of the store changes an order's `status`; the countdown never does. A confirmation
+// or cancellation is stored as the purchase's `intent` before it is sent, and is retried until the
+// store reports a state. `trouble` is the last error.
+
+import { cartsEnabled, hasScope, withToken } from "./access.js";
+import { call, isProblem } from "./api.js";
+import { orderFields } from "./attempts.js";
+import { announce, pause } from "./dom.js";
+import { on } from "./model.js";
+import { keep, purchaseOf, purchases } from "./purchases.js";
+
+const POLL_MS = 2000;
+const PROGRESS = { held: 1, confirmed: 2, cancelled: 3, expired: 3 }; // an order never moves back
+const settling = new Set(); // keys
+const missing = new Set(); // keys of orders that the store does not have, as after a restore
+
+/** The key of a plain purchase is public, so cancelling it requires a token. */
+export const mayCancel = ({ status, side, lines }) =>
+  ["held", "confirmed"].includes(status) &&
+  side === "buy" &&
+  (Boolean(lines) || (cartsEnabled() && hasScope("sell")));
+
+/** Stores changes to an order, except a state that a faster response has already superseded. */
+function update(key, changes) {
+  const old = purchaseOf(key);
+  if (!old) return;
+  const next = { ...old, ...changes };
+  if ((PROGRESS[next.status] ?? 0) < PROGRESS[old.status]) next.status = old.status;
+  if (JSON.stringify(next) === JSON.stringify(old)) return;
+  keep(next);
+  if (old.status && next.status !== old.status) announce(`Order ${old.number} is ${next.status}.`);
+}
+
+const isOrder = ({ key, number }) => (order) => order.number === number && order.request_id === key;
+
+async function read(purchase) {
+  const { key, number } = purchase;
+  try {
+    const order = await call(`v1/orders/${number}`, isOrder(purchase), { key });
+    update(key, orderFields(order));
+  } catch (error) {
+    if (!isProblem(error, "not-found")) return; // the next round tries again
+    missing.add(key);
+    update(key, { trouble: "the store has no record of this order" });
+  }
+}
+
+async function readAll(wanted) {
+  const orders = purchases().filter(({ state, key }) => state === "order" && !missing.has(key));
+  for (const purchase of orders.filter(wanted)) await read(purchase);
+}
+
+let refreshing = false;
+
+/** Reads every order that can still change, since the shop's backend may have cancelled it. */
+export async function refreshOrders() {
+  if (refreshing || !cartsEnabled()) return;
+  refreshing = true;
+  await readAll(({ status }) => PROGRESS[status] !== PROGRESS.cancelled);
+  refreshing = false;
+}
+
+/** Sends the intent once, and returns the fields that change. */
+async function attempt(purchase) {
+  const { key, number, intent, lines } = purchase;
+  const post = (token) =>
+    call(`v1/orders/${number}/${intent}`, isOrder(purchase), { method: "POST", key, token });
+  const done = { intent: null, trouble: null };
+  try {
+    return { ...done, ...orderFields(await (lines ? post() : withToken("sell", post))) };
+  } catch (error) {
+    if (isProblem(error, "order-state")) return { ...done, status: error.problem.state };
+    const status = error.problem?.status;
+    return { ...(status < 500 && status !== 429 && done), trouble: error.message };
+  }
+}
+
+async function pursue(key) {
+  if (settling.has(key)) return;
+  settling.add(key);
+  for (let wait = 400; purchaseOf(key)?.intent; wait = Math.min(5000, wait * 1.6)) {
+    const sent = purchaseOf(key);
+    const changes = await attempt(sent);
+    if (purchaseOf(key)?.intent !== sent.intent) continue; // another tab has finished it
+    update(key, changes);
+    if (purchaseOf(key).intent) await pause(wait);
+  }
+  settling.delete(key);
+}
+
+/** `intent` is "confirm" or "cancel". */
+export function settle(key, intent) {
+  if (!purchaseOf(key)?.intent) update(key, { intent, trouble: null });
+}
+
+export async function followHolds() {
+  const pursueAll = () => purchases().forEach(({ key, intent }) => intent && pursue(key));
+  on("purchases", pursueAll);
+  pursueAll();
+  for (;;) {
+    // A cart that was found by its key has no state yet.
+    if (!document.hidden) await readAll(({ status, lines }) => status === "held" || (lines && !status));
+    await pause(POLL_MS);
+  }
+}

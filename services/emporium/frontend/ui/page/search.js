@@ -1,0 +1,54 @@
+// Reads the catalog one bounded page at a time, optionally filtered by a search.
+
+import { cartsEnabled } from "./access.js";
+import { call, having, isProblem } from "./api.js";
+
+const PAGE_ITEMS = 20;
+
+function list(parameters) {
+  const query = new URLSearchParams(Object.entries(parameters).filter(([, value]) => value));
+  return call(`v1/items?${query}`, having("items", "next", "commit_index"));
+}
+
+/** Up to `limit` matches after the item `after`. Until its upgrade is finalized a store cannot
+ * search, so the browser applies the same rule to a page of all items. */
+async function matchesAfter(words, after, limit) {
+  try {
+    if (!words.length || cartsEnabled()) return await list({ q: words.join(" "), after, limit });
+  } catch (error) {
+    if (!isProblem(error, "feature-not-enabled")) throw error;
+  }
+  const page = await list({ after });
+  const matches = page.items.filter(({ item, title, topic }) => {
+    const text = `${item} ${title} ${topic}`.toLowerCase();
+    return words.every((word) => text.includes(word.toLowerCase()));
+  });
+  const next = matches.length > limit ? matches[limit - 1].item : page.next;
+  return { items: matches.slice(0, limit), next };
+}
+
+/** The page of results that follows the item `after`, as {items, next, requests}. The store may
+ * return short or empty pages before the end, so this reads on until the page is full or
+ * `abandoned()` is true. */
+export async function findItems({ text, after }, abandoned) {
+  const words = text.split(/\s+/).filter(Boolean).map((word) => word.replace(/^#(?=.)/, ""));
+  const page = { items: [], next: after, requests: 0 };
+  do {
+    const part = await matchesAfter(words, page.next, PAGE_ITEMS - page.items.length);
+    page.items.push(...part.items);
+    page.next = part.next;
+    page.requests += 1;
+  } while (page.next && page.items.length < PAGE_ITEMS && !abandoned());
+  return page;
+}
+
+/** The same page with current prices and stock. An expensive search is not repeated. */
+export async function rereadItems(query, page, abandoned) {
+  if (page.requests === 1) return findItems(query, abandoned);
+  const items = [];
+  for (const { item } of page.items) {
+    if (abandoned()) break;
+    items.push(await call(`v1/items/${encodeURIComponent(item)}`, (data) => data.item === item));
+  }
+  return { ...page, items };
+}

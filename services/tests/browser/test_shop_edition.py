@@ -1,0 +1,95 @@
+"""The web UI of the `shop` edition: empty at first, with private orders and no fault controls."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.browser import browsing
+from tests.browser.browsing import BUY, Browser, ordered, reaches, says
+from tests.browser.running_store import SMALL, RunningStore
+from tests.browser.shopping import CHECKOUT, HOLD, RECEIPT, card, create, fill_cart, order_is
+
+EMPTY = '#nothing[data-state="empty"]'
+
+
+@pytest.fixture
+def store(browser: Browser, tmp_path: Path) -> Iterator[RunningStore]:
+    """A new shop with its default settings."""
+    assert browser.chromium.is_connected()
+    started = RunningStore(tmp_path, "--edition", "shop", counts=SMALL, demo=False)
+    with contextlib.closing(started):
+        yield started
+
+
+def sign_in(page: Any, view: str, token: str) -> None:
+    """Enter a token in the prompt of a view."""
+    page.locator(f"#tab-{view}").click()
+    page.locator(f"#view-{view} .signin input").fill(token)
+    page.keyboard.press("Enter")
+
+
+def test_a_new_shop_from_empty_to_its_first_order(browser: Browser, store: RunningStore) -> None:
+    """Each control appears when it can work, and no request fails on the way."""
+    failures: list[str] = []
+    with browser.visit(store.address, shows=EMPTY) as page:
+        page.on("response", lambda each: each.status < 400 or failures.append(each.url))
+        page.on("console", lambda line: line.type != "error" or failures.append(line.text))
+        page.reload()
+        browsing.ready(page, EMPTY)
+        assert "bookstore" not in page.content().lower()
+        page.locator('[data-name="catalog-0"]').click()
+        unusable = "#load, #tab-scenarios, #break .pair, #find"
+        assert page.locator(f":is({unusable}):visible").count() == 0
+        page.locator("#tab-shop").press("ArrowLeft")
+        for view in ("audit", "orders"):
+            page.wait_for_selector(f"#view-{view} .signin input")
+            assert browsing.violations(page, "#panel") == []
+            page.keyboard.press("ArrowLeft")
+
+        create(store, "gala")
+        fill_cart(page, "gala")
+        assert page.locator(CHECKOUT).is_hidden()
+        sign_in(page, "orders", store.token("read"))
+        page.wait_for_selector("#view-orders .signin", state="hidden")
+        sign_in(page, "cart", store.token("sell"))
+        page.locator(HOLD).click()
+        order_is(page, "held")
+        page.locator("#tab-orders").click()
+        order_is(page, "held", "#view-orders")
+        page.locator("#tab-audit").click()
+        reaches(page, "#view-audit .verdict", "good")
+        page.locator("#tab-shop").click()
+        page.wait_for_selector(BUY)
+        assert page.locator('[name="restock"]').is_hidden()
+
+        page.locator("#sign-out").click()
+        assert page.locator(BUY).is_hidden()
+        page.locator("#tab-cart").click()
+        page.locator(f'{RECEIPT} [name="confirm"]').click()
+        order_is(page, "confirmed")
+        page.locator("#tab-orders").click()
+        assert page.locator("#view-orders td").count() == 0
+        page.locator("#order").fill("1")
+        page.keyboard.press("Enter")
+        says(page, "#view-orders td", "gala")
+    assert failures == []
+
+
+def test_an_order_waits_for_a_valid_token(browser: Browser, store: RunningStore) -> None:
+    """A mistyped token is rejected at once, and the read token by the first order."""
+    create(store, "gala")
+    with browser.visit(store.address, shows=card("gala")) as page:
+        sign_in(page, "shop", "a-mistyped-sell-token")
+        reaches(page, "#view-shop .signin .said", "token-invalid")
+        sign_in(page, "shop", store.token("read"))
+        page.locator(BUY).click()
+        page.wait_for_selector(f".items {browsing.RETRYING}")
+        assert store.orders() == 0
+        sign_in(page, "shop", store.token("sell"))
+        ordered(page, 1)
+    assert store.orders() == 1
