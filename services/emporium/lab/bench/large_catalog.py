@@ -15,8 +15,10 @@ from functools import partial
 from typing import Any, Final
 
 from emporium.client.addresses import direct_request
+from emporium.client.http_client import Client, Order
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.roles import GROUPS
+from emporium.contracts.shop_limits import MAX_LINES
 from emporium.editions.files import init_line
 from emporium.lab.bench import process_costs
 from emporium.lab.bench.failover import wait_healthy
@@ -36,7 +38,9 @@ ITEMS, BASELINE_ITEMS = 100_000, 100
 FROM_FILE, IMPORTED, WITH_HOLDS = STORES = ("item file", "import", "open holds")
 FULL, QUICK = Effort(7, 4.0), Effort(2, 2.0)
 CLIENTS: Final = 9
-IDLE_ROUNDS: Final = 2.5  # the length of the idle measurement
+IDLE_ROUNDS: Final = 5  # the length of the idle measurement
+SETTLE_ROUNDS: Final = 8  # before it, so that the CSV files have caught up with the orders
+LARGEST_CARTS: Final = 5
 TIMEOUT_S: Final = 120.0
 _STEPS: Final = "emporium_step_processor_seconds_bucket "
 
@@ -83,12 +87,15 @@ def _measure(
         if not _audit(cluster):
             raise LocalError(f"the audit did not pass ({name})")
         yield ScaleFigure("audit with all items", time.monotonic() - began, "s")
+        progress("  measuring the idle store")
+        time.sleep(SETTLE_ROUNDS * effort.seconds)
         yield _idle(cluster, IDLE_ROUNDS * effort.seconds)
         steps = _steps(cluster) - startup
         yield ScaleFigure("longest step, at most", _longest_ms(steps), "ms", at_most(50, "ms"))
         yield ScaleFigure("steps over 50 ms", max(steps.values()) - steps[SLOW_STEP], "steps")
         peak = max(each["emporium_peak_memory_bytes"] for each in _replica_metrics(cluster))
         yield ScaleFigure("peak replica memory", peak / 1e6, "MB", at_most(200, "MB"))
+        yield _largest_carts(cluster, items)
 
 
 def _title(number: int) -> str:
@@ -119,6 +126,20 @@ def _import(cluster: LocalCluster, items: Sequence[InitialItem], progress: Progr
 def _audit(cluster: LocalCluster, query: str = "") -> bool:
     url = f"http://{frontends_of(cluster)[0]}/v1/audit{query}"
     return bool(direct_request("GET", url, timeout=TIMEOUT_S).json().get("good"))
+
+
+def _largest_carts(cluster: LocalCluster, items: Sequence[InitialItem]) -> ScaleFigure:
+    """One customer holds and cancels carts with the maximum number of lines."""
+    before, stride = _steps(cluster), len(items) // MAX_LINES
+    with Client(cluster.frontends(), token=cluster.operator_token(), direct=True) as store:
+        for first in range(LARGEST_CARTS):
+            order = store.place_order({each.item: 1 for each in items[first::stride]}, "bulk", 60)
+            if not isinstance(order, Order) or not isinstance(store.cancel(order.number), Order):
+                raise LocalError(f"a cart of {MAX_LINES:,} lines failed")
+    longest = _longest_ms(_steps(cluster) - before)
+    return ScaleFigure(
+        "longest step of the largest carts, at most", longest, "ms", at_most(50, "ms")
+    )
 
 
 def _idle(cluster: LocalCluster, seconds: float) -> ScaleFigure:
