@@ -173,7 +173,8 @@ def test_a_wrong_setting_is_refused_with_the_allowed_values(
 def test_ci_runs_pod_volume_and_node_faults() -> None:
     """This holds on the project's own cluster, which leaves no other out."""
     names = session.scenarios_of(Settings(), OWN)
-    assert [session.SCENARIOS[name].number for name in names] == [*range(1, 5), 14, *range(21, 27)]
+    numbers = [session.SCENARIOS[name].number for name in names]
+    assert numbers == [*range(1, 5), 14, 19, *range(21, 27)]
 
 
 def test_the_full_set_is_all() -> None:
