@@ -15,7 +15,7 @@ const COLUMNS = ["Order", "Items", "Total"];
 const FIRST_LINES = 3;
 
 function lineList(lines) {
-  const line = ({ item, quantity, price }) => make("li", {}, `${count(quantity)} × ${item} at ${money(price)}`);
+  const line = ({ item, quantity, price }) => make("li", {}, `${count(quantity)} × #${item} at ${money(price)}`);
   return make("ul", {}, ...lines.map(line));
 }
 
