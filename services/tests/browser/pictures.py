@@ -120,7 +120,7 @@ def main() -> None:
     FOLDER.mkdir(parents=True, exist_ok=True)
     with (
         tempfile.TemporaryDirectory() as folder,
-        running_store(Path(folder)) as store,
+        running_store(Path(folder), "--currency", "$") as store,
         sync_api.sync_playwright() as driver,
     ):
         browser = Browser(driver)

@@ -123,9 +123,9 @@ class RunningStore:
 
 
 @contextlib.contextmanager
-def running_store(folder: Path) -> Iterator[RunningStore]:
+def running_store(folder: Path, *options: str) -> Iterator[RunningStore]:
     """A store that runs while the block does."""
-    store = RunningStore(folder)
+    store = RunningStore(folder, *options)
     try:
         yield store
     finally:
