@@ -364,8 +364,8 @@ def test_the_answer_to_a_purchase_is_in_view_on_a_phone(browser: Browser, addres
     with browser.visit(address, PHONE, has_touch=True) as page:
         page.locator(BUY).nth(4).tap()
         ordered(page, 1)
-        box = page.locator(SAID).nth(4).bounding_box()
-        assert 0 <= box["y"] <= PHONE["height"] - box["height"]
+        button, box = (page.locator(each).nth(4).bounding_box() for each in (BUY, SAID))
+        assert 0 <= button["y"] <= box["y"] <= PHONE["height"] - box["height"]
         assert page.evaluate("document.documentElement.scrollWidth") <= PHONE["width"]
         browsing.picture(page, "phone", whole=True)
 
