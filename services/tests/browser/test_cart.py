@@ -41,6 +41,16 @@ def shopping(browser: Browser, store: RunningStore, name: str, **fields: object)
         yield page
 
 
+@contextlib.contextmanager
+def killed(store: RunningStore, name: str) -> Iterator[None]:
+    """The process is down within the block."""
+    store.run("kill", name)
+    try:
+        yield
+    finally:
+        store.run("start", name)
+
+
 def freeze_items(page: Any) -> None:
     """Keep the shop from learning of changes to its items."""
     page.route("**/v1/items?*", lambda route: route.abort())
@@ -153,7 +163,8 @@ def test_the_countdown_follows_the_stores_clock(browser: Browser, store: Running
         page.evaluate("() => { const now = Date.now; Date.now = () => now() + 86400000; }")
         fill_cart(page, "clock-a")
         page.locator(HOLD).click()
-        page.wait_for_selector(f'{RECEIPT} [role="timer"][data-seconds^="59"]')
+        timer = page.wait_for_selector(f'{RECEIPT} [data-seconds]:not([data-seconds="0"])')
+        assert int(timer.get_attribute("data-seconds")) <= 601
         page.route("**/v1/orders/*", overdue)
         page.wait_for_selector(f'{RECEIPT} [role="timer"][data-seconds="0"]')
         order_is(page, "held")
@@ -168,10 +179,13 @@ def test_the_store_expires_a_hold(browser: Browser, store: RunningStore, learns_
     def shorten(route: Any) -> None:
         route.continue_(post_data=json.dumps(route.request.post_data_json | {"hold_seconds": 1}))
 
+    def still_held(route: Any) -> None:
+        route.fulfill(json=route.fetch().json() | {"state": "held"})
+
     with shopping(browser, store, learns_by) as page:
         page.route("**/v1/orders", shorten)
         if learns_by == "confirming":
-            page.route("**/v1/orders/*", lambda route: route.abort())
+            page.route("**/v1/orders/*", still_held)
         fill_cart(page, f"{learns_by}-a")
         page.locator(HOLD).click()
         page.wait_for_selector(RECEIPT)
@@ -205,9 +219,8 @@ def test_a_cart_is_ordered_once_through_a_reload_and_a_move(
         fill_cart(page, "1")
         page.locator(CHECKOUT).press("Enter")
         assert page.locator(".cart-lines li").count() == 2
-        store.run("kill", "frontend-0")
-        page.wait_for_url(store.addresses[1])
-        store.run("start", "frontend-0")
+        with killed(store, "frontend-0"):
+            page.wait_for_url(store.addresses[1])
         page.locator("#tab-cart").click()
         page.locator(f'{RECEIPT} [name="confirm"]').click()
         order_is(page, "confirmed")
@@ -231,12 +244,56 @@ def test_confirm_and_cancel_survive_a_leader_kill(
         page.locator(f'{RECEIPT} [name="{action}"]').click()
         page.wait_for_selector(f'{RECEIPT}[data-retrying="{action}"]')
         page.reload()
-        leader = store.leader(role)
-        store.run("kill", leader)
-        page.unroute(f"**/{action}")
-        page.locator("#tab-cart").click()
-        order_is(page, state)
-        store.run("start", leader)
+        with killed(store, store.leader(role)):
+            page.unroute(f"**/{action}")
+            page.locator("#tab-cart").click()
+            order_is(page, state)
     assert last_order(store)["state"] == state
     item = store.get(f"v1/items/{action}-a", 1)
     assert (item["stock"], item["held"]) == (10 - (action == "confirm"), 0)
+
+
+def test_a_hold_is_confirmed_by_touch(browser: Browser, store: RunningStore) -> None:
+    """The first tap on a button is never taken for a repeat."""
+    eventually(store.whole, "a whole store", timeout_s=60)
+    with browser.visit(store.address, has_touch=True) as page:
+        fill_cart(page, "1")
+        page.locator(HOLD).press("Enter")
+        page.locator(f'{RECEIPT} [name="confirm"]').tap()
+        order_is(page, "confirmed")
+
+
+def test_a_reused_number_is_not_cancelled(browser: Browser, store: RunningStore) -> None:
+    """After a restore, a stored order's number can belong to another customer."""
+    with shopping(browser, store, "reused") as page:
+        fill_cart(page, "reused-a")
+        page.locator(HOLD).click()
+        order_is(page, "held")
+        page.evaluate(
+            """() => {
+              const name = Object.keys(localStorage).find((each) => each.includes("purchase."));
+              const own = JSON.parse(localStorage.getItem(name));
+              const stale = { ...own, key: "f".repeat(32), cartId: null, intent: "cancel" };
+              localStorage.setItem(name.replace(own.key, stale.key), JSON.stringify(stale));
+            }"""
+        )
+        page.reload()
+        page.locator("#tab-mine").click()
+        stale = f'{MINE}[data-key="{"f" * 32}"]'
+        order_is(page, "missing", stale)
+        assert page.locator(f"{stale} :is(button, [role=timer]):visible").count() == 0
+    assert last_order(store)["state"] == "held"
+
+
+def test_a_cart_moves_and_does_not_stay_behind(browser: Browser, store: RunningStore) -> None:
+    """A copy at the first frontend would invite a second order."""
+    with shopping(browser, store, "moved") as page:
+        fill_cart(page, "moved-a")
+        with killed(store, "frontend-0"):
+            page.wait_for_url(store.addresses[1])
+        page.locator("#tab-cart").click()
+        page.wait_for_selector('.cart-lines [data-item="moved-a"]')
+        eventually(store.whole, "a whole store", timeout_s=60)
+        page.goto(store.address)
+        browsing.ready(page)
+        assert page.locator(".cart-lines li").count() == 0

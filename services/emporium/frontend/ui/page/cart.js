@@ -2,7 +2,7 @@
 // quantity, price, limited}, and keeps the price that the visitor saw when adding it.
 //
 // A checkout is a purchase whose `cartId` is the cart's id. The cart is locked while that purchase is
-// open, and gets a new id when it ends. One cart therefore never has two idempotency keys.
+// open, and gets a new id when it ends. One cart therefore has only one idempotency key at a time.
 
 import { storageName } from "./api.js";
 import { emit, on } from "./model.js";

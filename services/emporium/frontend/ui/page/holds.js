@@ -2,7 +2,8 @@
 //
 // Only a response of the store changes an order's `status`; the countdown never does. A confirmation
 // or cancellation is stored as the purchase's `intent` before it is sent, and is retried until the
-// store reports a state. `trouble` is the last error.
+// store reports a state. `trouble` is the last error. The status `missing` means that the store no
+// longer has the order, as after a restore.
 
 import { cartsEnabled, hasScope, withToken } from "./access.js";
 import { call, isProblem } from "./api.js";
@@ -12,9 +13,12 @@ import { on } from "./model.js";
 import { keep, purchaseOf, purchases } from "./purchases.js";
 
 const POLL_MS = 2000;
-const PROGRESS = { held: 1, confirmed: 2, cancelled: 3, expired: 3 }; // an order never moves back
+const PROGRESS = { held: 1, confirmed: 2, cancelled: 3, expired: 3, missing: 3 };
+const MISSING = { status: "missing", intent: null, trouble: null };
 const settling = new Set(); // keys
-const missing = new Set(); // keys of orders that the store does not have, as after a restore
+
+/** An order never moves back, so the less advanced of two copies is the older. */
+export const isBehind = (one, other) => (PROGRESS[one.status] ?? 0) < (PROGRESS[other.status] ?? 0);
 
 /** The key of a plain purchase is public, so cancelling it requires a token. */
 export const mayCancel = ({ status, side, lines }) =>
@@ -27,7 +31,7 @@ function update(key, changes) {
   const old = purchaseOf(key);
   if (!old) return;
   const next = { ...old, ...changes };
-  if ((PROGRESS[next.status] ?? 0) < PROGRESS[old.status]) next.status = old.status;
+  if (isBehind(next, old)) next.status = old.status;
   if (JSON.stringify(next) === JSON.stringify(old)) return;
   keep(next);
   if (old.status && next.status !== old.status) announce(`Order ${old.number} is ${next.status}.`);
@@ -35,21 +39,21 @@ function update(key, changes) {
 
 const isOrder = ({ key, number }) => (order) => order.number === number && order.request_id === key;
 
+/** The order's current fields. Throws RequestError. */
 async function read(purchase) {
   const { key, number } = purchase;
   try {
-    const order = await call(`v1/orders/${number}`, isOrder(purchase), { key });
-    update(key, orderFields(order));
+    return orderFields(await call(`v1/orders/${number}`, isOrder(purchase), { key }));
   } catch (error) {
-    if (!isProblem(error, "not-found")) return; // the next round tries again
-    missing.add(key);
-    update(key, { trouble: "the store has no record of this order" });
+    if (isProblem(error, "not-found")) return MISSING;
+    throw error;
   }
 }
 
 async function readAll(wanted) {
-  const orders = purchases().filter(({ state, key }) => state === "order" && !missing.has(key));
-  for (const purchase of orders.filter(wanted)) await read(purchase);
+  for (const purchase of purchases().filter((each) => each.state === "order" && wanted(each))) {
+    update(purchase.key, await read(purchase).catch(() => ({}))); // the next round tries again
+  }
 }
 
 let refreshing = false;
@@ -69,6 +73,8 @@ async function attempt(purchase) {
     call(`v1/orders/${number}/${intent}`, isOrder(purchase), { method: "POST", key, token });
   const done = { intent: null, trouble: null };
   try {
+    // A token would also settle another customer's order that has this number since a restore.
+    if ((await read(purchase)) === MISSING) return MISSING;
     return { ...done, ...orderFields(await (lines ? post() : withToken("sell", post))) };
   } catch (error) {
     if (isProblem(error, "order-state")) return { ...done, status: error.problem.state };

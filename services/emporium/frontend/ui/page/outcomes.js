@@ -10,7 +10,12 @@ import { rejectionText } from "./rejections.js";
 
 const PAST = { buy: "bought", sell: "sold" };
 const INTENTS = { confirm: "Confirming", cancel: "Cancelling" };
-const STATES = { held: "is on hold", cancelled: "was cancelled", expired: "expired, so nothing was bought" };
+const STATES = {
+  held: "is on hold",
+  cancelled: "was cancelled",
+  expired: "expired, so nothing was bought",
+  missing: "is no longer in the store's records",
+};
 
 export function titleOf(purchase) {
   const lines = linesOf(purchase);

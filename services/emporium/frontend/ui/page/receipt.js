@@ -20,6 +20,12 @@ async function cancel(key) {
   if (status === "held" || (await askFirst(...question))) settle(key, "cancel");
 }
 
+async function stopTracking(key) {
+  const warning = "It may have been placed. Ordering this cart again could buy it twice.";
+  const question = ["Stop tracking this order?", warning, "Keep tracking", "Stop tracking"];
+  if (!purchaseOf(key).cartId || (await askFirst(...question))) forget(key);
+}
+
 function makeReceipt({ key, side }) {
   const button = (name, text, click, kind) =>
     make("button", { type: "button", name, class: kind, click: () => click(key) }, text);
@@ -34,7 +40,7 @@ function makeReceipt({ key, side }) {
     confirm: button("confirm", "Confirm", () => settle(key, "confirm")),
     cancel: button("cancel", "Cancel order", cancel, "quiet"),
     retry: button("retry", side === "sell" ? "Sell now" : "Buy now", repeat),
-    forget: button("forget", "Stop tracking", forget, "quiet"),
+    forget: button("forget", "Stop tracking", stopTracking, "quiet"),
   };
   const actions = make("div", { class: "buttons" }, ...Object.values(buttons));
   takeOnce(actions);

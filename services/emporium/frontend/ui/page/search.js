@@ -42,7 +42,7 @@ export async function findItems({ text, after }, abandoned) {
   return page;
 }
 
-/** The same page with current prices and stock. An expensive search is not repeated. */
+/** The same page with current prices and stock. A search that took several requests is not repeated. */
 export async function rereadItems(query, page, abandoned) {
   if (page.requests === 1) return findItems(query, abandoned);
   const items = [];
