@@ -106,7 +106,8 @@ def settle(arguments: argparse.Namespace, console: Console) -> int:
 def _report(outcome: OrderOutcome, retry: str, console: Console, *, as_json: bool) -> int:
     if isinstance(outcome, Unknown):
         if outcome.reason.startswith(tuple(f"{status} " for status in MALFORMED_STATUSES)):
-            hint = "only an earlier attempt can have taken effect; see `emporium orders`"
+            key = f" with the key {outcome.request_id}" if outcome.request_id else ""
+            hint = f"an earlier attempt{key} may have taken effect; see `emporium orders`"
             raise LocalError(f"the request is invalid: {outcome.reason}", hint)
         hint = "; ".join(filter(None, (token_hint(outcome.reason), retry)))
         raise LocalError(f"the outcome is unknown: {outcome.reason}", hint)
