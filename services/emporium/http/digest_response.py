@@ -56,7 +56,11 @@ def _items(items: ColumnCopy) -> Iterator[bytes]:
     """The members of a JSON object, escaped for use inside a JSON string."""
     names, separator = items.names[1:], ""
     for columns in items.decoded():
-        rows = zip(*columns, strict=True)
-        page = dump({row[0]: dict(zip(names, row[1:], strict=True)) for row in rows})
-        yield dump(separator + page[1:-1])[1:-1].encode()
+        page = {
+            row[0]: dict(zip(names, row[1:], strict=True)) for row in zip(*columns, strict=True)
+        }
+        for counts in page.values():
+            if counts.get("held") == 0:  # a store without holds responds as earlier releases do
+                del counts["held"]
+        yield dump(separator + dump(page)[1:-1])[1:-1].encode()
         separator = ","

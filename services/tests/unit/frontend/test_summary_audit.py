@@ -104,5 +104,5 @@ def test_the_digest_route_returns_all_pages(monkeypatch, role):
     with Flask(__name__).test_request_context():
         found = digest_response(lambda query: respond(pair, role, query), CopyDigest()).json
     items = json.loads(found["items"])
-    assert [(items[n]["bought"], items[n]["held"]) for n in "03"] == [(0, 0), (2, 2)]
+    assert [(items[n]["bought"], items[n].get("held")) for n in "03"] == [(0, None), (2, 2)]
     assert (found["books"], found["rows"]) == (found["items"], pair.catalog.ledger.length)
