@@ -287,8 +287,9 @@ def test_every_route_with_every_credential(name, faults, settings):
     """Each caller gets the specified status, and sees no key or customer of anyone else."""
     edition = find_edition(name, dialect=settings.get("DIALECT", "course"))
     cache_mode = "server" if name == "bookstore" else "frontend"
+    options = (*settings.items(), ("RESTOCK_INTERVAL_MS", "0"))  # a sold-out item must stay so
     with LocalCluster.fresh(
-        COUNTS, edition=name, cache_mode=cache_mode, faults=faults, settings=tuple(settings.items())
+        COUNTS, edition=name, cache_mode=cache_mode, faults=faults, settings=options
     ) as store:
         plan = store.launcher.plan
         routes = [(at, route) for at in plan.endpoints for route in routes_of(at.role, edition)]

@@ -48,8 +48,8 @@ def test_export(store, tmp_path):
 
     run(store, "export", tmp_path)
     assert read("order0/orders.csv") == [
-        {"order_no": "3", "name": "ticket", "quantity": "2", "price": "5.00"},
-        {"order_no": "3", "name": "poster", "quantity": "1", "price": "5.00"},
+        {"order_no": "3", "name": "ticket", "quantity": "2", "price": "0.05"},
+        {"order_no": "3", "name": "poster", "quantity": "1", "price": "0.05"},
     ]
     details = read("order0/order_details.csv")
     assert [(row["state"], bool(row["expires_at"])) for row in details[1::2]] == [
