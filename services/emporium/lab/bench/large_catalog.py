@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from functools import partial
+from statistics import median
 from typing import Any, Final
 
 from emporium.client.addresses import direct_request
@@ -38,8 +39,7 @@ ITEMS, BASELINE_ITEMS = 100_000, 100
 FROM_FILE, IMPORTED, WITH_HOLDS = STORES = ("item file", "import", "open holds")
 FULL, QUICK = Effort(7, 4.0), Effort(2, 2.0)
 CLIENTS: Final = 9
-IDLE_ROUNDS: Final = 5  # the length of the idle measurement
-SETTLE_ROUNDS: Final = 8  # before it, so that the CSV files have caught up with the orders
+IDLE_ROUNDS: Final = 5
 LARGEST_CARTS: Final = 5
 TIMEOUT_S: Final = 120.0
 _STEPS: Final = "emporium_step_processor_seconds_bucket "
@@ -54,6 +54,9 @@ def run(effort: Effort, progress: Progress, stores: Sequence[str] = STORES) -> l
     few = items[:BASELINE_ITEMS]
     figures: list[ScaleFigure] = []
     with _store(items=_file(few)) as small:
+        wait_healthy(small)
+        idle = _idle(small, effort.seconds)
+        figures.append(replace(idle, name=f"{BASELINE_ITEMS} items: {idle.name}"))
         for name in stores:
             progress(f"Large catalog: starting a store ({name})")
             found = _measure(name, items, _system("small", small, few), effort, progress)
@@ -88,8 +91,7 @@ def _measure(
             raise LocalError(f"the audit did not pass ({name})")
         yield ScaleFigure("audit with all items", time.monotonic() - began, "s")
         progress("  measuring the idle store")
-        time.sleep(SETTLE_ROUNDS * effort.seconds)
-        yield _idle(cluster, IDLE_ROUNDS * effort.seconds)
+        yield _idle(cluster, effort.seconds)
         steps = _steps(cluster) - startup
         yield ScaleFigure("longest step, at most", _longest_ms(steps), "ms", at_most(50, "ms"))
         yield ScaleFigure("steps over 50 ms", max(steps.values()) - steps[SLOW_STEP], "steps")
@@ -143,9 +145,14 @@ def _largest_carts(cluster: LocalCluster, items: Sequence[InitialItem]) -> Scale
 
 
 def _idle(cluster: LocalCluster, seconds: float) -> ScaleFigure:
+    """The median round, because one round may include the CSV update for the last orders."""
     replicas = [each.name for each in cluster.replicas()]
-    used, seconds = process_costs.during(cluster, lambda: time.sleep(seconds))
-    percent = max(used[name].cpu_ms for name in replicas) / seconds / 10
+    rounds = [
+        process_costs.during(cluster, lambda: time.sleep(seconds)) for _ in range(IDLE_ROUNDS)
+    ]
+    percent = max(
+        median(used[name].cpu_ms / took / 10 for used, took in rounds) for name in replicas
+    )
     return ScaleFigure("idle CPU of the busiest replica", percent, "%", at_most(2, "%"))
 
 
