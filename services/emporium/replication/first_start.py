@@ -7,6 +7,9 @@ their offers agree. Each writes the same bootstrap entry then, without another m
 A replica that meets a formed group is shown the bootstrap entry. If the entry names its incarnation
 it is a voter, for it never voted before; otherwise it is a learner. It writes no entry until it has
 the state as well (`state_transfer`), so no replica is ever in a group without a state of it.
+
+Only a replica that reaches a majority shows the entry. Otherwise a leftover replica of a replaced
+group could draw an empty one into a group that will never have a leader again.
 """
 
 from __future__ import annotations
@@ -75,7 +78,7 @@ class FirstStart:
         """An empty replica offers to form a group, or is shown the one that there is."""
         replica = self.replica
         if replica.state is not State.EMPTY:
-            if offer.empty and replica.bootstrap is not None:
+            if offer.empty and replica.bootstrap is not None and replica.reaches_majority:
                 self.outbox.send(peer.id, m.ShowBootstrapEntry(replica.bootstrap))
             return None
         if offer.digest != self._digest:
