@@ -343,6 +343,7 @@ class Core:
         if replica.leading:
             self.outbox.report("stepped_down", f"epoch {replica.epoch}: {why}")
             self.leadership.end()
+            self.membership.end()
             self.leases.end()
             self.reads.leader_changed()
             self.transfer.end()

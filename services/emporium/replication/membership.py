@@ -9,9 +9,15 @@ one change, the majorities have 3 of 4 and 2 of 3 voters, and these meet.
 A leader can remove itself. It counts for nothing from the append on, commits the entry with the
 others, and gives its leadership away (`transfer`). Until then it changes no voters: what a follower
 may conclude from a replacement (`Follower.commit_replacement`) needs a leader that is a voter.
+
+An operator's change waits until a majority of the new set has echoed a round that was sent after
+the request. For example, 1 dies and 2 is removed 100 ms later. The leader still believes that 1 is
+alive, but the new set {0, 1} could never commit the change or undo it.
 """
 
 from __future__ import annotations
+
+from dataclasses import dataclass
 
 from emporium.replication import effects as fx
 from emporium.replication import events as ev
@@ -23,6 +29,16 @@ from emporium.replication.state import ReplicaState
 from emporium.replication.states import State
 from emporium.replication.tracker import Progress, Tracker
 from emporium.replication.voters import addition, majority, removal, replacement
+
+
+@dataclass(frozen=True, slots=True)
+class _Unconfirmed:
+    """An operator's change that waits for `round`, at most until `until` (ms)."""
+
+    correlation_id: object
+    change: m.ChangeVoters
+    round: int
+    until: float
 
 
 class Membership:
@@ -39,6 +55,7 @@ class Membership:
         """No change is under way."""
         self.replica, self.outbox, self.writer = replica, outbox, writer
         self.tracker, self.rounds = tracker, rounds
+        self._unconfirmed: _Unconfirmed | None = None
 
     def _leads(self) -> bool:
         """Whether this replica is a leader that may append a change, if none is under way."""
@@ -52,7 +69,10 @@ class Membership:
     # --- voters that lost their disk ---
 
     def tick(self) -> ev.Happened:
-        """Make a learner a voter in place of the incarnation that its id lost."""
+        """Decide an operator's change, and make a learner a voter in place of the incarnation that
+        its id lost."""
+        if self._unconfirmed is not None:
+            self._confirm(self._unconfirmed)
         voters = self.replica.voters
         for peer, progress in self.tracker:
             voter = voters.incarnation(peer)
@@ -76,20 +96,55 @@ class Membership:
     # --- an operator's changes ---
 
     def on_request(self, request: fx.Request) -> ev.Happened:
-        """Append the change that an operator asks for, or answer why not."""
-        change = request.payload
+        """Begin to confirm the change that an operator asks for, or answer why not."""
+        change, replica = request.payload, self.replica
         assert isinstance(change, m.ChangeVoters)  # noqa: S101 - the node passes on nothing else
-        answer: object = self._refusal(change)
-        if answer is None:
-            answer = m.VotersChanging(self._append(change), self.replica.voters.ids)
-        self.outbox.effects.replies.append(fx.Reply(request.correlation_id, answer))
+        if self._unconfirmed is not None:
+            self._reply(request.correlation_id, self._busy())
+        elif refusal := self._refusal(change):
+            self._reply(request.correlation_id, refusal)
+        elif bool(replica.voters.incarnation(change.replica)) == change.voter:
+            self._reply(request.correlation_id, m.VotersChanging(0, replica.voters.ids))
+        else:
+            until = min(replica.now + replica.timeout, request.deadline)
+            asked = (request.correlation_id, change)
+            self._unconfirmed = _Unconfirmed(*asked, self.rounds.want(), until)
         return None
 
+    def end(self) -> None:
+        """The leadership is over: reject the change that was not appended."""
+        if self._unconfirmed is not None:
+            refusal = self._kept(m.NOT_LEADING, "this replica no longer leads its group")
+            self._reply(self._unconfirmed.correlation_id, refusal)
+            self._unconfirmed = None
+
+    def _confirm(self, waiting: _Unconfirmed) -> None:
+        replica = self.replica
+        after = sorted({*replica.voters.ids} ^ {waiting.change.replica})
+        responded = [one for one in after if self._has_echoed(one, waiting.round)]
+        answer: object = self._refusal(waiting.change)
+        if answer is None and len(responded) >= majority(len(after)):
+            answer = m.VotersChanging(self._append(waiting.change), replica.voters.ids)
+        elif answer is None and replica.now >= waiting.until:
+            answer = self._kept(m.NO_MAJORITY, f"of the voters {after} only {responded} responded")
+        if answer is not None:
+            self._unconfirmed = None
+            self._reply(waiting.correlation_id, answer)
+
+    def _has_echoed(self, number: int, sent_round: int) -> bool:
+        if number == self.replica.id:
+            return True
+        return self._is_alive(number) and self.tracker.progress(number).round >= sent_round
+
+    def _reply(self, correlation_id: object, answer: object) -> None:
+        self.outbox.effects.replies.append(fx.Reply(correlation_id, answer))
+
+    def _busy(self) -> m.ChangeRefused:
+        return self._kept(m.CHANGING, "another change of the voters is under way")
+
     def _append(self, change: m.ChangeVoters) -> int:
-        """Append the entry; its index, 0 when the set is as it was asked for already."""
+        """Append the entry, and return its index."""
         name = self.replica.voters.incarnation(change.replica)
-        if bool(name) == change.voter:
-            return 0
         if change.voter:
             name = self.tracker.progress(change.replica).incarnation
             self.outbox.report("add_proposed", f"replica {change.replica}: {name}")
@@ -102,7 +157,7 @@ class Membership:
         if not self._leads():
             return self._kept(m.NOT_LEADING, "this replica doesn't lead its group")
         if self._changing():
-            return self._kept(m.CHANGING, "another change of the voters is under way")
+            return self._busy()
         if bool(replica.voters.incarnation(number)) == change.voter:
             return None
         if change.voter and not self._is_ready(number):

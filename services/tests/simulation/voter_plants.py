@@ -23,6 +23,10 @@ def _asked(store: Store, replica: Replica, *, voter: bool) -> Callable[[], bool]
     return lambda: store.operator.ask("catalog", ChangeVoters(replica.replica, voter))
 
 
+def _voter_ids(replica: Replica) -> tuple[int, ...]:
+    return _state(replica).voters.ids
+
+
 def _voters_are(replicas: Iterable[Replica], voters: Iterable[Replica]) -> Callable[[], bool]:
     """Whether these replicas know that the others are the voters, and that this is committed."""
     ids = tuple(sorted(replica.replica for replica in voters))
@@ -70,9 +74,12 @@ def grow_cut_in_two(store: Store) -> Script:
         yield _asked(store, last, voter=False)
         yield _voters_are(group, left)
     yield _passed(store, 0.5)  # the leader knows that the learners have everything
+    store.network.swallow = lambda source, _: source == c0.name and c3.replica in _voter_ids(c0)
+    yield _asked(store, c3, voter=True)
+    yield lambda: c3.replica in _voter_ids(c0)  # confirmed and appended, but sent to nobody
     mend = _separate(store, [c0, c3, c4], [c1, c2])
-    for replica in (c3, c4):
-        yield _asked(store, replica, voter=True)
+    store.network.swallow = None
+    yield _asked(store, c4, voter=True)
     _sell_everywhere(store)
     yield lambda: bool(_state(c1).open or _state(c2).open)
     _sell_everywhere(store)

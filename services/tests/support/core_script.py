@@ -34,6 +34,7 @@ one that goes to several replicas is one line.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import Any
@@ -179,7 +180,7 @@ class Group:
         self._request(name, m.ChooseLeader(int(other)))
 
     def _request(self, name: str, wanted: object) -> None:
-        self._deliver(name, [fx.Request("operator", wanted, self.now)])
+        self._deliver(name, [fx.Request("operator", wanted, math.inf)])
 
     def do_clock(self, name: str, ahead: str) -> None:
         """See the module."""

@@ -29,19 +29,32 @@ def leading(*, opened: bool = True) -> tuple[Parts, Membership]:
     return parts, part
 
 
-def confirm(parts: Parts) -> None:
-    """Replicas 1 and 3 echo a new round."""
+def confirm(parts: Parts, peers=(1, 3)) -> None:
+    """Replicas echo a new round."""
     parts.rounds.want()
     parts.rounds.send(0.0, 100.0)
-    for peer in (1, 3):
+    for peer in peers:
         parts.tracker.progress(peer).round = parts.rounds.sent
     parts.tracker.confirm_rounds()
 
 
 def ask(parts: Parts, part: Membership, replica: int, *, voter: bool) -> object:
-    """An operator's request; its answer."""
+    """An operator's request, to which every peer responds; its answer."""
+    request(parts, part, replica, voter=voter)
+    if not parts.outbox.effects.replies:
+        confirm(parts, tuple(parts.replica.peers))
+        part.tick()
+    return answer_of(parts)
+
+
+def request(parts, part, replica, *, voter):
+    """Begin a step with an operator's request."""
     parts.outbox.begin()
     part.on_request(fx.Request("operator", m.ChangeVoters(replica, voter), math.inf))
+
+
+def answer_of(parts):
+    """The step's only reply."""
     [reply] = parts.outbox.effects.replies
     assert reply.correlation_id == "operator"
     return reply.payload
@@ -173,3 +186,31 @@ def test_a_voter_that_was_never_seen_counts_as_dead() -> None:
     parts, part = leading()
     parts.replica.voters.rebase(((0, "i0"), (1, "i1"), (4, "i4")))
     assert reason(ask(parts, part, 1, voter=False)) == m.NO_MAJORITY
+
+
+@pytest.mark.parametrize(("replica", "voter", "echoing"), [(2, False, (2, 3)), (3, True, (3,))])
+def test_a_change_needs_a_majority_of_the_new_set_after_the_request(replica, voter, echoing):
+    """Replica 1 echoed earlier rounds and still seems alive, but it has just died."""
+    parts, part = leading()
+    request(parts, part, replica, voter=voter)
+    confirm(parts, echoing)
+    part.tick()
+    assert not parts.outbox.effects.replies
+    parts.replica.now = parts.replica.timeout
+    part.tick()
+    assert reason(answer_of(parts)) == m.NO_MAJORITY
+    assert parts.replica.log.last_index == 2
+
+
+def test_an_unconfirmed_change_blocks_others_and_ends_with_the_leadership():
+    """It is never appended afterwards."""
+    parts, part = leading()
+    request(parts, part, 2, voter=False)
+    request(parts, part, 1, voter=False)
+    assert reason(answer_of(parts)) == m.CHANGING
+    parts.outbox.begin()
+    part.end()
+    assert reason(answer_of(parts)) == m.NOT_LEADING
+    confirm(parts)
+    part.tick()
+    assert parts.replica.log.last_index == 2
