@@ -18,6 +18,9 @@ example of replicas 0, 1 and 2. Replica 2 votes for 1 in epoch 5; the vote is st
   have only 2 in common, which has forgotten: 1 lacks those entries, and overwrites them.
 - So 0 needs 1 to commit entry 9. If 1 campaigns for epoch 5 already, it refuses, and 0 steps down.
   If it doesn't yet, it has entry 9 before it campaigns, and the old vote counts for it no more.
+
+With an even number of voters, the new incarnation counts from the append. Of four, each majority
+has two of the three unchanged voters, so the old and new majorities meet in one of those.
 """
 
 from __future__ import annotations
@@ -132,7 +135,7 @@ class Voters:
         if self._changes:
             last = self._changes[-1]
             if last.replica == replica and last.kind == REPLACE and last.index > commit:
-                return False
+                return len(self._newest) % 2 == 0 and last.incarnation == incarnation
         return self._newest.get(replica) == incarnation
 
     def incarnation(self, replica: int) -> str:

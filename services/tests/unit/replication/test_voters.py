@@ -152,7 +152,7 @@ def test_majorities_meet_through_every_sequence_of_changes() -> None:
                 for entry in path:
                     voters.add(entry)
                 pending = dict(after)
-                if kind == REPLACE:
+                if kind == REPLACE and len(after) % 2:
                     del pending[change[1]]
                 known = {*before.items(), *after.items()}
                 for commit, expected in ((index - 1, pending), (index, after)):
