@@ -2,7 +2,7 @@
 
     store.json        the store's edition and numbers of replicas; stays after `down`
     formed            the catalog has served, so it must not start from the initial stock again
-    restoring         a restore has begun to replace the journals and has not finished
+    restoring         `restore` or `group force-new` has not finished replacing the journals
     settings.json     the options that `up` remembers
     run.json          the run file: settings and processes of the store while it runs
     run.lock          locked while a command changes the run file
@@ -47,6 +47,8 @@ from emporium.ops.files import PATH_BYTES, fits, replace_file
 FOLDERS = ("logs", "output", "replicas")
 NOT_PULLED = "NOT_PULLED"
 """A file in a replica's folder: the journal wasn't copied from its volume, which still exists."""
+FORCED_ROLE = "force_new"
+"""The key in `restoring` that names the group of an unfinished `group force-new`."""
 FORMAT = 2
 """Version of store.json and run.json."""
 REMOVE_HINT = "stop all processes of the store, then delete the file"
@@ -459,9 +461,23 @@ def _replica_files(folder: StoreFolder) -> set[str]:
         raise LocalError(f"cannot read {error.filename}: {error.strerror}") from None
 
 
+def forced_role(folder: StoreFolder) -> str:
+    """The group of an unfinished `group force-new`, or an empty string."""
+    try:
+        role = (read_json(folder.restoring_file) or {}).get(FORCED_ROLE)
+    except LocalError:  # an unreadable marker counts as an unfinished restore
+        return ""
+    return str(role) if role in tuple(GROUPS) else ""
+
+
 def read_store(folder: StoreFolder) -> dict[str, Any] | None:
     """The store.json of the data in `folder`; None in a fresh folder. Raises LocalError when the
     data has no description or a broken one, is unreadable, or is partly restored."""
+    if role := forced_role(folder):
+        raise LocalError(
+            f"the replacement of the {role} group in {folder.root} did not finish",
+            f"run {folder.command(f'group force-new {role}')} again",
+        )
     if folder.restoring_file.exists():
         raise LocalError(
             f"a restore into {folder.root} did not finish",
