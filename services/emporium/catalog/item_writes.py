@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Final, cast
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -11,7 +11,13 @@ from emporium.catalog.cache_keys import cache_keys, list_keys
 from emporium.catalog.inventory import Inventory, Item, details_of
 from emporium.contracts import shop_limits
 from emporium.contracts.activity import ItemUpdated
-from emporium.contracts.catalog_requests import MOST_STOCK, OUT_OF_STOCK, STOCK_LIMIT, UNKNOWN_ITEM
+from emporium.contracts.catalog_requests import (
+    MOST_STOCK,
+    OUT_OF_STOCK,
+    STOCK_LIMIT,
+    UNKNOWN_ITEM,
+    TakeConflict,
+)
 from emporium.contracts.events import BASELINE, CHANGED, CREATED, ItemBatch, ItemState
 from emporium.contracts.shop_requests import (
     ITEM_EXISTS,
@@ -85,12 +91,17 @@ class ItemWrites:
         written = ItemsWritten(tuple(details_of(item, index) for item in items), repeated=False)
         return Outcome(written, keys, tuple(updates))
 
-    def written(self, sequence: int, count: int) -> ItemsWritten:
-        """The response to a retry of the batch of `count` items that starts at row `sequence`."""
-        index = self._ledger.index_of(sequence)
+    def written(self, sequence: int, count: int) -> ItemsWritten | TakeConflict:
+        """The response to a retry of the batch of `count` items that starts at row `sequence`. It
+        is a conflict if `group force-new` recovered only the first rows of the batch."""
+        index, stamp = self._ledger.index_of(sequence), self._ledger.record(sequence).stamp
         states: list[ItemState] = []
         while len(states) < count:
-            states += cast("ItemBatch", change_of(self._ledger.record(sequence))).items
+            record = self._ledger.sale(sequence)
+            change = change_of(record) if record and record.stamp == stamp else None
+            if not isinstance(change, ItemBatch):
+                return TakeConflict()
+            states += change.items
             sequence += 1
         return ItemsWritten(tuple(details_of(state, index) for state in states), repeated=True)
 
