@@ -59,7 +59,8 @@ class UnsupportedState(LocalError):
 
 
 @contextlib.contextmanager
-def _reading(name: str) -> Iterator[None]:
+def reading(name: str) -> Iterator[None]:
+    """Convert errors in the state of replica `name` to DamagedState or UnsupportedState."""
     try:
         yield
     except Unsupported as error:
@@ -142,13 +143,13 @@ class ReplayedState:
 
     def row_texts(self) -> Iterator[str]:
         """The rows of the state as those of a new group. Raises DamagedState."""
-        with _reading(self.name):
+        with reading(self.name):
             yield from map(row_for_new_group, self.machine.rows.texts())
 
     @property
     def written(self) -> bool:
         """Whether the ledger has more than the initial items."""
-        with _reading(self.name):
+        with reading(self.name):
             last = self.sales.sale(self.sales.length)
         change = None if last is None else change_of(last)
         return self.sales.orders > 0 or (
@@ -158,7 +159,7 @@ class ReplayedState:
     def has_sales(self, length: int, chain: str) -> bool:
         """Whether the first `length` sales are those whose chain hash is `chain`. Raises
         DamagedState."""
-        with _reading(self.name):
+        with reading(self.name):
             return not length or self.sales.holds(length, chain)
 
     def inventory(self) -> dict[str, dict[str, int]]:
@@ -185,7 +186,7 @@ def replay(role: str, log: ReplicaLog, upto: int = 0) -> ReplayedState:
     if contents is None or contents.bootstrap is None:
         raise LocalError(f"{log.name}: the replica has not joined a group yet")
     machine = CatalogState(log.table) if role == "catalog" else OrderState(log.table)
-    with _reading(log.name):
+    with reading(log.name):
         at, epoch, chain = _start(machine, contents.bootstrap, contents.snapshot, upto)
         for entry in contents.entries:
             if at < entry.index <= upto:
@@ -231,10 +232,15 @@ def has_sales(folder: StoreFolder) -> bool:
 
 def voters_at_end(log: ReplicaLog) -> VoterList:
     """The voter set at the end of a log; empty when it holds no group."""
+    return voter_changes(log).at(log.report.last_index)
+
+
+def voter_changes(log: ReplicaLog) -> Voters:
+    """The voter set of a log's snapshot, with the changes after it."""
     contents = log.contents
     if contents is None or contents.bootstrap is None:
-        return ()
-    with _reading(log.name):
+        return Voters()
+    with reading(log.name):
         check_entry(contents.bootstrap)
         voters, after = Voters(tuple(voters_of(contents.bootstrap))), 0
         if contents.snapshot is not None:
@@ -242,7 +248,7 @@ def voters_at_end(log: ReplicaLog) -> VoterList:
         for entry in contents.entries:
             if entry.index > after:
                 voters.add(entry)
-    return voters.at(log.report.last_index)
+    return voters
 
 
 def logs_of_voters(logs: Iterable[ReplicaLog], voters: VoterList) -> list[ReplicaLog]:
