@@ -1,0 +1,152 @@
+"""Brings a catalog's state up to a longer copy of its ledger, without the commands that wrote it.
+
+From feature level 3 on, every change of an item or order is an event, so the result is exact. Below
+that level the ledger has only sales. An item then gets the price of its last sale, and a sale that
+exceeds the stock proves a lost restock of at least the difference.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+
+from emporium.catalog.inventory import Inventory
+from emporium.catalog.item_writes import ItemWrites
+from emporium.catalog.state_machine import CatalogState
+from emporium.contracts.catalog_requests import SELL, LedgerRecord, Sale
+from emporium.contracts.events import BASELINE, CREATED, EVENTS_LEVEL, HELD, ItemBatch, OrderChange
+from emporium.contracts.shop_requests import ItemEdit
+from emporium.ledger import event_keys
+from emporium.ledger.records import change_of
+from emporium.ledger.sales import Ledger
+from emporium.replication.rows import PAGE_ROWS, Rows
+
+
+def records(ledger: Ledger, after: int, last: int) -> Iterator[LedgerRecord]:
+    """The records in the rows above `after`, up to `last`."""
+    while page := ledger.after(after, last, PAGE_ROWS):
+        after += len(page)
+        yield from page
+
+
+def catalog_from_baseline(ledger: Ledger, *, sells_within_stock: bool) -> CatalogState | None:
+    """A catalog with the items of the ledger's baseline and no rows, from which `catch_up` can
+    rebuild the whole state. None if the ledger has no complete baseline."""
+    end = ledger.find(event_keys.BASELINE_END)
+    if end is None:
+        return None
+    catalog = CatalogState()
+    catalog.level, catalog.sells_within_stock = EVENTS_LEVEL, sells_within_stock
+    for change in map(change_of, records(ledger, ledger.orders_at(end.number), end.number)):
+        for state in change.items if isinstance(change, ItemBatch) else ():
+            catalog.inventory.create(state)
+    return catalog
+
+
+def catch_up(catalog: CatalogState, source: Ledger, level: int) -> dict[str, int]:
+    """Apply the rows of `source` that follow the catalog's own, and raise its feature level to at
+    least `level`. Returns the units by item that had to be restocked to cover the sales.
+
+    Raises BrokenLedger, BrokenInventory or KeyError if the rows are not of this catalog.
+    """
+    applier, known = _Applier(catalog), catalog.ledger.length
+    if source.length > known:
+        catalog.rows.table = _RowsAsTable(source.rows)  # appending would keep every row in memory
+        catalog.ledger.resume(source.length, source.chain)
+        for record in records(source, known, source.length):
+            applier.apply(record)
+    catalog.level = max(catalog.level, level)
+    if catalog.has_events and catalog.ledger.find(event_keys.BASELINE_END) is None:
+        applier.complete_baseline()
+    return dict(applier.restocked)
+
+
+class _Applier:
+    """Applies the effect of each record to the items and holds."""
+
+    def __init__(self, catalog: CatalogState) -> None:
+        self.restocked: Counter[str] = Counter()
+        self._catalog, self._inventory = catalog, catalog.inventory
+        self._in_baseline: set[str] = set()
+
+    def apply(self, record: LedgerRecord) -> None:
+        catalog, change = self._catalog, change_of(record)
+        catalog.stamp = max(catalog.stamp, record.stamp)
+        if isinstance(record, Sale):
+            self._infer_changes(record)
+        else:
+            catalog.level = max(catalog.level, EVENTS_LEVEL)
+        if isinstance(change, OrderChange):
+            self._apply_order(change)
+        else:
+            self._apply_items(change)
+
+    def complete_baseline(self) -> None:
+        """Record the items whose baseline rows were lost, since the feed needs all of them."""
+        rest = Inventory()
+        rest.load(
+            each.row() for each in self._inventory.all() if each.item not in self._in_baseline
+        )
+        ItemWrites(rest, self._catalog.ledger).record_baseline(0, self._catalog.stamp)
+
+    def _infer_changes(self, sale: Sale) -> None:
+        item = self._inventory[sale.item]
+        missing = 0 if sale.side == SELL else max(sale.quantity - item.stock, 0)
+        if missing:
+            self.restocked[item.item] += missing
+        if missing or item.price != sale.price:
+            self._inventory.change(item, sale.price, missing)
+
+    def _apply_order(self, change: OrderChange) -> None:
+        held = (change.state == HELD) - (change.previous == HELD)
+        if held > 0:
+            self._catalog.holds.add(change.number, change.expires_at)
+        elif held < 0:
+            self._catalog.holds.remove(change.number)
+        for line in change.lines:
+            item = self._inventory[line.item]
+            if change.side == SELL:
+                self._inventory.sell_back(item, line.quantity)
+            else:
+                self._inventory.allocate(item, change.sign * line.quantity, held * line.quantity)
+
+    def _apply_items(self, batch: ItemBatch) -> None:
+        for state in batch.items:
+            if batch.action == CREATED:
+                self._inventory.create(state)
+                continue
+            item, stock = self._inventory[state.item], state.stock
+            if batch.action == BASELINE:  # it omits earlier sales, but includes every restock
+                stock += item.sold_back - item.bought
+                self._in_baseline.add(item.item)
+                self.restocked.pop(item.item, None)
+            values = (state.title, state.topic, state.price, None, stock)
+            rules = (state.on_sale, state.limit_per_customer)
+            self._inventory.edit(item, ItemEdit(item.item, *values, *rules))
+
+
+class _RowsAsTable:
+    """A `RowTable` with the rows of another state, whether on disk or in memory."""
+
+    def __init__(self, rows: Rows) -> None:
+        self._rows = rows
+
+    @property
+    def last(self) -> int:
+        return self._rows.length
+
+    def text(self, number: int) -> str | None:
+        return self._rows.text(number) if 0 < number <= self.last else None
+
+    def find(self, key: str) -> Sequence[tuple[int, str]]:
+        return [(int(text[1 : text.index(",")]), text) for text in self._rows.find(key)]
+
+    def matching(self, key: str, after: int, last: int, *, newest_first: bool) -> Iterable[int]:
+        numbers = self._rows.matching_numbers(key, after=after, newest_first=newest_first)
+        return (number for number in numbers if number <= last)
+
+    def after(self, number: int, count: int, max_characters: int | None = None) -> Sequence[str]:
+        texts = self._rows.after(number, self.last, count, max_characters)
+        if len(texts) < count:  # a table also returns the row that exceeds the limit
+            texts += self._rows.after(number + len(texts), self.last, 1)
+        return texts

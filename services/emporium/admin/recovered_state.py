@@ -1,0 +1,195 @@
+"""Combines the surviving disks of both groups into the state of a new group. Nothing is written.
+
+The order group records only rows that the catalog has committed, so every order journal is a prefix
+of the true ledger, whatever its epoch and whether or not it belongs to a voter. A catalog journal
+may instead end in entries that were never committed. Where the two differ, the orders are right.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field
+from typing import cast
+
+from emporium.admin.catalog_catch_up import catalog_from_baseline, catch_up, records
+from emporium.admin.replay import ReplayedState, ReplicaLog, reading, replay
+from emporium.admin.survivors import LedgerCopy, Remains, Survivor, defect
+from emporium.catalog.inventory import BrokenInventory
+from emporium.catalog.state_machine import CatalogState
+from emporium.contracts.catalog_requests import Sale
+from emporium.contracts.events import EVENTS_LEVEL
+from emporium.contracts.order_requests import RecordSales
+from emporium.ledger.sales import BrokenLedger, Ledger
+from emporium.local.errors import LocalError
+from emporium.replication import levels, wire
+from emporium.replication.messages import SetLevel
+
+RESTORE_HINT = "restore both groups with `emporium restore FILE`"
+_DIVERGED_HINT = f"move away the directories that do not belong to this store, or {RESTORE_HINT}"
+
+
+@dataclass(frozen=True)
+class Additions:
+    """How a new group's state differs from the journal that it starts from."""
+
+    source: str = ""  # the replica that supplied more ledger rows
+    rows: int = 0
+    orders: int = 0
+    level: int = levels.BASE  # of the journal, before the additions
+    restocked: dict[str, int] = field(default_factory=dict)  # inferred units by item
+    contradicting: tuple[str, ...] = ()  # replicas whose last entries are discarded
+
+
+@dataclass(frozen=True)
+class Recovered:
+    """The state of a new group. `log` is an order journal if the catalog was rebuilt from it."""
+
+    log: ReplicaLog
+    state: ReplayedState
+    additions: Additions
+
+
+def contains(ledger: Ledger, prefix: Ledger) -> bool:
+    """Whether `ledger` begins with all rows of `prefix`."""
+    return not prefix.length or ledger.holds(prefix.length, prefix.chain)
+
+
+def longest_orders(order: Remains) -> Survivor | None:
+    """The order journal with the most rows. Raises LocalError if another one contradicts it."""
+    longest = max(order.states, key=lambda each: each.state.sales.length, default=None)
+    for each in order.states:
+        if longest is not None and not contains(longest.state.sales, each.state.sales):
+            raise _diverged(each.state, longest.state)
+    return longest
+
+
+def recover_orders(order: Remains, catalog: ReplayedState | None) -> Recovered:
+    """The newest order journal, with the rows of the others unless `catalog` can supply them.
+    Raises LocalError without a journal."""
+    if not order.survivors:
+        raise _no_journal(order, f"{RESTORE_HINT}, or start the store if its catalog is intact")
+    newest = order.survivors[0]
+    state, ledger = newest.state, newest.state.sales
+    source = _longest([*_copies(order.survivors), *order.transfers], ledger)
+    if source is None or (catalog is not None and contains(catalog.sales, source.ledger)):
+        return Recovered(newest.log, state, Additions(level=state.machine.level))
+    rows, orders = source.ledger.length - ledger.length, source.ledger.orders - ledger.orders
+    additions = Additions(source.name, rows, orders, state.machine.level)
+    with reading(source.name):
+        for record in records(source.ledger, ledger.length, source.ledger.length):
+            if state.machine.level < EVENTS_LEVEL and not isinstance(record, Sale):
+                state.machine.apply(state.index, wire.encode(SetLevel(EVENTS_LEVEL)))
+            state.machine.apply(state.index, wire.encode(RecordSales((record,))))
+    return Recovered(newest.log, state, additions)
+
+
+def recover_catalog(
+    catalog: Remains, order: Remains, sells_within_stock: Callable[[], bool]
+) -> Recovered:
+    """The newest catalog state that agrees with the orders, plus all later rows on any disk.
+    Raises LocalError if the histories have diverged or the items are unknown."""
+    orders = longest_orders(order)
+    contradicting = tuple(
+        each.log.name
+        for each in catalog.survivors
+        if orders is not None and _first_difference(each.state.sales, orders.state.sales)
+    )
+    start = _agreeing(catalog, orders) or _rebuilt(catalog, orders, sells_within_stock)
+    machine = cast("CatalogState", start.state.machine)
+    known = [machine.ledger, *([] if orders is None else [orders.state.sales])]
+    source = _longest([*_copies(order.states), *order.transfers, *catalog.transfers], *known)
+    source = source or LedgerCopy("", machine.ledger)
+    rows = source.ledger.length - machine.ledger.length
+    added_orders, own_level = source.ledger.orders - machine.ledger.orders, machine.level
+    level = max((each.state.machine.level for each in order.states), default=levels.BASE)
+    try:
+        restocked = catch_up(machine, source.ledger, level)
+    except (BrokenLedger, BrokenInventory, KeyError) as error:
+        raise LocalError(
+            f"the ledger of {source.name} does not continue the catalog of {start.log.name}:"
+            f" {error}",
+            _DIVERGED_HINT,
+        ) from None
+    additions = Additions(source.name, rows, added_orders, own_level, restocked, contradicting)
+    return Recovered(start.log, start.state, additions)
+
+
+def _copies(survivors: Iterable[Survivor]) -> list[LedgerCopy]:
+    return [LedgerCopy(each.log.name, each.state.sales) for each in survivors]
+
+
+def _longest(copies: Iterable[LedgerCopy], own: Ledger, *others: Ledger) -> LedgerCopy | None:
+    """The longest copy that extends `own` and includes the `others`."""
+    extending = [
+        copy
+        for copy in copies
+        if copy.ledger.length > own.length
+        and all(contains(copy.ledger, prefix) for prefix in (own, *others))
+    ]
+    return max(extending, key=lambda copy: copy.ledger.length, default=None)
+
+
+def _first_difference(one: Ledger, other: Ledger) -> int:
+    """The first row in which two ledgers differ; 0 if one is a prefix of the other."""
+    rows = range(1, min(one.length, other.length) + 1)
+    equal = bisect_left(rows, 1, key=lambda row: int(one.chain_at(row) != other.chain_at(row)))
+    return rows[equal] if equal < len(rows) else 0
+
+
+def _agreeing(catalog: Remains, orders: Survivor | None) -> Survivor | None:
+    """The newest journal if it agrees with the orders, otherwise the longest state that does."""
+    if not catalog.survivors:
+        return None
+    newest = catalog.survivors[0]
+    if orders is None or not _first_difference(newest.state.sales, orders.state.sales):
+        return newest
+    found = [_rewound(each, orders, electable=catalog.electable) for each in catalog.survivors]
+    return max(
+        (each for each in found if each is not None),
+        key=lambda each: (each.state.sales.length, each.state.epoch, each.state.index),
+        default=None,
+    )
+
+
+def _rewound(survivor: Survivor, orders: Survivor, *, electable: bool) -> Survivor | None:
+    """The state before the first entry that contradicts the orders; None if a snapshot covers that
+    entry. Raises LocalError instead of discarding an order that is known to be committed."""
+    log, state, ledger = survivor.log, survivor.state, survivor.state.sales
+    row = _first_difference(ledger, orders.state.sales)
+    if not row:
+        return survivor
+    index = ledger.index_of(row)
+    in_snapshot = index <= max(log.report.snapshot_index, 1)
+    committed = electable or in_snapshot or log.table.text(row) == ledger.rows.text(row)
+    fenced = orders.log.report.group in cast("CatalogState", state.machine).former_groups
+    has_orders = ledger.orders > ledger.orders_at(row - 1)
+    if fenced or (committed and has_orders) or (in_snapshot and row == 1):
+        raise _diverged(state, orders.state)
+    return None if in_snapshot else Survivor(log, replay("catalog", log, index - 1))
+
+
+def _rebuilt(
+    catalog: Remains, orders: Survivor | None, sells_within_stock: Callable[[], bool]
+) -> Survivor:
+    if orders is not None:
+        machine = catalog_from_baseline(orders.state.sales, sells_within_stock=sells_within_stock())
+        if machine is not None:
+            return Survivor(orders.log, ReplayedState(orders.log.name, 0, 0, "", machine))
+        if catalog.survivors:
+            raise _diverged(catalog.survivors[0].state, orders.state)
+    reason = f"no order journal lists the items, which needs feature level {EVENTS_LEVEL}"
+    raise _no_journal(catalog, f"{reason}; {RESTORE_HINT}")
+
+
+def _no_journal(group: Remains, hint: str) -> LocalError:
+    defects = "; ".join(f"{log.name}: {defect(log)}" for log in group.logs)
+    return LocalError(f"the {group.role} group has no usable journal ({defects})", hint)
+
+
+def _diverged(one: ReplayedState, other: ReplayedState) -> LocalError:
+    return LocalError(
+        f"the histories of {one.name} and {other.name} have diverged at ledger row"
+        f" {_first_difference(one.sales, other.sales)} and cannot be merged",
+        _DIVERGED_HINT,
+    )
