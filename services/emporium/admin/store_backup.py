@@ -41,7 +41,7 @@ from emporium.editions import EditionError, find_edition
 from emporium.ledger.sales import keys_of_rows
 from emporium.local import modes
 from emporium.local.errors import LocalError
-from emporium.local.folder import StoreFolder, read_json, read_store, write_json
+from emporium.local.folder import FORCED_ROLE, StoreFolder, read_json, read_store, write_json
 from emporium.local.launcher import Launcher
 from emporium.local.layout import GROUP_SIZES
 from emporium.local.lost_data import record_formed
@@ -375,6 +375,8 @@ def _head(path: Path) -> dict[str, Any]:
 def dropped_by(folder: StoreFolder, backup: StoreBackup) -> str:
     """A sentence about what a restore would drop of the store in `folder`; empty for nothing."""
     if (unfinished := read_json(folder.restoring_file)) is not None:
+        if FORCED_ROLE in unfinished:
+            return "the store's data and an unfinished `group force-new` will be discarded"
         same = unfinished.get("backup") == backup.catalog.chain
         return "" if same else "an unfinished restore of another backup will be discarded"
     if not folder.store_file.exists() and not any(folder.root.glob(f"replicas/*/{JOURNAL}")):

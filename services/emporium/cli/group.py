@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import argparse
 import json
+from collections.abc import Callable
+from functools import partial
 
-from emporium.admin import force_new, group_size
+from emporium.admin import force_new, group_size, new_group
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, add_json, folder_of, store_in
 from emporium.cli.shop import operate
 from emporium.contracts.roles import GROUPS
+from emporium.local.folder import StoreFolder
 from emporium.local.layout import GROUP_SIZES
 from emporium.ops.config.arguments import whole_number
 from emporium.ops.terminal import plural
@@ -57,9 +60,9 @@ def register(commands: Commands) -> None:
     force = actions.add_parser(
         "force-new",
         help="rebuild a group after a majority of its disks is lost",
-        description="Form a new group from the most up-to-date surviving journal after a"
-        " majority of the disks is lost. Without the confirmation flag, print the"
-        " plan and exit with code 2.",
+        description="Form a new group from the surviving journals when the group cannot elect a"
+        " leader. A new catalog also gets the orders that only the order group has. Without the"
+        " confirmation flag, print the plan and exit with code 2.",
     )
     add_data(force)
     force.add_argument("role", choices=sorted(GROUPS), help="group that lost its majority")
@@ -109,19 +112,37 @@ def _show_voters(console: Console, role: str, voters: list[int]) -> None:
 
 def run_force_new(arguments: argparse.Namespace, console: Console) -> int:
     """Explain what a new group would lose; with the confirmation, make it."""
-    folder = folder_of(arguments)
-    plan = force_new.make_plan(folder, arguments.role, store_in(folder))
-    for line in force_new.explain(plan):
+    folder, role = folder_of(arguments), arguments.role
+    explanation, place = _prepare_force_new(folder, role, console)
+    console.progress("")
+    for line in explanation:
         console.line(line, "red" if line.startswith("WARNING") else "")
     console.line()
     if not arguments.accepted:
-        command = folder.command(f"group force-new {arguments.role} {ACCEPT}")
+        command = folder.command(f"group force-new {role} {ACCEPT}")
         console.line("Nothing was changed. To proceed, run:", "bold")
         console.line(f"  {command.strip('`')}")
         return NOT_CONFIRMED
-    for line in force_new.force_new(plan):
+    for line in place():
         console.line(f"  {line}")
     console.line(
         f"Run {folder.command('up')} to form the new group, then {folder.command('verify')}."
+        " For journals pulled from Kubernetes, run `emporium pods place` instead."
     )
     return 0
+
+
+def _prepare_force_new(
+    folder: StoreFolder, role: str, console: Console
+) -> tuple[list[str], Callable[[], list[str]]]:
+    """The explanation, and the function that replaces the group or finishes an interrupted run."""
+    unfinished = new_group.unfinished(folder, role)
+    if unfinished is not None and unfinished.source is not None:
+        text = (
+            f"An earlier run was interrupted. It would be finished from the new {role} state in"
+            f" {unfinished.source.name}."
+        )
+        return [text], unfinished.finish
+    store = store_in(folder) if unfinished is None else unfinished.store
+    plan = force_new.make_plan(folder, role, store, console.progress)
+    return force_new.explain(plan), partial(force_new.force_new, plan)

@@ -23,7 +23,7 @@ from emporium.ops.files import JOURNAL
 from emporium.storage.data_folder import FolderLock
 from emporium.storage.restore import placed_backup
 from tests.support import chart, pod_security
-from tests.support.store_journals import logs_with, write_store
+from tests.support.store_journals import logs_with, state_at_start, write_journal, write_store
 
 Run = Callable[..., str]
 ACCEPT: Final = "--i-accept-that-the-store-stops"
@@ -230,6 +230,26 @@ def test_one_group_starts_from_its_last_journal(root: Path, tmp_path: Path, run:
         (root / "volumes" / f"bookstore-emporium-order-{number}").mkdir()
     assert "exit 0" in run(*pods("place", folder, ACCEPT))
     assert "scale statefulset bookstore-emporium-catalog" not in (root / "calls").read_text("utf-8")
+
+
+def test_both_groups_recover_with_the_orders_that_the_catalog_lacks(
+    root: Path, tmp_path: Path, run: Run
+) -> None:
+    """One pull, `force-new` for each group and one placement give every volume all three sales."""
+    volumes, folder = root / "volumes", tmp_path / "pulled"
+    for name in ("catalog-0", "catalog-1", "catalog-2", "order-0", "order-1"):
+        shutil.rmtree(volumes / f"bookstore-emporium-{name}")
+        (volumes / f"bookstore-emporium-{name}").mkdir()
+    behind = StoreFolder(tmp_path / "behind")
+    write_journal(behind, "catalog-1", logs_with(1).catalog)
+    behind.replica("catalog-1").replace(volumes / "bookstore-emporium-catalog-1")
+    run(*pods("pull", folder))
+    for role in ("catalog", "order"):
+        accept = "--i-accept-losing-acknowledged-purchases"
+        assert "exit 0" in run("group", "force-new", role, "--data", folder, accept)
+    assert "exit 0" in run(*pods("place", folder, ACCEPT))
+    for volume in volumes.iterdir():
+        assert state_at_start(volume, volume.name.split("-")[-2]).rows.length == 3
 
 
 def test_a_folder_without_a_starting_state_stops_nothing(

@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(300)]
 
 @pytest.fixture(scope="module")
 def store():
-    """A store with four orders, one in each state. Every test leaves it that way."""
+    """A store with four orders, one in each state. Only the last test adds orders."""
     with LocalCluster.fresh({"frontend": 1, "catalog": 3, "order": 1}, cache_mode="off") as cluster:
         write_json(cluster.folder.store_file, {"edition": "bookstore", "catalog": 3, "order": 1})
         assert not has_sales(cluster.folder)
@@ -93,3 +93,22 @@ def test_lost_disks(store):
     accept = "--i-accept-losing-acknowledged-purchases"
     assert "4 sales" in run(store, "group", "force-new", "catalog", accept)
     start_and_check(store)
+
+
+def test_a_catalog_behind_the_orders(store):
+    """The only surviving catalog replica has missed an order and its cancellation."""
+    send = level_3.sender(store)
+    store.kill("catalog-2")
+    cart = {"lines": [{"item": "poster", "quantity": 1}]}
+    number = level_3.call(send, "POST /v1/orders", 201, cart, "the-key-of-the-late-order")["number"]
+    level_3.call(send, f"POST /v1/orders/{number}/cancel", body={})
+    cursor = level_3.call(send, "GET /v1/events")["next"]
+    store.launcher.stop(0)
+    for name in ("catalog-0", "catalog-1"):
+        shutil.rmtree(store.folder.replica(name))
+    run(store, "group", "force-new", "catalog", "--i-accept-losing-acknowledged-purchases")
+    start_and_check(store)
+    retried = level_3.call(send, "POST /v1/orders", 200, cart, "the-key-of-the-late-order")
+    assert (retried["number"], retried["state"]) == (number, "cancelled")
+    assert level_3.call(send, "POST /v1/orders", 201, cart)["number"] == number + 1
+    assert len(level_3.call(send, f"GET /v1/events?after={cursor}")["events"]) == 1

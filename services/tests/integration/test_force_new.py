@@ -133,16 +133,17 @@ def test_the_newest_epoch_wins_over_the_longest_log(
     assert re.search(r"order-3\D+5\D+2\D+2 orders", output)
 
 
-def test_a_catalog_that_lost_sales_has_a_warning(
+def test_the_plan_names_the_source_of_missing_sales(
     folder: StoreFolder, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """The explanation warns that order will refuse purchases."""
+    """A catalog that lacks sales takes them from an order journal."""
     logs = logs_with(3)
     write_store(folder, logs)
     lose(folder, *(f"catalog-{number}" for number in VOTERS))
     write_journal(folder, "catalog-2", logs.catalog[:5])
     output = run(capsys, folder, "catalog")
-    assert re.search(r"WARNING.*ledger_mismatch", output)
+    assert re.search(r"order-0\D+1 order", output)
+    assert "ledger_mismatch" not in output
     assert "exit 2" in output
 
 
@@ -173,8 +174,8 @@ def test_journals_of_different_groups_are_refused(
 def test_a_running_replica_prevents_it(
     folder: StoreFolder, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """The command fails while a replica holds its folder's lock. It can be run again, since the
-    chosen journal is replaced last."""
+    """The command fails while a replica holds its folder's lock. It changes nothing, and can be
+    run again."""
     store_that_lost(folder, "order")
     lock = FolderLock(folder.replica("order-1"))
     lock.acquire(0.0)
