@@ -75,6 +75,7 @@ OPEN_LIMIT = 4_096  # requests that wait for the log, the state or the leader
 LEAST_WAIT_MS = 1_000.0  # for the decision about a take that comes too late
 REFUSAL_BYTES = 64 << 20
 
+ItemWrite = shop.CreateItems | shop.EditItems
 PushedWrite = RequestTake | shop.SubmitOrder
 Query = QueryItem | QueryTopic | shop.SearchItems | FindOutcome | AskLedgerLength
 
@@ -109,8 +110,9 @@ class CatalogService:
             ChangeItem: self._change_or_forward,
             ForwardChange: self._forwarded_change,
             RegisterOrders: self._register,
-            shop.CreateItems: self._write_items,
-            shop.EditItems: self._write_items,
+            shop.CreateItems: self._write_or_forward,
+            shop.EditItems: self._write_or_forward,
+            shop.ForwardItems: self._forwarded_write,
             shop.SearchItems: self._read,
             QueryItem: self._read,
             QueryTopic: self._read,
@@ -255,8 +257,16 @@ class CatalogService:
             return self.state.known(request)
         return self.state.ordering.settled(request)
 
-    def _write_items(self, context: Context, request: Request) -> HeldReply | Steps:
-        write: shop.CreateItems | shop.EditItems = request.payload
+    def _write_or_forward(self, context: Context, request: Request) -> HeldReply | Steps:
+        write: ItemWrite = request.payload
+        if _has_other_leader(context):
+            return self._forward(context, shop.ForwardItems(write), write.request_id)
+        return self._write_items(context, write)
+
+    def _forwarded_write(self, context: Context, request: Request) -> HeldReply | Steps:
+        return self._write_items(context, request.payload.write)
+
+    def _write_items(self, context: Context, write: ItemWrite) -> HeldReply | Steps:
         if problem := shop_limits.problem(write):
             return HeldReply(problem)
         if known := self._known(context, write):
@@ -278,13 +288,14 @@ class CatalogService:
 
     def _change_or_forward(self, context: Context, request: Request) -> HeldReply | Steps:
         """Forward a change from a backup to the leader, once."""
-        if context.leading or context.leader in (-1, context.replica):
-            return self._change(context, request.payload)
-        return self._forward(context, request.payload)
+        change: ChangeItem = request.payload
+        if _has_other_leader(context):
+            return self._forward(context, ForwardChange(change), change.request_id)
+        return self._change(context, change)
 
-    def _forward(self, context: Context, change: ChangeItem) -> Steps:
-        reply = yield CallReplica("catalog", context.leader, ForwardChange(change))
-        return HeldReply(OutcomeUnknown(change.request_id) if reply is None else reply)
+    def _forward(self, context: Context, forwarded: object, request_id: str) -> Steps:
+        reply = yield CallReplica("catalog", context.leader, forwarded)
+        return HeldReply(OutcomeUnknown(request_id) if reply is None else reply)
 
     def _forwarded_change(self, context: Context, request: Request) -> HeldReply | Steps:
         return self._change(context, request.payload.change)
@@ -456,3 +467,7 @@ class CatalogService:
     def _audit(self, context: Context, request: Request) -> HeldReply:
         query = request.payload
         return HeldReply(audit_queries.respond(self.state, context.applied, query, self._restock))
+
+
+def _has_other_leader(context: Context) -> bool:
+    return not context.leading and context.leader not in (-1, context.replica)

@@ -175,6 +175,12 @@ class EditItems(ShopRecord, frozen=True):
     items: tuple[ItemEdit, ...]
 
 
+class ForwardItems(ShopRecord, frozen=True):
+    """An item write that a follower forwards. The receiver does not forward it again."""
+
+    write: CreateItems | EditItems
+
+
 class ItemsWritten(Record, frozen=True):
     """The items as the request left them. `repeated` is true for a retry."""
 

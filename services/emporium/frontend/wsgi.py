@@ -86,6 +86,7 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
     status = _status(settings, observer, cache_client, feed, divergence, events)
     faults = FaultWatch(observer.observe, float(settings.failure_timeout_ms))
     connections.on_message(faults.received)
+    connections.on_message(cluster.received)
     supervisor = None
     if settings.supervisor:
         (address,) = settings.supervisor

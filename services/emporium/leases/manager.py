@@ -17,6 +17,7 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass, field
 
+from emporium.leases.slow_holders import SlowHolders
 from emporium.replication import messages as m
 from emporium.replication.outbox import Outbox
 from emporium.replication.rounds import Rounds
@@ -52,6 +53,7 @@ class Session:
     minimum_index: int
     # The invalidations without an answer, by the index of their entry, oldest first.
     unacknowledged: dict[int, Invalidation] = field(default_factory=dict)
+    awaited: dict[int, float] = field(default_factory=dict)  # when those entries were applied
 
 
 @dataclass(slots=True)
@@ -85,6 +87,7 @@ class LeaseManager:
         self._count = 0
         self._proposed: dict[int, tuple[str, ...]] = {}  # keys of entries that aren't applied yet
         self._offered: dict[str, Offer] = {}  # by holder, oldest first; not taken up yet
+        self._slow = SlowHolders(replica.settings.failure_timeout_ms)
 
     # --- a leadership's begin and end ---
 
@@ -132,7 +135,8 @@ class LeaseManager:
             self._forget_offers()
         if self._sessions:
             for holder in [h for h, s in self._sessions.items() if replica.now > s.until]:
-                del self._sessions[holder]
+                if awaited := self._sessions.pop(holder).awaited:
+                    self._waited(holder, min(awaited.values()))
                 self.outbox.report("lease_lapsed", holder)
         if self._inherited:
             for holder in [h for h, until in self._inherited.items() if replica.now > until]:
@@ -170,11 +174,15 @@ class LeaseManager:
         unless that was done when it was proposed. Raises InvariantError for other keys than those
         of the proposal: their acknowledgement would count for both."""
         early = self._proposed.pop(index, None)
-        if not keys or not self.replica.leading or early == keys:
+        if not keys or not self.replica.leading:
             return
-        if early is not None:
+        if early is None:
+            self._invalidate_everywhere(index, keys)
+        elif early != keys:
             raise InvariantError(f"entry {index} changes {keys}, and was to change {early}")
-        self._invalidate_everywhere(index, keys)
+        for session in self._sessions.values():
+            if index in session.unacknowledged:
+                session.awaited[index] = self.replica.now
 
     def _invalidate_everywhere(self, index: int, keys: tuple[str, ...]) -> None:
         for session in self._sessions.values():
@@ -210,6 +218,8 @@ class LeaseManager:
         if not self._may_grant():
             primary = replica.leader_id if replica.leader_id != replica.id else -1
             self._send(renew.holder, m.NotGranted(primary, replica.epoch))
+            return
+        if self._slow.suspended(renew.holder, replica.now):
             return
         session, place = self._sessions.get(renew.holder), (renew.holder, renew.session)
         known = {self._offered_to(renew.holder), session.name if session else ""}
@@ -296,4 +306,9 @@ class LeaseManager:
         if session is None or session.name != message.session:
             return
         # Each by itself: of two invalidations the first may be lost and the second arrive.
-        session.unacknowledged.pop(message.index, None)
+        if session.unacknowledged.pop(message.index, None) is not None:
+            self._waited(session.holder, session.awaited.pop(message.index, self.replica.now))
+
+    def _waited(self, holder: str, since: float) -> None:
+        if self._slow.waited(holder, self.replica.now - since, self.replica.now):
+            self.outbox.report("lease_suspended", holder)

@@ -22,10 +22,12 @@ from emporium.replication.effects import (
     Probed,
     Pushed,
     Received,
+    Reported,
     Request,
     Seen,
 )
 from emporium.replication.messages import Envelope, Heartbeat
+from emporium.replication.vital_signs import Vitals
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,6 +111,15 @@ class MemoryTransport:
         for peer in tuple(self._network.members):
             if peer.role != self._own.role:
                 self._network.carry(self._own, peer, lambda queue: queue(Seen(heartbeat)))
+
+    def publish(self, vitals: Vitals) -> None:
+        """Send to every other member."""
+        clock = self._network.clock
+        for peer in tuple(self._network.members):
+            if peer != self._own:
+                self._network.carry(
+                    self._own, peer, lambda queue: queue(Reported(vitals, clock.now_ms()))
+                )
 
     def notify(self, holder: str, message: object) -> None:
         """Keep a message to a lease holder in `network.notified`."""

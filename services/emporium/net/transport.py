@@ -1,6 +1,6 @@
 """What carries a replica's messages: to its group, to lease holders, to another group, and back.
 
-The driver needs five verbs of a `Transport`; this is the real one, over the streams of
+The driver sends through a `Transport`; this is the real one, over the streams of
 `connection_manager` (those that this process has opened) and `internal_server` (those that others
 have opened). `memory_transport` is its twin for tests. No method waits or decides: what can't be
 sent is dropped, for the core repeats messages and a call ends as unanswered.
@@ -41,6 +41,7 @@ from emporium.replication.effects import (
     Probed,
     Pushed,
     Received,
+    Reported,
     Request,
     Seen,
 )
@@ -55,6 +56,7 @@ from emporium.replication.messages import (
     Renew,
     ReturnLease,
 )
+from emporium.replication.vital_signs import VITALS_VERSION, Vitals
 
 _log = logs.logger("transport")
 
@@ -78,6 +80,9 @@ class Transport(Protocol):
 
     def broadcast(self, heartbeat: Heartbeat) -> None:
         """Send to the group and over every stream that another process has opened."""
+
+    def publish(self, vitals: Vitals) -> None:
+        """Send to the replicas of both groups and to the frontends."""
 
     def notify(self, holder: str, message: object) -> None:
         """Send to a lease holder."""
@@ -220,6 +225,14 @@ class StreamTransport:
                 stream.send(heartbeat)
         self._fault_control.report(self.server.streams())
 
+    def publish(self, vitals: Vitals) -> None:
+        """Send over the streams that carry each peer's other messages, if the peer knows vitals."""
+        ignored = (self._role, "cache")
+        incoming = (each for each in self.server.streams() if each.peer.role not in ignored)
+        for stream in (*self.connections.streams(), *tuple(self._unlisted.values()), *incoming):
+            if stream.version >= VITALS_VERSION:
+                stream.send(vitals)
+
     def notify(self, holder: str, message: object) -> None:
         """Send to a lease holder, over the stream that it last used."""
         stream = self._holders.get(holder)
@@ -261,6 +274,8 @@ class StreamTransport:
             case Push() if stream.peer.role in GROUPS:
                 self._remember(self._pushing, stream.peer, stream, MOST_UNLISTED)
                 self._deliver(Pushed(stream.peer.role, stream.peer.replica, record.messages))
+            case Vitals() if stream.peer == Peer(record.role, record.replica):
+                self._deliver(Reported(record, self._clock.now_ms()))
             case Nominate() if stream.peer.role == "frontend":
                 self._deliver(Nominated(record.replica, record.epoch))
             case _:
@@ -283,6 +298,8 @@ class StreamTransport:
             self._deliver(Pushed(role, replica, record.messages))
         elif isinstance(record, Envelope) and (role, replica) == (self._role, record.sender):
             self._deliver(Received(record))
+        elif isinstance(record, Vitals) and record.name == (role, replica):
+            self._deliver(Reported(record, self._clock.now_ms()))
 
     def _remember(self, table: dict[Key, Stream], key: Key, stream: Stream, bound: int) -> None:
         if table.get(key) is not stream:

@@ -51,6 +51,7 @@ from emporium.replication.effects import (
     Persisted,
     Pushed,
     Received,
+    Reported,
     Request,
 )
 from emporium.replication.leadership import REPLACED_TIMEOUTS
@@ -181,6 +182,7 @@ class Driver:
         self._stepping = threading.Lock()
         self._transport: Transport | None = None
         self._persisted = 0  # steps in a row that persisted
+        self._sync_ms: float | None = None  # the duration of the last write, if it synced
         self._waits = False  # something waits for `Persisted`
         self._due = -math.inf  # when to step without an event
         self._sleeps_until = -math.inf  # the driver's thread, unless it is woken
@@ -235,7 +237,7 @@ class Driver:
             return False
         waiting = self.waiting
         if (waiting > QUEUE_REQUESTS and isinstance(event, Request | Pushed)) or (
-            waiting > QUEUE_MESSAGES and isinstance(event, Received)
+            waiting > QUEUE_MESSAGES and isinstance(event, Received | Reported)
         ):
             self.refused += 1
             return False
@@ -350,7 +352,7 @@ class Driver:
         """Drain the queue, step, apply the effects: once."""
         # `Persisted` is stepped alone where something waits for it, so that its answers don't wait
         # for the next sync. When that step persists again, the next one takes the queue too.
-        events: list[Any] = [Persisted()] if self._persisted else []
+        events: list[Any] = [Persisted(self._sync_ms)] if self._persisted else []
         if self._persisted != 1 or not self._waits:
             self._drain(events)
         if self._stopping.is_set():
@@ -417,6 +419,8 @@ class Driver:
             transport.notify(holder, message)
         if effects.heartbeat is not None and not effects.heartbeat.leading:
             self._heartbeat = None  # the last one may have said "leading"
+        if effects.vitals is not None:
+            transport.publish(effects.vitals)
         if effects.persist is not None:
             self._write(effects.persist)
         for replica, message in effects.send:
@@ -442,7 +446,9 @@ class Driver:
     def _write(self, persist: Persist) -> None:
         started = self._clock.now_ms()
         self._journal.write(persist)
-        self._meter.sync((self._clock.now_ms() - started) / 1000)
+        took_ms = self._clock.now_ms() - started
+        self._meter.sync(took_ms / 1000)
+        self._sync_ms = None if persist.fetched else took_ms
 
     def _repeat_heartbeats(self, transport: Transport) -> None:
         """The thread that does that while a step lasts."""

@@ -15,6 +15,7 @@ silence means what it always means, and 2 doesn't wait for replicas that are gon
 from __future__ import annotations
 
 import math
+from collections import deque
 
 from emporium.replication.effects import Nominated
 from emporium.replication.policy import CampaignView, Policy
@@ -22,6 +23,9 @@ from emporium.replication.state import PeerState, ReplicaState
 
 FRONTENDS_SILENT = 2
 """After so many timeouts without a nomination there is no frontend."""
+UNRELIABLE_TIMEOUTS = 60
+"""A replica that has lost its majority twice within this many timeouts campaigns last. That covers
+faults which vitals do not show, such as a link that loses only large messages."""
 
 
 class CampaignTimer:
@@ -33,6 +37,7 @@ class CampaignTimer:
         self._since = replica.now  # when the delay began
         self._leader_gone = True  # no timeout has to pass
         self._attempts = 0
+        self._majority_lost: deque[float] = deque([-math.inf] * 2, maxlen=2)
         self._nomination: Nominated | None = None  # the newest one, and when it came
         self._nomination_received = -math.inf
 
@@ -62,6 +67,10 @@ class CampaignTimer:
     def won(self) -> None:
         """This replica leads."""
         self._attempts = 0
+
+    def majority_lost(self) -> None:
+        """This replica has stepped down because no majority responded."""
+        self._majority_lost.append(self.replica.now)
 
     def nominated(self, nomination: Nominated) -> None:
         """A frontend proposes the next leader."""
@@ -114,7 +123,8 @@ class CampaignTimer:
             ready=tuple(
                 peer.id
                 for peer in alive
-                if peer.heartbeat is None or peer.heartbeat.last_index >= reach
+                if (peer.heartbeat is None or peer.heartbeat.last_index >= reach)
+                and peer.id not in replica.impaired
             ),
             goes_last=self._goes_last(alive),
             nominated=self._is_nominated(),
@@ -130,7 +140,9 @@ class CampaignTimer:
         replica = self.replica
         reach = replica.log.last_index + replica.settings.batch_entries
         behind = any(peer.heartbeat and peer.heartbeat.commit > reach for peer in alive)
-        return behind or replica.shutting_down or replica.clock_ahead
+        unreliable = replica.now - self._majority_lost[0] <= UNRELIABLE_TIMEOUTS * replica.timeout
+        impaired = unreliable or replica.id in replica.impaired
+        return behind or impaired or replica.shutting_down or replica.clock_ahead
 
     def _may_campaign(self, peer: PeerState) -> bool:
         """Whether a peer is a voter that is alive or, shortly after the own start, may be starting

@@ -19,7 +19,7 @@ at it, change the fields that they are about, add to the `outbox`, and return wh
     Election, LogSync       to a leadership           Reads        linearizable reads
     Leadership, Replicator  leading                   LeadershipTransfer
     Membership              who votes                 StateTransfer
-    LevelChange             the feature level
+    LevelChange             the feature level         Fitness      disks and links
 
 Sources: PROTOCOL 1 and 2; Ongaro and Ousterhout, In Search of an Understandable Consensus
 Algorithm, 5 and 8; Oki and Liskov, Viewstamped Replication, 4; Gray and Cheriton, Leases, 2.
@@ -39,8 +39,9 @@ from emporium.replication.applier import Applier
 from emporium.replication.bootstrap import OtherGroupError, other_group
 from emporium.replication.election import Election
 from emporium.replication.first_start import FirstStart
+from emporium.replication.fitness import Fitness
 from emporium.replication.follower import Follower
-from emporium.replication.leadership import Leadership
+from emporium.replication.leadership import NO_MAJORITY, Leadership
 from emporium.replication.level_change import LevelChange
 from emporium.replication.log_sync import LogSync
 from emporium.replication.log_writer import LogWriter
@@ -101,6 +102,7 @@ class Core:
         self.follower = Follower(replica, outbox, writer)
         self.reads = Reads(replica, outbox, tracker, rounds)
         self.transfer = LeadershipTransfer(replica, outbox, tracker, policy)
+        self.fitness = Fitness(replica, outbox)
         self.leases = leases(replica, outbox, rounds)
         self.time = StampedTime(replica, machine)
         self._writer, self._tracker, self._next_heartbeat = writer, tracker, now
@@ -119,6 +121,7 @@ class Core:
             fx.Request: self._on_request,
             fx.LevelRequest: self.level_change.on_request,
             fx.Seen: self.level_change.on_seen,
+            fx.Reported: self.fitness.on_reported,
             fx.Read: self.reads.on_read,
             fx.FromLeaseHolder: lambda event: self.leases.on_message(event.message),
             fx.ShutDown: self.transfer.on_shut_down,
@@ -335,6 +338,8 @@ class Core:
         self.outbox.report("leadership_began", f"epoch {won.epoch}")
 
     def _after_stepped_down(self, event: ev.SteppedDown) -> None:
+        if event.why == NO_MAJORITY:
+            self.election.timer.majority_lost()
         self._step_down(event.why)
 
     def _step_down(self, why: str) -> None:
@@ -391,7 +396,7 @@ class Core:
             return
         peer.heartbeat, replica.seen_epoch = heartbeat, max(replica.seen_epoch, heartbeat.epoch)
         replica.lag.observe(replica.now, replica.applied, heartbeat.commit)
-        if not heartbeat.caught_up or heartbeat.gives_way:
+        if not heartbeat.caught_up or heartbeat.gives_way or peer.id in replica.suspects:
             peer.steady_since = math.inf
         elif peer.steady_since == math.inf:
             peer.steady_since = replica.now
@@ -442,7 +447,8 @@ class Core:
 
     # --- other events ---
 
-    def _on_persisted(self, _event: fx.Persisted) -> ev.Happened:
+    def _on_persisted(self, event: fx.Persisted) -> ev.Happened:
+        self.fitness.synced(event.took_ms)
         self.replica.durable = self.replica.log.last_index
         self.applier.machine.rows.persisted()
         self._follow(self.state_transfer.go_on())
@@ -486,6 +492,8 @@ class Core:
         if self.replica.now >= self._next_heartbeat:
             self._next_heartbeat = self.replica.now + self.replica.settings.heartbeat_interval_ms
             self.outbox.effects.heartbeat = self.heartbeat()
+            self.fitness.tick()
+            self.transfer.review()
 
     def _heartbeat_now(self) -> None:
         """Others wait for what has changed: the next heartbeat leaves in this step."""

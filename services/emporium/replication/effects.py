@@ -11,6 +11,7 @@ from typing import Any
 
 from emporium.replication.messages import Entry, Envelope, Heartbeat, Snapshot
 from emporium.replication.rows import INDEXED, Row
+from emporium.replication.vital_signs import Vitals
 
 # --- stable storage ---
 
@@ -98,7 +99,9 @@ class Read:
 
 @dataclass(frozen=True, slots=True)
 class Persisted:
-    """The last `Persist` is on stable storage."""
+    """The last `Persist` is on stable storage. `took_ms` is None if no sync was timed."""
+
+    took_ms: float | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -189,6 +192,14 @@ class Seen:
     heartbeat: Heartbeat
 
 
+@dataclass(frozen=True, slots=True)
+class Reported:
+    """The vitals of a replica or frontend, which arrived at `received` (ms)."""
+
+    vitals: Vitals
+    received: float
+
+
 # --- answers of the core to the service ---
 
 DONE, READY, NOT_LEADER, UNKNOWN, OVERLOADED, UNAVAILABLE, TOO_LARGE = (
@@ -273,3 +284,4 @@ class Effects:
     #                                          without an answer, by role and id; they may be lost
     replies: list[Reply] = field(default_factory=list)  # 9. to requests
     events: list[Event] = field(default_factory=list)  # 10. for the log and the metrics
+    vitals: Vitals | None = None  # out of order: before 3, so that a slow disk does not delay them

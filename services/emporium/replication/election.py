@@ -90,7 +90,7 @@ class Election:
         if event.replica == replica.id and not replica.voter:
             return "it is no voter"
         if event.replica == replica.id and self.timer.view().goes_last:
-            return "it lacks entries, shuts down, or its clock is ahead"
+            return "it lacks entries, shuts down, is impaired, or its clock is ahead"
         return ""
 
     # --- proof of death (PROTOCOL 2.3) ---
@@ -234,7 +234,7 @@ class Election:
         epoch = transferring_epoch or max(replica.epoch, replica.seen_epoch)
         self._target, self._transferring_epoch = epoch + 1, transferring_epoch
         heartbeats = 3 * replica.settings.heartbeat_interval_ms
-        self._until = replica.now + max(replica.timeout / 2, heartbeats)
+        self._until = replica.now + max((replica.timeout + replica.stretch_ms) / 2, heartbeats)
         self._votes = {}
         self.writer.vote(self._target, replica.id)
         self.outbox.report("campaign_started", f"epoch {self._target}")

@@ -20,6 +20,7 @@ from emporium.replication.tracker import Tracker
 REPLACED_TIMEOUTS: Final = 2
 """After so many the others have replaced a leader that stands still."""
 SELDOM_TIMEOUTS: Final = 10
+NO_MAJORITY: Final = "no majority answered for a timeout"
 
 
 class Leadership:
@@ -112,7 +113,7 @@ class Leadership:
             return None
         self.tracker.confirm_rounds()
         if replica.now - rounds.unheard_since > replica.timeout and not self._stood_still():
-            return ev.SteppedDown("no majority answered for a timeout")
+            return ev.SteppedDown(NO_MAJORITY)
         if replica.now >= rounds.next:
             rounds.want()
         return None

@@ -26,7 +26,7 @@ class CampaignView:
     peers: tuple[int, ...]  # ids of all other replicas of the group
     alive: tuple[int, ...]  # those that are voters and alive
     ready: tuple[int, ...]  # of these, those that lack at most one batch
-    goes_last: bool  # it lacks much, shuts down, or its clock is ahead
+    goes_last: bool  # it lacks much, is impaired, shuts down, or its clock is ahead
     nominated: bool = False  # a frontend's newest nomination names this replica
     frontends_ms: float = 0.0  # how long to leave the choice to frontends; 0: none nominates
 

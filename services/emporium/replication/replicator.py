@@ -134,6 +134,8 @@ class Replicator:
         holder's answer before its entry is applied, nor for a voter's answer that says only that it
         has the whole log, which is committed, and echoes a confirmed round."""
         replica = self.replica
+        if isinstance(event, fx.Reported):
+            return False  # it carries its time of arrival
         if replica.state is not State.LEADER:
             return True
         match event:

@@ -81,6 +81,12 @@ class ReplicaState:
     peers: dict[int, PeerState] = field(default_factory=dict)
     lag: Lag = field(default_factory=Lag)
 
+    # Disks and links (PROTOCOL 2.6), by the ids of the voters that report vitals.
+    costs_ms: dict[int, float] = field(default_factory=dict)  # the latency of each as the leader
+    suspects: frozenset[int] = frozenset()  # unfit to lead at this moment
+    impaired: frozenset[int] = frozenset()  # much slower than another voter, for some time
+    stretch_ms: float = 0.0  # added to the failure timeout while every voter is slow
+
     # Feature levels: level ≤ fence.
     level: int = 1  # of the applied state
     fence: int = 1  # the highest that was ever in the log; older releases are locked out
@@ -98,7 +104,7 @@ class ReplicaState:
     @property
     def timeout(self) -> float:
         """How long a silence is tolerated, in ms."""
-        return self.settings.failure_timeout_ms
+        return self.settings.failure_timeout_ms + self.stretch_ms
 
     # --- leading ---
 

@@ -36,7 +36,7 @@ TRANSITIONS: dict[tuple[State, State], str] = {
     (State.SYNCING, State.CANDIDATE): "log synced, votes are counted again",
     (State.SYNCING, State.FOLLOWER): "newer epoch or leader observed, or source silent",
     (State.LEADER, State.FOLLOWER): "newer epoch observed, or no majority for a timeout",
-    (State.LEADER, State.TRANSFERRING): "failback, shutting down, or removed from the voters",
+    (State.LEADER, State.TRANSFERRING): "failback, impaired, shutting down, or removed",
     (State.TRANSFERRING, State.FOLLOWER): "newer epoch observed, or no majority for a timeout",
 }
 """(from, to): why. `Core.become` raises on any other transition."""

@@ -60,6 +60,8 @@ def status(replica: ReplicaState) -> dict[str, object]:
         "serving": replica.serving,
         "reaches_majority": replica.reaches_majority,
         "clock_ahead": replica.clock_ahead,
+        "impaired": replica.id in replica.impaired,
+        "failure_timeout_seconds": round(replica.timeout / 1000, 3),
         "transferring": replica.transferring,
         "shutting_down": replica.shutting_down,
         "feature_level": replica.level,

@@ -1,4 +1,4 @@
-"""Leadership transfer: failback, shutting down, and an operator's choice (PROTOCOL 2.4).
+"""Leadership transfer: failback, handover, shutting down, and an operator's choice (PROTOCOL 2.4).
 
 Only the leader gives its leadership away. It stops taking proposals and granting leases, waits
 until its target has the whole log, and sends `TimeoutNow`: the target campaigns at once, and the
@@ -12,7 +12,8 @@ holder still answers from its old copy. So the table counts for epoch 5 alone, a
 request: a replica that has seen a newer epoch ignores it.
 
 A leader that an operator has chosen keeps its leadership: no failback takes it away. The choice
-ends with the leadership, so that a group whose chosen leader has died follows its mode again.
+ends with the leadership, so that a group whose chosen leader has died follows its mode again. An
+impaired leader hands over even if it was chosen (PROTOCOL 2.6).
 """
 
 from __future__ import annotations
@@ -25,10 +26,17 @@ from emporium.replication import effects as fx
 from emporium.replication import events as ev
 from emporium.replication import messages as m
 from emporium.replication.outbox import Outbox
+from emporium.replication.outliers import much_slower
 from emporium.replication.policy import Policy
 from emporium.replication.state import PeerState, ReplicaState
 from emporium.replication.states import State
 from emporium.replication.tracker import Tracker
+from emporium.replication.transfer_backoff import (
+    MAX_FAILBACK_DELAY_MS,
+    MAX_HANDOVER_DELAY_MS,
+    TransferBackoff,
+)
+from emporium.replication.vital_signs import UNREACHABLE
 
 LOST_LEADERSHIP_MEMORY_MS = 600_000
 LONGEST_STEADY_MS = 60_000
@@ -47,6 +55,9 @@ class LeadershipTransfer:
         self._requested = math.inf  # when the target was asked to campaign
         self._request: m.TimeoutNow | None = None  # of the leader that asked this replica
         self._lost: dict[int, deque[float]] = {}  # id → when it lost a leadership unwillingly
+        settings = replica.settings
+        self._backoff = TransferBackoff(settings.steady_ms, settings.failure_timeout_ms)
+        self._leader_since = replica.now
 
     # --- the leader's side ---
 
@@ -73,6 +84,8 @@ class LeadershipTransfer:
         replica = self.replica
         if replica.shutting_down or replica.removed:
             return next(iter(self._able(tuple(replica.peers))), None)
+        if replica.id in replica.impaired:
+            return self._faster()
         preference = self.policy.preference
         own = preference(replica.id)
         better = [peer for peer in replica.peers if preference(peer) < own]
@@ -80,8 +93,26 @@ class LeadershipTransfer:
             return None
         return next((peer for peer in self._able(better) if self._steady(peer)), None)
 
+    def _faster(self) -> PeerState | None:
+        """The replica that an impaired leader hands over to. A leader that cannot sell at all has
+        nothing to lose, and does not back off."""
+        replica, backoff = self.replica, self._backoff
+        own_ms, timeout_ms = replica.costs_ms[replica.id], replica.settings.failure_timeout_ms
+        max_delay_ms = 0.0 if own_ms >= UNREACHABLE else MAX_HANDOVER_DELAY_MS
+        faster = [
+            peer
+            for peer, cost_ms in replica.costs_ms.items()
+            if much_slower(own_ms, cost_ms, timeout_ms)
+            and backoff.allows(peer, replica.now, max_delay_ms)
+        ]
+        return min(
+            self._able(faster),
+            key=lambda peer: (peer.id in replica.suspects, backoff.failures(peer.id) > 1),
+            default=None,
+        )
+
     def _able(self, peers: Sequence[int]) -> list[PeerState]:
-        """Those of `peers` that can lead now, the most preferred first."""
+        """Those of `peers` that can lead now: the fit ones first, then the most preferred."""
         replica = self.replica
         able = [
             peer
@@ -90,12 +121,17 @@ class LeadershipTransfer:
             and self.tracker.within_batch(peer.id)
             and not (peer.heartbeat is not None and peer.heartbeat.gives_way)
         ]
-        return sorted(able, key=lambda peer: self.policy.preference(peer.id))
+        preference = self.policy.preference
+        return sorted(able, key=lambda peer: (peer.id in replica.suspects, preference(peer.id)))
 
     def _steady(self, peer: PeerState) -> bool:
         """Whether a peer has been healthy for long enough to lead again: twice as long for each
         leadership that it lost lately, but the first."""
         replica = self.replica
+        if peer.id in replica.suspects:
+            return False
+        if not self._backoff.allows(peer.id, replica.now, MAX_FAILBACK_DELAY_MS):
+            return False
         lost = self._lost.get(peer.id, deque())
         while lost and replica.now - lost[0] > LOST_LEADERSHIP_MEMORY_MS:
             lost.popleft()
@@ -136,6 +172,8 @@ class LeadershipTransfer:
             reason, detail = m.NOT_READY, f"replica {target} is no voter"
         elif not self._able((target,)):
             reason, detail = m.NOT_READY, self._why_not_able(peer)
+        elif target in replica.impaired:
+            reason, detail = m.NOT_READY, f"replica {target} has a slow disk, or a slow or cut link"
         else:
             return None
         return m.ChangeRefused(reason, detail, replica.leader_to_ask)
@@ -151,6 +189,8 @@ class LeadershipTransfer:
     def start(self, due: ev.TransferDue) -> None:
         """This leader has stopped taking proposals, in favour of another replica."""
         self._due, self._requested, self._since = due, math.inf, self.replica.now
+        if not due.chosen:
+            self._backoff.started(due.target, self.replica.now)
         self.outbox.report("transfer_started", f"to {due.target}")
 
     def go_on(self) -> ev.Happened:
@@ -179,8 +219,17 @@ class LeadershipTransfer:
 
     def leader_changed(self, previous: int, *, transferred: bool) -> None:
         """Another leader is observed: remember whether `previous` lost its leadership."""
+        self._leader_since = self.replica.now
         if not transferred:
             self._lost.setdefault(previous, deque(maxlen=8)).append(self.replica.now)
+
+    def review(self) -> None:
+        """End the backoff for a replica that has kept the leadership, or has stopped."""
+        replica = self.replica
+        self._backoff.leads(replica.known_leader, replica.now, self._leader_since)
+        for peer in replica.peers.values():
+            if peer.dead or (peer.heartbeat is not None and peer.heartbeat.shutting_down):
+                self._backoff.forgive(peer.id)
 
     # --- the target's side ---
 

@@ -149,17 +149,20 @@ class Frontend(Process):
                 self._failed(job, errors.Abandoned())
 
     def _in_vain(self, job: Job, change: ClusterChange) -> bool:
-        if change.role != job.role:
-            return False
-        if change.what == "silent":
-            return change.replica == job.asked
-        now = self.view.leader(job.role)
-        return now is not None and job.leader is not None and now.after(job.leader)
+        return change.role == job.role and self.view.in_vain(change, job.asked, job.leader)
+
+    def reported(self, vitals) -> None:
+        """A replica's vitals."""
+        if self.runs(self.reported, vitals):
+            self.view.observe_vitals(vitals, self.local)
 
     def _look(self, life: int) -> None:
         if life == self.life and self.alive:
             if not self.paused:
                 self.view_changed(self.view.tick(self.local))
+                for (role, number), vitals in self.view.report(self.local):
+                    replica = self.store.replicas[role][number]
+                    self.store.network.send(self.name, replica.name, replica.reported, vitals)
             self.world.after(LOOK_MS, self._look, life)
 
     # --- what clients ask ---

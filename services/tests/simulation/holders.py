@@ -23,6 +23,7 @@ class Process:
 
     def __init__(self, store: Store, name: str) -> None:
         self.store, self.name = store, name
+        self.number = int(name[1:])
         self.world: World = store.world
         start = store.world.between(1_000, 100_000)
         self.clock = DriftingClock(start, rate_of_clock(store.plan, store.world.random))
@@ -34,7 +35,7 @@ class Process:
     def _new_view(self) -> ClusterView:
         roles = ("catalog", "order")
         addresses = {role: ("",) * self.store.members(role) for role in roles}
-        return ClusterView(addresses, self.store.plan.timeout_ms)
+        return ClusterView(addresses, self.store.plan.timeout_ms, self.number)
 
     @property
     def local(self) -> float:

@@ -8,8 +8,10 @@ a message that is on its way when its receiver dies: it may reach the next proce
 from __future__ import annotations
 
 from collections.abc import Callable
+from random import Random
 from typing import Any
 
+from emporium.replication.vital_signs import Vitals
 from tests.simulation.world import World
 
 Direction = tuple[str, str]
@@ -28,6 +30,8 @@ class Network:
         self.late_ms = 200.0
         self.swallow: Callable[[str, tuple[Any, ...]], bool] | None = None  # of a script
         self.cuts: dict[Direction, int] = {}  # how many faults cut this direction
+        self.delays: dict[Direction, float] = {}  # added to every message, in ms
+        self._aside = Random(f"vitals {world.seed}")
         self._last: dict[Direction, float] = {}
         self._held: dict[Direction, list[tuple[Callable[..., None], tuple[Any, ...]]]] = {}
 
@@ -59,6 +63,9 @@ class Network:
         if self.cuts and (source, target) in self.cuts:
             self.world.counts["cut_messages"] += 1
             return
+        if arguments and type(arguments[0]) is Vitals:
+            self._bring_vitals((source, target), deliver, arguments[0])
+            return
         if self.swallow is not None and self.swallow(source, arguments):
             return
         if self._held and (source, target) in self._held:
@@ -73,6 +80,17 @@ class Network:
             world.counts["duplicated_messages"] += 1
             self._bring(source, target, deliver, arguments)
 
+    def _bring_vitals(self, direction: Direction, deliver: Callable[..., None], vitals) -> None:
+        """Vitals have their own random source, so that their interval does not change the rest of a
+        seed. A held direction loses them."""
+        random = self._aside
+        if direction in self._held or random.random() < self.loss:
+            return
+        delay = self.delay_ms * (0.5 + random.random()) + self.delays.get(direction, 0.0)
+        if self.late and random.random() < self.late:
+            delay += self.late_ms * random.random()
+        self.world.after(delay, deliver, vitals)
+
     def _bring(
         self, source: str, target: str, deliver: Callable[..., None], arguments: tuple[Any, ...]
     ) -> None:
@@ -81,7 +99,7 @@ class Network:
         if self.late and world.random.random() < self.late:
             world.counts["late_messages"] += 1
             delay += self.late_ms * world.random.random()
-        when = world.now + delay
+        when = world.now + delay + self.delays.get((source, target), 0.0)
         last = self._last.get((source, target), 0.0)
         if when < last:
             if self.ordered:

@@ -51,7 +51,7 @@ class Asker(Protocol):
         """The answer to question `number` that it asked in its life `life`; None: lost."""
 
 
-CorrelationId = tuple[Asker, int, int]
+CorrelationId = tuple[Asker, int, Any]
 """Who asked, in which of its lives, under which number."""
 
 
@@ -67,6 +67,7 @@ class Replica:
         self.journal = MemoryJournal(store.new_incarnation)
         self.incarnation = ""
         self.sync_ms = plan.sync_ms
+        self._synced_in_ms: float | None = None
         self.disk_error: JournalError | None = None  # what the next write comes to
         self.node: Node | None = None
         self.life = 0
@@ -267,7 +268,7 @@ class Replica:
         node = self.node
         assert node is not None
         if self._persisted:
-            self._persisted, events = False, [fx.Persisted(), *events]
+            self._persisted, events = False, [fx.Persisted(self._synced_in_ms), *events]
         stale = self.store.watch.stale_nominations(self, events)
         try:
             effects = node.step(events, self.local, self.clock.wall(self.world.now))
@@ -287,6 +288,8 @@ class Replica:
             self.store.to_holder(self, holder, message)
         if effects.heartbeat is not None and not effects.heartbeat.leading:
             self._heartbeat = None
+        if effects.vitals is not None:
+            self._publish(self._travel(effects.vitals))
         if effects.persist is None and self.pause_at_answers and effects.replies:
             self.world.count("pauses_before_answers")
             self._syncing, self.paused, self._synced_in_pause = effects, True, True
@@ -297,6 +300,7 @@ class Replica:
             return
         self._syncing = effects
         sync = self.sync_ms * self.world.between(0.5, 2.0)
+        self._synced_in_ms = None if effects.persist.fetched else sync
         self.world.after(sync, self._synced, self.life)
         longest = REPEATING_TIMEOUTS * self.store.plan.timeout_ms
         self._repeat_heartbeats(self.life, self.world.now + min(sync, longest))
@@ -415,6 +419,20 @@ class Replica:
         for listener in self.store.listeners:
             network.send(self.name, listener.name, listener.heard, heartbeat)
 
+    def _publish(self, vitals) -> None:
+        if self.world.tracing:
+            costs = f"commit {vitals.commit_ms:g} other group {vitals.other_group_ms:g}"
+            self.world.log(self.name, "vitals", f"sync {vitals.sync_ms:g} {costs}")
+        receivers: list[Any] = [*self.store.everyone, *self.store.frontends]
+        for other in receivers:
+            if other is not self:
+                self.store.network.send(self.name, other.name, other.reported, vitals)
+
+    def reported(self, vitals) -> None:
+        """Vitals arrive. A paused process reads them later, and so they are late or lost."""
+        if self.node is not None and not self.paused:
+            self._inbox.append(fx.Reported(vitals, self.local))
+
     def _probe(self, replica: int) -> None:
         peer = self.store.replicas[self.role][replica]
         network = self.store.network
@@ -442,7 +460,7 @@ class Replica:
             self.name, target.name, target.request, correlation_id, payload, min(timeout, 60_000.0)
         )
 
-    def returned(self, life: int, number: int, payload: object) -> None:
+    def returned(self, life: int, number: object, payload: object) -> None:
         """The answer to a call."""
         if life == self.life:
             self.deliver(fx.CallReply(number, payload))

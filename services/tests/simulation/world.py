@@ -6,6 +6,7 @@ The trace has one line per event, `TIME WHO VERB DETAIL`, time in virtual ms sin
     > name message   sends (also `>>`, early: while it still syncs)
     step n           steps with n events
     sync             a transaction reached the disk
+    vitals ...       reports its disk and links
     event name ...   an event of the core or service (elections, log syncs, snapshots, ...)
     reply            answers a request
     fault ...        the nemesis did something

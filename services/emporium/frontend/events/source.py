@@ -49,4 +49,4 @@ class FeedSource:
         request = AwaitFeed(length, wait_ms)
         deadline = self._cluster.now_ms() + wait_ms + self._attempt_ms
         with contextlib.suppress(errors.EmporiumError):
-            self._cluster.call("order", leader.replica, request, deadline, within_leadership=True)
+            self._cluster.call("order", leader.route, request, deadline, within_leadership=True)

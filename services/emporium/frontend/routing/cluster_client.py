@@ -12,6 +12,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Protocol
 
+from emporium.frontend.routing.diagnosis import Problem
 from emporium.frontend.routing.picker import Picker
 from emporium.frontend.routing.view import ClusterChange, ClusterView, ObservedLeader
 from emporium.ops import errors
@@ -19,6 +20,7 @@ from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.telemetry import logs
 from emporium.ops.ticker import Ticker
 from emporium.replication.messages import Heartbeat
+from emporium.replication.vital_signs import Vitals
 
 DELAYED_ATTEMPTS = 3
 """A request may pay the simulated delay again after a failover and after the failback."""
@@ -217,11 +219,27 @@ class ClusterClient:
         with self._changed:
             return self._view.nominations()
 
+    def problems(self) -> tuple[Problem, ...]:
+        """See `ClusterView.problems`."""
+        return self._view.problems()
+
+    def why_not_selling(self) -> str:
+        """See `ClusterView.why_not_selling`."""
+        with self._changed:
+            return self._view.why_not_selling()
+
     def _replaced(self, role: str, leader: ObservedLeader | None) -> bool:
         now = self._view.leader(role)
         return now is not None and leader is not None and now.after(leader)
 
     # --- heartbeats and time ---
+
+    def received(self, role: str, replica: int, message: object) -> None:
+        """Take a message from a replica. All but its vitals are ignored."""
+        if isinstance(message, Vitals) and message.name == (role, replica):
+            now = self._clock.now_ms()
+            with self._changed:
+                self._view.observe_vitals(message, now)
 
     def _observe(self, heartbeat: Heartbeat) -> None:
         with self._changed:
@@ -244,6 +262,9 @@ class ClusterClient:
         with self._changed:
             self._react_to(self._view.tick(self._clock.now_ms()))
             self._nominate()
+            reports = self._view.report(self._clock.now_ms())
+        for name, vitals in reports:
+            self._caller.send(*name, vitals)
         return LOOK_MS
 
     def _react_to(self, changes: list[ClusterChange]) -> None:
@@ -262,16 +283,8 @@ class ClusterClient:
         self._changed.notify_all()
 
     def _without_answer(self, change: ClusterChange) -> list[PendingCall]:
-        in_flight_calls = list(self._in_flight.items())
-        if change.what == "silent":
-            gone = (change.role, change.replica)
-            return [
-                pending for pending, each in in_flight_calls if (each.role, each.replica) == gone
-            ]
-        if change.what == "leader":
-            return [
-                pending
-                for pending, each in in_flight_calls
-                if each.role == change.role and self._replaced(each.role, each.leader)
-            ]
-        return []
+        return [
+            pending
+            for pending, each in list(self._in_flight.items())
+            if each.role == change.role and self._view.in_vain(change, each.replica, each.leader)
+        ]

@@ -33,8 +33,8 @@ def confirmed_disabled(cluster: ClusterClient, deadline: float) -> bool:
         return False
     try:
         # After a linearizable read, the replica has applied every earlier change of the level.
-        cluster.call("catalog", leader.replica, AskLedgerLength(), deadline)
-        cluster.call("catalog", leader.replica, SearchItems("", "", LOCAL, limit=1), deadline)
+        cluster.call("catalog", leader.route, AskLedgerLength(), deadline)
+        cluster.call("catalog", leader.route, SearchItems("", "", LOCAL, limit=1), deadline)
     except errors.EmporiumError as error:
         return isinstance(error, errors.FeatureNotEnabled)
     return False

@@ -51,7 +51,7 @@ class Tries:
         hint, self._hint = self._hint, errors.Misdirected()  # a hint is good for one try
         if hint.hint >= 0 and (leader is None or hint.epoch > leader.epoch):
             return hint.hint
-        return NO_REPLICA if leader is None else leader.replica
+        return NO_REPLICA if leader is None else leader.route
 
     def failed(self, target: int, error: errors.EmporiumError) -> None:
         """Note a try without an outcome. Raises the error when another try wouldn't help or would

@@ -1,29 +1,35 @@
-"""The cluster as one frontend sees it, from heartbeats alone (docs/ARCHITECTURE.md).
+"""The cluster as one frontend sees it, from heartbeats and vitals (docs/ARCHITECTURE.md).
 
 The view is pure: time comes in as an argument, and its callers hold a lock. It decides which
 replica is asked and what is shown; the groups decide what is safe.
 
-A replica is *healthy* while its last heartbeat is younger than the failure timeout, and
-*serving* when it is healthy, caught up and hears a majority of its group. The *leader* of a role is
-the healthy replica of the newest epoch that leads and hears a majority.
+A replica is *healthy* while its last heartbeat is younger than the failure timeout and it
+receives this frontend's messages. It is *serving* when it is healthy, caught up and hears a majority
+of its group. The *leader* of a role is the healthy replica of the newest epoch that leads and hears
+a majority, or an unreachable one that a serving follower still hears (PROTOCOL 2.7).
 
 The view numbers its changes from 1 and keeps the last 256: `healthy` and `silent` (of a replica),
 `leader` (of a role; replica -1: none), `voter`, `learner`, `caught_up`, `behind`, `transferring`,
 `shutting_down`, `chosen` (a leader, by an operator), `upgrade` (a replica has another revision),
-and `nominated` (a replica that this frontend proposes as the leader).
+`nominated` (a replica that this frontend proposes as the leader), and `route` (the replica that now
+gets the requests for the same leader).
 """
 
 from __future__ import annotations
 
 from collections import deque
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from emporium.contracts.leaders import NO_REPLICA, newest_leader
 from emporium.contracts.revision import store_delay_of
+from emporium.frontend.routing.diagnosis import FRONTEND, LINK_DOWN, Diagnosis, Problem
+from emporium.frontend.routing.routes import Routes
 from emporium.replication.messages import Heartbeat, Nominate
+from emporium.replication.vital_signs import UNREACHABLE, Name, Vitals
 
 REMEMBERED_CHANGES = 256
+NO_CATALOG_LEADER = "the catalog group has no known leader"
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,6 +39,12 @@ class ObservedLeader:
     replica: int
     epoch: int
     group: str = field(default="", compare=False)
+    via: int = field(default=NO_REPLICA, compare=False)  # the follower that relays to it
+
+    @property
+    def route(self) -> int:
+        """The replica to send the leader's requests to."""
+        return self.replica if self.via == NO_REPLICA else self.via
 
     def after(self, other: ObservedLeader) -> bool:
         """Whether it has replaced the other. The epochs of a restored group start again."""
@@ -60,7 +72,7 @@ class _Replica:
 
 class ClusterView:
     """Turns heartbeats into healthy replicas and leaders. `addresses` are the public ones by role,
-    in id order. `first` is the replica that is chosen first, different at each frontend."""
+    in id order. `first` is the frontend's id, and decides which replica is chosen first."""
 
     def __init__(
         self,
@@ -80,6 +92,10 @@ class ClusterView:
         self._nominated: dict[str, int] = {}
         self._changes: deque[ClusterChange] = deque(maxlen=REMEMBERED_CHANGES)
         self._number = 0
+        self._now = 0.0
+        self._routes = Routes((FRONTEND, first), addresses, failure_timeout_ms)
+        self._diagnosis = Diagnosis(failure_timeout_ms)
+        self._one_way: set[Name] = set()
         self.store_delay_ms = 0  # the longest simulated delay that a replica announces
 
     # --- input ---
@@ -89,7 +105,9 @@ class ClusterView:
         if not 0 <= heartbeat.replica < len(self.addresses.get(heartbeat.role, ())):
             return []
         key = (heartbeat.role, heartbeat.replica)
-        before = self._replicas.get(key)
+        before, self._now = self._replicas.get(key), now
+        if key in self._one_way:
+            return []
         self._replicas[key] = _Replica(heartbeat, now)
         if before is None or before.heartbeat.revision != heartbeat.revision:
             self.store_delay_ms = max(
@@ -97,11 +115,30 @@ class ClusterView:
             )
         return [*self._compare(before, heartbeat), *self._settle(heartbeat.role)]
 
+    def observe_vitals(self, vitals: Vitals, now: float) -> None:
+        """Record a replica's vitals. They take effect with the next heartbeat or tick."""
+        if 0 <= vitals.replica < len(self.addresses.get(vitals.role, ())):
+            self._routes.links.observe(vitals, now)
+            if not self._routes.links.one_way(vitals.name, now):
+                self._one_way.discard(vitals.name)
+
+    def report(self, now: float) -> list[tuple[Name, Vitals]]:
+        """This frontend's vitals if they are due, for each replica that has sent its own."""
+        own, links = self._routes.report(now), self._routes.links
+        if own is None:
+            return []
+        current = links.current(now)
+        self._one_way = {name for name in current if links.one_way(name, now)}
+        self._diagnosis.update({**current, own.name: own}, now)
+        return [((link.role, link.replica), own) for link in own.links]
+
     def tick(self, now: float) -> list[ClusterChange]:
         """Return the changes that come with time."""
         changes: list[ClusterChange] = []
-        for replica in self._replicas.values():
-            if replica.healthy and now - replica.observed_at > self._timeout_ms:
+        self._now = now
+        for key, replica in self._replicas.items():
+            silent = now - replica.observed_at > self._timeout_ms
+            if replica.healthy and (silent or key in self._one_way):
                 replica.healthy = False
                 changes.append(self._change("silent", replica.heartbeat))
         for role in self._leaders:
@@ -153,17 +190,31 @@ class ClusterView:
         choices = [each for each in self._asked(role) if each not in without]
         if not choices:
             return NO_REPLICA
+        if avoided := self._routes.avoided(role):
+            choices = [each for each in choices if each not in avoided] or choices
         last = self._last_chosen[role]
         chosen = next((each for each in choices if each > last), choices[0])
         self._last_chosen[role] = chosen
         return chosen
+
+    def in_vain(self, change: ClusterChange, replica: int, leader: ObservedLeader | None) -> bool:
+        """Whether a change means that a call to `replica` will get no useful response. `leader` is
+        the leader under which it was sent, or None if the call does not depend on one."""
+        if change.what == "silent":
+            return change.replica == replica
+        now = self.leader(change.role)
+        if now is None or change.what not in ("leader", "route"):
+            return False
+        if leader is None:  # a hint may have named a leader that is unreachable from here
+            return replica == now.replica != now.route
+        return now.after(leader) or replica == leader.route != now.route
 
     def _asked(self, role: str) -> tuple[int, ...]:
         """The replicas of which one answers a read."""
         if role not in self.leader_only:
             return self.serving(role)
         leader = self.leader(role)
-        return () if leader is None else (leader.replica,)
+        return () if leader is None else (leader.route,)
 
     # --- output ---
 
@@ -179,6 +230,25 @@ class ClusterView:
     def leaders(self) -> dict[str, ObservedLeader | None]:
         """Return the leaders by role."""
         return dict(self._leaders)
+
+    def problems(self) -> tuple[Problem, ...]:
+        """The links and disks that are down or slow."""
+        return self._diagnosis.problems
+
+    def why_not_selling(self) -> str:
+        """Why no order can succeed through this frontend; empty if nothing prevents it."""
+        order, catalog = self.leader("order"), self.leader("catalog")
+        if order is None:
+            return "the order group has no known leader"
+        own = self._routes.links.current(self._now).get(("order", order.replica))
+        connected = None if own is None else own.other_group_ms < UNREACHABLE
+        if catalog is None:
+            # This frontend may be the only one that is cut off from the catalog.
+            return "" if connected and not self.healthy("catalog") else NO_CATALOG_LEADER
+        link = (f"catalog-{catalog.replica}", f"order-{order.replica}")
+        if Problem(LINK_DOWN, link) in self.problems():
+            return f"the order leader, {link[1]}, cannot reach the catalog leader, {link[0]}"
+        return ""
 
     def nominations(self) -> dict[str, int]:
         """Which replica this frontend nominates, by role; in mode `leader` alone."""
@@ -268,11 +338,40 @@ class ClusterView:
             None if newest is None else ObservedLeader(newest.replica, newest.epoch, newest.group)
         )
         known = self._leaders.get(role)
-        if leader == known and (leader is None or known is None or leader.group == known.group):
-            return []
+        if leader is None or leader.replica in self._routes.avoided(role):
+            leader = self._relayed(role, leader, known)
         self._leaders[role] = leader
+        if leader == known and (leader is None or known is None or leader.group == known.group):
+            if leader is None or known is None or leader.via == known.via:
+                return []
+            route = ClusterChange(self._number + 1, "route", role, leader.route, leader.epoch)
+            return [self._add(route)]
         replica, epoch = (NO_REPLICA, 0) if leader is None else (leader.replica, leader.epoch)
         return [self._add(ClusterChange(self._number + 1, "leader", role, replica, epoch))]
+
+    def _relayed(
+        self, role: str, direct: ObservedLeader | None, known: ObservedLeader | None
+    ) -> ObservedLeader | None:
+        """The leader as reached through a follower, or `direct` if no follower hears it."""
+        followers: dict[ObservedLeader, list[int]] = {}
+        for vitals, heard in self._routes.reports_of_leader(role, self._now):
+            reported = ObservedLeader(vitals.leader, vitals.epoch, vitals.group)
+            usable = reported == direct or (direct is None and self._missed(role, reported, heard))
+            if usable and vitals.replica in self._serving[role]:
+                followers.setdefault(reported, []).append(vitals.replica)
+        if not followers:
+            return direct
+        leader = max(followers, key=lambda each: each.epoch)
+        previous = NO_REPLICA if known is None else known.via
+        return replace(leader, via=self._routes.relay(role, followers[leader], previous))
+
+    def _missed(self, role: str, leader: ObservedLeader, heard: float) -> bool:
+        """Whether a follower heard the leader long after this frontend last did. The last reports
+        about a dead leader do not qualify."""
+        seen = self._replicas.get((role, leader.replica))
+        if seen is None:
+            return 0 <= leader.replica < len(self.addresses[role])
+        return not seen.healthy and heard - seen.observed_at > self._timeout_ms
 
     def _change(self, what: str, heartbeat: Heartbeat) -> ClusterChange:
         return self._add(

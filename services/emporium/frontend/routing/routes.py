@@ -1,0 +1,73 @@
+"""How a frontend reaches each group while links are down or slow (PROTOCOL 2.7).
+
+Pure, like the view that owns it. It works from the replicas' vitals, so replicas of a release that
+sends none are always addressed directly.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection, Iterable
+
+from emporium.contracts.leaders import NO_REPLICA
+from emporium.replication.links import Links
+from emporium.replication.outliers import Outliers
+from emporium.replication.vital_signs import INTERVAL_TIMEOUTS, UNREACHABLE, Name, Vitals
+
+
+class Routes:
+    """The links of one frontend, and the replicas that are slow to reach. Times are in ms."""
+
+    def __init__(self, own: Name, roles: Iterable[str], timeout_ms: float) -> None:
+        """`timeout_ms` is the failure timeout."""
+        self.links = Links(own, timeout_ms)
+        self._timeout_ms = timeout_ms
+        self._outliers = {role: Outliers(timeout_ms) for role in roles}
+        self._costs_ms: dict[str, dict[int, float]] = {role: {} for role in self._outliers}
+        self._reported = -math.inf
+
+    def report(self, now: float) -> Vitals | None:
+        """This frontend's vitals, if they are due. The routes are compared at the same time."""
+        if now - self._reported < INTERVAL_TIMEOUTS * self._timeout_ms:
+            return None
+        self._reported = now
+        own = Vitals(*self.links.own, now, self.links.report(now))
+        current = self.links.current(now).values()
+        for role, outliers in self._outliers.items():
+            self._costs_ms[role] = {
+                each.replica: _cost_ms(own, each) for each in current if each.role == role
+            }
+            outliers.update(self._costs_ms[role], now)
+        return own
+
+    def avoided(self, role: str) -> frozenset[int]:
+        """The replicas through which requests keep being much slower than through another."""
+        return self._outliers[role].impaired
+
+    def reports_of_leader(self, role: str, now: float) -> list[tuple[Vitals, float]]:
+        """The vitals of the followers that hear a leader, and when each last heard it."""
+        oldest = now - (1 + INTERVAL_TIMEOUTS) * self._timeout_ms
+        found = [
+            (each, self.links.received(name) - each.leader_silent_ms)
+            for name, each in self.links.current(now).items()
+            if each.role == role and each.leader not in (NO_REPLICA, each.replica)
+        ]
+        return [(each, heard) for each, heard in found if heard >= oldest]
+
+    def relay(self, role: str, followers: Collection[int], previous: int) -> int:
+        """The follower to send the leader's requests to. `previous` is kept while it is good."""
+        suspects, costs_ms = self._outliers[role].suspects, self._costs_ms[role]
+        return min(
+            followers,
+            key=lambda each: (each in suspects, each != previous, costs_ms.get(each, 0.0)),
+            default=NO_REPLICA,
+        )
+
+
+def _cost_ms(own: Vitals, replica: Vitals) -> float:
+    """The latency that going through a replica adds to the leader's work."""
+    direct_ms = own.round_trip_ms(replica.name)
+    if replica.leader == replica.replica:
+        return direct_ms
+    onward_ms = replica.round_trip_ms((replica.role, replica.leader))
+    return min(direct_ms + replica.sync_ms + onward_ms, UNREACHABLE)

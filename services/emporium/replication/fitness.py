@@ -1,0 +1,161 @@
+"""Estimates how fast each replica would be as the leader, from disks and links (PROTOCOL 2.6).
+
+The two groups must not chase each other, so they use different measures. For example, order-0
+and catalog-0 lead, and the link between them is down:
+
+- An order replica is measured by its link to the catalog's leader. Order-0 hands over to order-1.
+- A catalog replica is measured by its links to a majority of the order replicas, whichever leads.
+  Catalog-0 still reaches order-1 and order-2, so it stays.
+
+If catalog-0 reached only one of them, it would hand over too. Once it reaches a majority, that
+majority overlaps the one that follows the order leader, which therefore has a target.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import deque
+from collections.abc import Iterable
+from statistics import fmean
+from typing import Final
+
+from emporium.replication import effects as fx
+from emporium.replication.links import Links
+from emporium.replication.outbox import Outbox
+from emporium.replication.outliers import Outliers
+from emporium.replication.state import ReplicaState
+from emporium.replication.states import State
+from emporium.replication.vital_signs import INTERVAL_TIMEOUTS, SLOW_TIMEOUTS, UNREACHABLE, Vitals
+
+CATALOG, ORDER = "catalog", "order"
+SYNC_SAMPLES: Final = 3
+"""A disk is slow only if this many consecutive syncs were, which excludes single stalls."""
+COMMITS_PER_TIMEOUT: Final = 4
+"""A vote or confirmation round can wait for two syncs at each end."""
+MAX_STRETCH_TIMEOUTS: Final = 9
+
+
+class Fitness:
+    """Sends this replica's vitals, and maintains `costs_ms`, `suspects`, `impaired` and `timeout`
+    of the replica's state."""
+
+    def __init__(self, replica: ReplicaState, outbox: Outbox) -> None:
+        """Nothing is measured yet."""
+        self.replica, self.outbox = replica, outbox
+        self._base_ms = replica.settings.failure_timeout_ms
+        self._links = Links((replica.settings.role, replica.id), self._base_ms)
+        self._outliers = Outliers(self._base_ms)
+        self._syncs: deque[float] = deque(maxlen=SYNC_SAMPLES)
+        self._synced = self._reported = -math.inf
+
+    def on_reported(self, event: fx.Reported) -> None:
+        """Record the vitals of a replica or frontend."""
+        self._links.observe(event.vitals, event.received)
+
+    def synced(self, took_ms: float | None) -> None:
+        """Record the duration of a write that waited for the disk."""
+        if took_ms is not None:
+            self._syncs.append(took_ms)
+            self._synced = self.replica.now
+
+    def tick(self) -> None:
+        """Send vitals if they are due. Call it with each heartbeat."""
+        replica, now = self.replica, self.replica.now
+        slack_ms = replica.settings.heartbeat_interval_ms / 2
+        if not replica.group or now + slack_ms < self._reported + INTERVAL_TIMEOUTS * self._base_ms:
+            return
+        self._reported = now
+        current = self._links.current(now).values()
+        voters = [each for each in current if self._is_voter(each)]
+        self.outbox.effects.vitals = own = self._measure(voters, current)
+        if replica.voter:
+            voters.append(own)
+        self._compare(voters)
+        self._stretch_timeout(voters)
+        if current:
+            self._probe_disk()
+
+    def _is_voter(self, vitals: Vitals) -> bool:
+        replica = self.replica
+        peer = replica.peers.get(vitals.replica) if vitals.group == replica.group else None
+        return peer is not None and not peer.dead and replica.counts(peer.id, peer.incarnation)
+
+    # --- this replica's cost ---
+
+    def _measure(self, voters: list[Vitals], current: Iterable[Vitals]) -> Vitals:
+        replica, sync_ms = self.replica, self._sync_ms()
+        links = self._links.report(replica.now)
+        acknowledged = [0.0, *(self._round_trip_ms(each) + each.sync_ms for each in voters)]
+        if replica.settings.role == ORDER:
+            other_ms = self._to_leader([each for each in current if each.role == CATALOG])
+        else:
+            other_ms = self._to_majority([each for each in current if each.role == ORDER])
+        return Vitals(
+            *self._links.own,
+            sent=replica.now,
+            links=links,
+            group=replica.group,
+            majority=replica.voters.majority if replica.voter else 0,
+            leader=replica.leader_to_ask,
+            epoch=replica.leader_epoch,
+            leader_silent_ms=0.0 if replica.leading else replica.now - replica.leader_observed,
+            sync_ms=sync_ms,
+            commit_ms=max(sync_ms, _nth_fastest(acknowledged, replica.voters.majority)),
+            other_group_ms=other_ms,
+        )
+
+    def _sync_ms(self) -> float:
+        fastest_ms = min(self._syncs, default=0.0)
+        return round(fmean(self._syncs) if self._is_slow(fastest_ms) else fastest_ms, 1)
+
+    def _is_slow(self, took_ms: float) -> bool:
+        return took_ms > SLOW_TIMEOUTS * self._base_ms
+
+    def _round_trip_ms(self, peer: Vitals) -> float:
+        return self._links.round_trip_ms(peer.name, self.replica.now)
+
+    def _to_leader(self, catalogs: list[Vitals]) -> float:
+        known = [(each.epoch, each.leader) for each in catalogs if each.leader >= 0]
+        if not known:
+            return UNREACHABLE
+        return self._links.round_trip_ms((CATALOG, max(known)[1]), self.replica.now)
+
+    def _to_majority(self, orders: list[Vitals]) -> float:
+        voters = [each for each in orders if each.majority]
+        times_ms = [self._round_trip_ms(each) + each.commit_ms for each in voters]
+        return _nth_fastest(times_ms, min((each.majority for each in voters), default=1))
+
+    # --- consequences ---
+
+    def _compare(self, voters: list[Vitals]) -> None:
+        replica, outliers = self.replica, self._outliers
+        replica.costs_ms = {each.replica: each.leader_cost_ms for each in voters}
+        outliers.update(replica.costs_ms, replica.now)
+        for changed in sorted(outliers.impaired ^ replica.impaired):
+            name = "replica_impaired" if changed in outliers.impaired else "replica_recovered"
+            self.outbox.report(name, f"replica {changed}")
+        replica.impaired = outliers.impaired
+        one_way = (each for each in voters if self._links.one_way(each.name, replica.now))
+        replica.suspects = frozenset({*outliers.suspects, *(each.replica for each in one_way)})
+
+    def _stretch_timeout(self, voters: list[Vitals]) -> None:
+        """Lengthen the failure timeout while even the fastest voter would commit slowly."""
+        best_ms = min((each.commit_ms for each in voters), default=UNREACHABLE)
+        if best_ms >= UNREACHABLE:  # very slow disks also delay the vitals
+            best_ms = self._sync_ms()
+        stretch_ms = COMMITS_PER_TIMEOUT * (best_ms - SLOW_TIMEOUTS * self._base_ms)
+        self.replica.stretch_ms = min(max(stretch_ms, 0.0), MAX_STRETCH_TIMEOUTS * self._base_ms)
+        self._links.timeout_ms = self.replica.timeout
+
+    def _probe_disk(self) -> None:
+        """Write an empty transaction if the disk is unmeasured, or was slow and is idle. Otherwise
+        an idle replica would notice neither the fault nor its end."""
+        replica = self.replica
+        doubtful = not self._syncs or self._is_slow(self._syncs[-1])
+        idle = replica.now - self._synced >= self._base_ms
+        if doubtful and idle and replica.state in (State.FOLLOWER, State.LEADER):
+            self.outbox.persist()
+
+
+def _nth_fastest(times_ms: list[float], n: int) -> float:
+    return min(sorted(times_ms)[n - 1], UNREACHABLE) if len(times_ms) >= n else UNREACHABLE

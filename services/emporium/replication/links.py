@@ -1,0 +1,98 @@
+"""Measures the links of one process from the vitals that it exchanges (PROTOCOL 2.6).
+
+For example, replica 0 sends vitals at 1,000 ms on its clock. Replica 1 echoes that time in its own
+next vitals, 300 ms after they arrived. If those reach replica 0 at 1,310 ms, the round trip took
+10 ms. NTP's symmetric mode measures its delay in the same way (RFC 5905, section 8).
+"""
+
+from __future__ import annotations
+
+import math
+from collections import deque
+from dataclasses import dataclass, field
+from typing import Final
+
+from emporium.replication.vital_signs import UNREACHABLE, Link, Name, Vitals
+
+SILENT_TIMEOUTS: Final = 2
+FORGOTTEN_TIMEOUTS: Final = 20
+MAX_UNANSWERED: Final = 4
+"""A peer that keeps reporting but echoes none of this many vitals does not receive them."""
+SAMPLES: Final = 4
+"""The minimum of this many round trips counts, so that a busy process does not look like a slow
+link."""
+ECHOED_VITALS: Final = 16
+MAX_PEERS: Final = 256
+
+
+@dataclass(slots=True)
+class _Peer:
+    vitals: Vitals
+    received: float
+    echoed: float = -math.inf  # the newest of our times that it has echoed
+    unanswered: int = 0
+    samples: deque[float] = field(default_factory=lambda: deque(maxlen=SAMPLES))
+
+
+class Links:
+    """The newest vitals of each peer, and the round-trip time to it. Times are in ms."""
+
+    def __init__(self, own: Name, timeout_ms: float) -> None:
+        """`timeout_ms` is the failure timeout, and may be changed later."""
+        self.own, self.timeout_ms = own, timeout_ms
+        self._peers: dict[Name, _Peer] = {}
+        self._sent: deque[float] = deque(maxlen=ECHOED_VITALS)
+
+    def observe(self, vitals: Vitals, received: float) -> None:
+        """Record a peer's vitals."""
+        peer = self._peers.get(vitals.name)
+        if peer is None:
+            if len(self._peers) >= MAX_PEERS:
+                return
+            peer = self._peers[vitals.name] = _Peer(vitals, received)
+        elif self._silent(peer, received):
+            peer.unanswered = 0
+        peer.vitals, peer.received = vitals, received
+        for link in vitals.links:
+            # An echo of an earlier process with our name is on another clock, and not in `_sent`.
+            ours = (link.role, link.replica) == self.own and link.echo in self._sent
+            if ours and link.echo > peer.echoed:
+                peer.echoed, peer.unanswered = link.echo, 0
+                peer.samples.append(max(0.0, received - link.echo - link.held_ms))
+
+    def report(self, now: float) -> tuple[Link, ...]:
+        """The links for the vitals that are sent at `now`."""
+        previous = self._sent[-1] if self._sent else math.inf
+        self._sent.append(now)
+        for name, peer in list(self._peers.items()):
+            peer.unanswered += peer.received >= previous
+            if now - peer.received > FORGOTTEN_TIMEOUTS * self.timeout_ms:
+                del self._peers[name]
+        return tuple(
+            Link(*name, peer.vitals.sent, now - peer.received, self.round_trip_ms(name, now))
+            for name, peer in self._peers.items()
+        )
+
+    def round_trip_ms(self, name: Name, now: float) -> float:
+        """UNREACHABLE if either direction is down, and 0 before the first measurement."""
+        peer = self._peers.get(name)
+        if peer is None or self._silent(peer, now) or peer.unanswered > MAX_UNANSWERED:
+            return UNREACHABLE
+        return round(min(peer.samples, default=0.0), 1)
+
+    def one_way(self, name: Name, now: float) -> bool:
+        """Whether the peer's messages arrive here, but ours do not arrive there."""
+        peer = self._peers.get(name)
+        return peer is not None and peer.unanswered > MAX_UNANSWERED and not self._silent(peer, now)
+
+    def current(self, now: float) -> dict[Name, Vitals]:
+        """The vitals of the peers that are not silent."""
+        peers = self._peers.items()
+        return {name: peer.vitals for name, peer in peers if not self._silent(peer, now)}
+
+    def received(self, name: Name) -> float:
+        """When the newest vitals of a peer in `current` arrived."""
+        return self._peers[name].received
+
+    def _silent(self, peer: _Peer, now: float) -> bool:
+        return now - peer.received > SILENT_TIMEOUTS * self.timeout_ms

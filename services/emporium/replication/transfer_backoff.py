@@ -1,0 +1,57 @@
+"""Delays automatic leadership transfers to a replica that did not keep the last one.
+
+A transfer counts as failed from its start until the target has led for some time. A target that
+shuts down or is proven dead is forgiven, because the delay after a restart covers it (PROTOCOL
+2.4).
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+SUCCESS_TIMEOUTS: Final = 30
+MAX_FAILBACK_DELAY_MS: Final = 600_000.0
+MAX_HANDOVER_DELAY_MS: Final = 30_000.0
+"""Shorter, because an impaired leader slows every order while it waits."""
+MAX_DOUBLINGS: Final = 16
+
+
+@dataclass(frozen=True, slots=True)
+class _Failures:
+    count: int
+    last: float
+
+
+class TransferBackoff:
+    """The transfers that this replica began and that failed, by target. Times are in ms."""
+
+    def __init__(self, first_delay_ms: float, timeout_ms: float) -> None:
+        """The delay is `first_delay_ms`, doubled for each consecutive failure."""
+        self._first_delay_ms, self._timeout_ms = first_delay_ms, timeout_ms
+        self._failures: dict[int, _Failures] = {}
+
+    def started(self, target: int, now: float) -> None:
+        """Record the start of a transfer."""
+        self._failures[target] = _Failures(self.failures(target) + 1, now)
+
+    def leads(self, target: int, now: float, since: float) -> None:
+        """Record that a replica has led without interruption from `since` to `now`."""
+        if target in self._failures and now - since >= SUCCESS_TIMEOUTS * self._timeout_ms:
+            self.forgive(target)
+
+    def forgive(self, target: int) -> None:
+        """Forget a target's failures."""
+        self._failures.pop(target, None)
+
+    def failures(self, target: int) -> int:
+        """The number of consecutive failures."""
+        return self._failures[target].count if target in self._failures else 0
+
+    def allows(self, target: int, now: float, max_delay_ms: float) -> bool:
+        """Whether the delay after the last failure is over."""
+        failures = self._failures.get(target)
+        if failures is None:
+            return True
+        delay_ms = self._first_delay_ms * 2.0 ** min(failures.count, MAX_DOUBLINGS)
+        return now - failures.last >= min(delay_ms, max_delay_ms)

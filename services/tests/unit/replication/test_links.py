@@ -1,0 +1,69 @@
+"""Round-trip times from vitals, between clocks that share no origin (PROTOCOL 2.6)."""
+
+from emporium.replication.links import MAX_PEERS, Links
+from emporium.replication.vital_signs import UNREACHABLE, Vitals
+
+A, B = ("order", 0), ("catalog", 1)
+B_AHEAD_MS = 1e6
+
+
+class Pair:
+    def __init__(self):
+        self.a, self.b, self.now = Links(A, 1_000.0), Links(B, 1_000.0), 0.0
+
+    def exchange(self, times=1, there=5.0, back=5.0):
+        """Each end reports once per 500 ms. A delay of None loses the report."""
+        for _ in range(times):
+            vitals = Vitals(*A, self.now, self.a.report(self.now))
+            if there is not None:
+                self.b.observe(vitals, self.now + there + B_AHEAD_MS)
+            sent = self.now + 250 + B_AHEAD_MS
+            vitals = Vitals(*B, sent, self.b.report(sent))
+            if back is not None:
+                self.a.observe(vitals, self.now + 250 + back)
+            self.now += 500
+        return self.a.round_trip_ms(B, self.now)
+
+
+def test_the_round_trip_excludes_the_time_that_the_peer_held_the_echo():
+    assert Pair().exchange(there=3.0, back=8.0) == 11.0
+
+
+def test_a_link_is_slow_only_after_four_slow_round_trips_and_fast_after_one():
+    pair = Pair()
+    pair.exchange()
+    assert [pair.exchange(there=200.0) for _ in range(4)] == [10.0, 10.0, 10.0, 205.0]
+    assert pair.exchange() == 10.0
+
+
+def test_a_link_that_loses_only_our_messages_is_down():
+    pair = Pair()
+    pair.exchange(2)
+    assert pair.exchange(3, there=None) == 10.0
+    assert pair.exchange(2, there=None) == UNREACHABLE
+    assert pair.a.one_way(B, pair.now)
+    assert pair.exchange() == 10.0
+
+
+def test_a_peer_that_returns_after_a_silence_is_reachable_before_its_first_echo():
+    pair = Pair()
+    pair.exchange()
+    pair.exchange(6, there=None)
+    assert pair.exchange(5, there=None, back=None) == UNREACHABLE
+    assert not pair.a.one_way(B, pair.now)
+    assert pair.exchange(there=None) == 10.0
+
+
+def test_an_echo_for_an_earlier_process_is_not_a_measurement():
+    pair = Pair()
+    pair.exchange()
+    pair.a, pair.now = Links(A, 1_000.0), 600.0
+    assert pair.exchange(there=None, back=100.0) == 0.0
+
+
+def test_the_table_is_bounded_and_forgets_peers_that_are_gone():
+    links = Links(A, 1_000.0)
+    for number in range(MAX_PEERS + 5):
+        links.observe(Vitals("frontend", number, 0.0, ()), 0.0)
+    assert len(links.report(1.0)) == MAX_PEERS
+    assert links.report(60_000.0) == ()
