@@ -31,6 +31,11 @@ EXPECTED = (
     " lost_messages duplicated_messages"
     " late_messages reordered_messages cut_messages crash_between_send_early_and_persist"
     " crash_between_persist_and_send restarts amnesiac_starts"
+    # the liveness phase
+    " fault_lasting_crash fault_lasting_pause fault_lasting_slow_disk fault_lasting_slow_links"
+    " fault_lasting_slow_link fault_lasting_cut fault_lasting_one_way fault_lasting_tangle"
+    " steady_under_lasting_faults watched_under_lasting_faults replica_impaired"
+    " lease_suspended"
     # transitions of the groups
     " group_formed campaign_started leadership_began leadership_open log_synced log_truncated"
     " snapshot_taken snapshot_installed state_fetched voter_replaced voter_added voter_removed"

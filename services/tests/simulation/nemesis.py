@@ -25,6 +25,9 @@ if TYPE_CHECKING:
 
 ROLES = ("catalog", "order")
 TWO_DAYS_MS = 2 * 24 * 60 * 60 * 1000
+SOLE_VOTER_JUMP_MS = 20 * 60 * 60 * 1000
+"""A sole voter that restarts cannot tell a jump from an outage (PROTOCOL 3.3). After a day,
+rejections would rightly expire, and the checkers expect one outcome for each key."""
 STILL_BELIEVED = 5.0  # failure timeouts after a clock was set right
 SHUTDOWN_MS = 2.0  # failure timeouts that SIGTERM gives
 
@@ -36,7 +39,7 @@ class Nemesis:
         self.store, self.world = store, store.world
         self._undo: dict[int, Callable[[], None]] = {}
         self._number = 0
-        self._stopped = False
+        self._stopped = self._frozen = False
         self._spares = Spares(store)
         self._away: set[Replica] = set()
         self._clock_wrong_until: dict[Replica, float] = {}
@@ -63,9 +66,21 @@ class Nemesis:
         pause = self.store.plan.fault_every_ms * self.world.between(0.3, 1.7)
         self.world.after(pause, self._next)
 
+    def freeze(self) -> None:
+        """Cause no more faults, and keep the present ones until `stop`. Random loss and pending
+        disk errors end, because they would strike any process."""
+        self._stopped = self._frozen = True
+        self.store.network.loss = self.store.network.late = self.store.network.duplicate = 0.0
+        for replica in self.store.everyone:
+            replica.disk_error = None
+
+    def voters_settled(self, role: str) -> bool:
+        """Whether any majority of the group's replicas is a majority of its voters."""
+        return self._spares.settled(role)
+
     def stop(self) -> None:
         """Undo all faults, and start every dead replica again."""
-        self._stopped = True
+        self._stopped, self._frozen = True, False
         for undo in list(self._undo.values()):
             undo()
         self._undo.clear()
@@ -81,7 +96,7 @@ class Nemesis:
         self._undo[number] = undo
 
         def end() -> None:
-            if self._undo.pop(number, None) is not None:
+            if not self._frozen and self._undo.pop(number, None) is not None:
                 undo()
 
         self.world.after(self.store.plan.timeout_ms * self.world.between(0.1, longest), end)
@@ -446,6 +461,8 @@ class Nemesis:
         wrong = [replica for replica in self._wrong_clocks(victim.role) if replica is not victim]
         if len(wrong) >= max(1, (fewest - 1) // 2) or self.store.operator.waits(victim.role):
             return
+        if fewest == 1:
+            ahead = min(ahead, SOLE_VOTER_JUMP_MS)
         self.happened(what, victim.name, ahead)
         victim.clock.wall_ahead_ms = ahead
         self._clock_wrong_until[victim] = math.inf

@@ -132,6 +132,8 @@ class Plan:
     level: int = levels.BASE  # the feature level at the start
     finalize_ms: float | None = None  # when the operator starts to raise it
     shoppers: int = 0  # clients of level 3, which also bring a feed consumer
+    liveness: bool = False  # the faults stay in place around a healthy core (`liveness`)
+    long_liveness: bool = False  # and the store is watched long after it has settled
     small_limits: bool = False  # few open holds, short pages and rows (`run.SMALL_LIMITS`)
 
     @property
@@ -170,6 +172,19 @@ def plan_of(seed: int, kind: str = "") -> Plan:
     if kind == "new":
         return plan.changed(level=levels.NEWEST, clients=random.choice((1, 2)))
     return plan.changed(level=older, clients=2, finalize_ms=random.uniform(0, plan.fault_ms / 2))
+
+
+def full_plan_of(seed: int) -> Plan:
+    """`plan_of`, with the liveness phase. Half of the seeds reach it after fewer faults, because a
+    group whose voters are changing leaves no replica outside the core."""
+    plan, random = plan_of(seed), Random(f"liveness {seed}")
+    long_liveness, share = random.randrange(40) == 0, random.choice((0.25, 1.0))
+    return plan.changed(
+        liveness=True,
+        long_liveness=long_liveness,
+        fault_ms=share * plan.fault_ms,
+        finalize_ms=plan.finalize_ms and share * plan.finalize_ms,
+    )
 
 
 def base_plan_of(seed: int) -> Plan:

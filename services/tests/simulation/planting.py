@@ -194,6 +194,18 @@ PROFILES: dict[str, dict[str, object]] = {
         "fault_ms": 1_600.0,
         "faults": {"reset": 1},
     },
+    "lasting": {
+        **QUIET,
+        "catalogs": 3,
+        "orders": 3,
+        "cache_mode": "frontend",
+        "lease_ms": 200.0,
+        "clients": 1,
+        "think_ms": 400.0,
+        "fault_ms": 500.0,
+        "faults": {"reset": 1},
+        "liveness": True,
+    },
     "rush": {"clients": 4, "think_ms": 3.0, "fault_ms": 1_500.0},
 }
 

@@ -27,6 +27,7 @@ from emporium.replication.voters import Voters
 from emporium.storage.memory_journal import MemoryJournal
 from tests.simulation.late_plants import LATE_PLANTS
 from tests.simulation.lease_plants import LEASE_PLANTS
+from tests.simulation.liveness_plants import LIVENESS_PLANTS
 from tests.simulation.mode_plants import MODE_PLANTS
 from tests.simulation.order_plants import ORDER_PLANTS
 from tests.simulation.planting import Plant, always
@@ -326,6 +327,7 @@ PLANTS = (
     *MODE_PLANTS,
     *ORDER_PLANTS,
     *SHOP_PLANTS,
+    *LIVENESS_PLANTS,
     *(
         Plant(name, "1.5", owner, function, bug, 1, "five", script)
         for name, owner, function, bug, script in VOTER_PLANTS

@@ -18,6 +18,7 @@ NOT_SHOWN: dict[str, dict[str, str]] = {
     "raft": {
         "a new order leader answers before it has registered": "it has recorded every order that"
         " anybody was told of",
+        "failback to any replica": "the mode has no failback",
         "length-only log sync": NO_LOG_SYNC,
         "no recount after log sync": NO_LOG_SYNC,
         "a removed replica disrupts": "its log is older than those of the voters, who therefore"

@@ -13,7 +13,7 @@ from emporium.lab.checkers.history import Operation
 from emporium.replication import effects as fx
 from emporium.replication import messages as m
 from emporium.replication.policies import policy_of
-from tests.simulation import verdict
+from tests.simulation import liveness, verdict
 from tests.simulation.clients import Attempt, Client
 from tests.simulation.frontend import Frontend
 from tests.simulation.holders import Cache, CacheClient, Process
@@ -21,7 +21,7 @@ from tests.simulation.nemesis import Nemesis
 from tests.simulation.network import Network
 from tests.simulation.nominators import Nominator
 from tests.simulation.operator_requests import Operator
-from tests.simulation.plan import ITEMS, Plan, plan_of
+from tests.simulation.plan import ITEMS, Plan, full_plan_of
 from tests.simulation.prices import Prices
 from tests.simulation.replica import Replica
 from tests.simulation.shop_recorder import ShopRecorder
@@ -164,7 +164,7 @@ def run_seed(
     tracing: bool = False,
 ) -> Result:
     """Run one seed; `script` is a directed schedule in place of the nemesis."""
-    plan = plan or plan_of(seed)
+    plan = plan or full_plan_of(seed)
     world = World(seed, tracing=tracing)
     store = Store(world, plan)
     failure = ""
@@ -198,6 +198,8 @@ def _run(store: Store, script: Callable[[Store], None] | None) -> None:
             item = world.random.choice(ITEMS)[0]
             world.after(world.between(0.0, plan.fault_ms), store.clients[0].reprice, item)
     world.run_until(plan.fault_ms)
+    if plan.liveness:
+        liveness.check(store)
     _heal(store)
     if not store.script_done:
         raise SimulationFailure("the script has not come to its end")

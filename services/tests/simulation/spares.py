@@ -39,6 +39,21 @@ class Spares:
         small that each crash stops it, and it has to go on when the replica is back."""
         return self.left(role) > 0 or self.fewest(role) <= SMALL
 
+    def settled(self, role: str) -> bool:
+        """Whether every replica is a voter, and all of them know that."""
+        group, store = self.store.replicas[role], self.store
+        if store.operator.waits(role) or not store.formed(role):
+            return False
+        if role not in store.watch.voters_changed and not self.without_disk & set(group):
+            return all(replica.begun for replica in group)
+        everyone = tuple((replica.replica, replica.incarnation) for replica in group)
+        return all(
+            replica.alive
+            and replica.state.voters.at(replica.state.applied) == everyone
+            and not replica.state.voters.changing(replica.state.commit)
+            for replica in group
+        )
+
     def fewest(self, role: str) -> int:
         """The size of the smallest voter set that a replica of the group counts by."""
         return min(map(len, self._voters(role)))

@@ -43,7 +43,8 @@ COUNTED_EVENTS = frozenset(
     " stepped_down"
     " stale_epoch_refused lease_lapsed session_opened death_proved transfer_started"
     " transfer_received record_failed foreign_group_refused"
-    " campaign_started pre_vote_started nomination_refused items_restocked".split()
+    " campaign_started pre_vote_started nomination_refused items_restocked"
+    " replica_impaired lease_suspended".split()
 )
 
 
@@ -70,14 +71,16 @@ class Watch:
         self._candidates: dict[tuple[str, int, str, int], int] = {}
         self._disks: dict[tuple[str, int, str], Disk] = {}
         self._may_campaign: set[tuple[str, int]] = set()
-        self._voters_changed: set[str] = set()  # the roles
+        self.voters_changed: set[str] = set()  # the roles
         self._newest: dict[str, int] = {}  # by role: the greatest index known to be committed
         self._removed: dict[str, dict[int, float]] = {"catalog": {}, "order": {}}
+        self.newest_epochs = {"catalog": 0, "order": 0}  # with a vote on any disk
         self.events_since = math.inf  # when a catalog replica first reached feature level 3
         self.on_replaced: Callable[[Replica], None] = lambda _: None
 
     def voted_for(self, replica: Replica, voted_for: fx.VotedFor) -> None:
         """A vote has reached a disk."""
+        self.newest_epochs[replica.role] = max(self.newest_epochs[replica.role], voted_for.epoch)
         key = (replica.role, voted_for.epoch, voted_for.candidate)
         self._votes.setdefault(key, set()).add((replica.replica, replica.incarnation))
         once = (replica.role, replica.replica, replica.incarnation, voted_for.epoch)
@@ -103,11 +106,11 @@ class Watch:
             self.world.counts[report.name] += 1
             self.world.counts[f"{report.name} in {mode}"] += 1
         if report.name in ("add_proposed", "remove_proposed", "replace_proposed"):
-            self._voters_changed.add(replica.role)
+            self.voters_changed.add(replica.role)
         if (
             report.name == "log_sync_started"
             and mode == "raft"
-            and replica.role not in self._voters_changed  # a learner votes for any log
+            and replica.role not in self.voters_changed  # a learner votes for any log
         ):
             raise SimulationFailure(f"{replica.name} got the vote of a more up-to-date log")
         if self.world.tracing:
