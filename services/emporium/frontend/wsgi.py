@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import asdict
 
 from flask import Flask
 
@@ -18,9 +19,11 @@ from emporium.frontend.monitor.checks import Checks
 from emporium.frontend.monitor.controls import Controls
 from emporium.frontend.monitor.divergence import DivergenceMonitor
 from emporium.frontend.monitor.fault_watch import FaultWatch
+from emporium.frontend.monitor.health import assess
 from emporium.frontend.monitor.observer import ClusterObserver, NoPeers
 from emporium.frontend.monitor.peer_link import PeerStreams
 from emporium.frontend.monitor.peers import Peers
+from emporium.frontend.monitor.problem_metrics import ProblemCollector
 from emporium.frontend.monitor.sales_meter import SalesMeter
 from emporium.frontend.monitor.supervisor import SupervisorClient
 from emporium.frontend.routing.cache_log import LoggingCacheClient
@@ -230,11 +233,14 @@ def _status(
     cluster = observer.cluster
 
     def status() -> dict[str, object]:
+        health = assess(cluster, divergence.found)
         found: dict[str, object] = {
             "role": settings.role,
             "replica": settings.replica,
             "up": True,
             "serving": not _unready(cluster),
+            "selling": health.selling,
+            "health": asdict(health),
             "unsendable_messages": outgoing.PROCESS.unsendable,
             "viewers": feed.viewers,
             "waiting_polls": events.watcher.waiting,
@@ -252,7 +258,10 @@ def _status(
 
 
 def _unready(cluster: ClusterClient) -> str:
-    """Why this frontend isn't ready for requests; empty when it is."""
+    """Why this frontend isn't ready for requests; empty when it is.
+
+    A frontend that knows both leaders stays ready even if it cannot sell. A partition between the
+    groups or a ledger mismatch affects all frontends, and they can still serve reads and the UI."""
     if PROCESS.shutting_down:
         return "shutting down"
     for role in GROUPS:
@@ -271,6 +280,7 @@ def _start(
     """Start all parts, and register how they end."""
     cluster, feed = live.cluster, live.feed
     metrics.show(status)
+    metrics.registry.register(ProblemCollector(cluster.problems, settings.replica))
     health = HealthServer(
         settings.host,
         settings.health_port,

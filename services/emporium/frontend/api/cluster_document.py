@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 
 from emporium.contracts.frontend_reports import HistoryChange, SalesSecond
 from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.monitor.health import assess
 from emporium.frontend.monitor.latencies import percentile
 from emporium.frontend.monitor.peers import FRONTEND
 from emporium.frontend.monitor.sales_record import WINDOW_MS, Gap
@@ -34,6 +35,7 @@ def cluster(dependencies: FrontendDependencies) -> Document:
         ],
         "frontends": _frontends(dependencies),
         "leaders": leaders,
+        "health": asdict(assess(client, divergence)),
         "nominated": client.nominations(),
         "modes": dict(dependencies.modes),
         "feature_level": dependencies.upgrade.level(),

@@ -112,12 +112,34 @@ class Access(Struct):
     orders_private: Annotated[bool, Meta(description="Reading an order requires a key or token")]
 
 
+class LastingFault(Struct):
+    """A link that is down or slow, or a slow disk."""
+
+    kind: Literal["link_down", "slow_link", "slow_disk"]
+    processes: Annotated[list[str], Meta(description="Both ends of a link, or a disk's owner")]
+    ms: Annotated[int | None, Meta(description="The round-trip or sync time; null if down")]
+    text: Annotated[str, Meta(description="A description for people, which may change")]
+
+
+class ClusterHealth(Struct):
+    """Whether orders can succeed through this frontend. A store that sells despite `problems` is
+    degraded."""
+
+    selling: bool
+    reason: Annotated[str, Meta(description="Why no order can succeed; empty while selling")]
+    problems: list[LastingFault]
+    via: Annotated[
+        Object, Meta(description="By role, the follower's id that relays to the leader, or null")
+    ]
+
+
 class Cluster(Struct):
     """The state of the cluster as one frontend sees it."""
 
     replicas: list[Replica]
     frontends: list[Frontend]
     leaders: Annotated[Object, Meta(description="The leader's id and epoch by role, or null")]
+    health: ClusterHealth
     nominated: Annotated[Object, Meta(description="The nominated id by role, in mode `leader`")]
     modes: Annotated[Object, Meta(description="The election mode by role")]
     feature_level: Annotated[int | None, Meta(description="Null if the catalog is unreachable")]

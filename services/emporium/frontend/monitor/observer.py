@@ -162,8 +162,12 @@ class ClusterObserver:
             self._seen = changes[-1].number
         led = all(self.cluster.leaders().values())
         self._no_leader_since = 0 if led else self._no_leader_since or stamp
+        # The history is shared, but a route belongs to the frontend that chose it.
+        details = {"route": f"from {FRONTEND}-{self.peers.own}"}
         return [
-            ObservedChange(stamp, each.what, each.role, each.replica, each.epoch)
+            ObservedChange(
+                stamp, each.what, each.role, each.replica, each.epoch, details.get(each.what, "")
+            )
             for each in changes
         ]
 

@@ -30,6 +30,7 @@ COUNTERS: Final[dict[str, str]] = {
 GAUGES: Final[dict[str, str]] = {
     "up": "1 unless the replica is shut down by fault injection or is copying rows at startup",
     "serving": "1 if the process can serve requests",
+    "selling": "1 if orders can succeed through this frontend",
     "epoch": "Highest known epoch",
     "leading": "1 if this replica is the leader",
     "voter": "1 if this replica's incarnation is in the voter set",
@@ -39,6 +40,8 @@ GAUGES: Final[dict[str, str]] = {
     "reaches_majority": "1 if this replica is in contact with a majority of voters",
     "active_faults": "Injected faults on this process's outgoing links",
     "clock_ahead": "1 if the local clock is more than 10 s ahead of the majority's",
+    "impaired": "1 while this replica avoids leadership because of its disk or links",
+    "failure_timeout_seconds": "Current failure timeout, including any backoff",
     "transferring": "1 while this replica is transferring leadership",
     "shutting_down": "1 after SIGTERM",
     "commit": "Highest log index known to be committed",

@@ -1,0 +1,32 @@
+"""The `health` object of `/v1/cluster` and of a frontend's `/status`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+
+@dataclass(frozen=True, slots=True)
+class HealthProblem:
+    """A lasting fault. `processes` has both ends of a link, or the owner of a disk. `ms` is the
+    round-trip or sync time of a slow link or disk, and `text` describes the fault."""
+
+    kind: str
+    processes: tuple[str, ...]
+    ms: int | None
+    text: str
+
+
+@dataclass(frozen=True, slots=True)
+class FrontendHealth:
+    """Whether orders can succeed through a frontend, and if not, the `reason`. `via` has, by role,
+    the id of the follower that relays to the leader, or None."""
+
+    selling: bool
+    reason: str = ""
+    problems: tuple[HealthProblem, ...] = ()
+    via: dict[str, int | None] = field(default_factory=dict)
+
+
+def mismatch_reason(leader: str) -> str:
+    """Why a store cannot sell while the named order leader reports a ledger mismatch."""
+    return f"the order leader, {leader}, reports a ledger mismatch"

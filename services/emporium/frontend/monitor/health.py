@@ -1,0 +1,24 @@
+"""Whether the store sells through this frontend, and which lasting faults it has."""
+
+from __future__ import annotations
+
+from emporium.contracts.leaders import NO_REPLICA
+from emporium.contracts.store_health import FrontendHealth, HealthProblem, mismatch_reason
+from emporium.frontend.monitor.divergence import Divergence
+from emporium.frontend.routing.cluster_client import ClusterClient
+
+
+def assess(cluster: ClusterClient, divergence: Divergence) -> FrontendHealth:
+    """Combine the cluster view with the latest divergence check. Makes no network calls."""
+    leaders, reason = cluster.leaders(), cluster.why_not_selling()
+    order = leaders["order"]
+    if order is not None and (name := f"order-{order.replica}") in divergence.ledger_mismatch:
+        reason = reason or mismatch_reason(name)
+    problems = tuple(
+        HealthProblem(each.kind, each.processes, each.ms, str(each)) for each in cluster.problems()
+    )
+    via = {
+        role: None if leader is None or leader.via == NO_REPLICA else leader.via
+        for role, leader in leaders.items()
+    }
+    return FrontendHealth(not reason, reason, problems, via)

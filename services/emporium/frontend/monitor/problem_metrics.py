@@ -1,0 +1,37 @@
+"""Exports one series for each link or disk that is currently down or slow."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
+
+from prometheus_client.metrics_core import GaugeMetricFamily, Metric
+from prometheus_client.registry import Collector
+
+from emporium.frontend.routing.diagnosis import FRONTEND, LINK_DOWN, SLOW_DISK, SLOW_LINK, Problem
+
+_ENDS: Final = ("member", "peer")
+_GAUGES: Final = {
+    LINK_DOWN: ("emporium_link_down", "1 while the link between member and peer is down", _ENDS),
+    SLOW_LINK: ("emporium_slow_link_seconds", "Round-trip time of a slow link", _ENDS),
+    SLOW_DISK: ("emporium_slow_disk_seconds", "Sync time of a member's slow disk", ("member",)),
+}
+
+
+class ProblemCollector(Collector):
+    """Builds the series at each scrape, so they disappear when their fault ends."""
+
+    def __init__(self, problems: Callable[[], Sequence[Problem]], replica: int) -> None:
+        """`replica` is this frontend's id. `problems` may be called from any thread."""
+        self._problems, self._replica = problems, replica
+
+    def collect(self) -> Iterator[Metric]:
+        """One gauge for each kind of problem."""
+        problems = self._problems()
+        for kind, (name, text, labels) in _GAUGES.items():
+            gauge = GaugeMetricFamily(name, text, labels=("role", "id", *labels))
+            for problem in problems:
+                if problem.kind == kind:
+                    value = 1.0 if problem.ms is None else problem.ms / 1000
+                    gauge.add_metric((FRONTEND, str(self._replica), *problem.processes), value)
+            yield gauge
