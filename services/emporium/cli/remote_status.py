@@ -5,9 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from emporium.cli.status import ProcessReport, divergence_note
+from emporium.cli.status import ProcessReport, divergence_note, frontend_health
 from emporium.client.http_client import Client, StoreError
 from emporium.contracts.roles import GROUPS
+from emporium.contracts.store_health import FrontendHealth
 from emporium.local.errors import CommandLineError, LocalError
 
 DEADLINE_S = 5.0
@@ -26,7 +27,11 @@ def read_reports(url: str) -> list[ProcessReport]:
         raise LocalError(f"cannot read the status of {url}: {error}") from None
     try:
         frontends = [row | {"role": "frontend"} for row in cluster["frontends"]]
-        return [_report(row, cluster["modes"]) for row in (*frontends, *cluster["replicas"])]
+        leaders = cluster.get("leaders") or cluster["reigns"]
+        leaderless = [role for role in GROUPS if leaders[role] is None]
+        health = frontend_health(cluster.get("health"), leaderless)
+        rows = (*frontends, *cluster["replicas"])
+        return [_report(row, cluster["modes"], health) for row in rows]
     except (KeyError, TypeError):
         raise LocalError(
             f"cannot read the status of {url}: {cluster.get('detail', 'unexpected response')}",
@@ -34,9 +39,16 @@ def read_reports(url: str) -> list[ProcessReport]:
         ) from None
 
 
-def _report(row: dict[str, Any], modes: dict[str, str]) -> ProcessReport:
+def _report(
+    row: dict[str, Any], modes: dict[str, str], health: FrontendHealth | None
+) -> ProcessReport:
     state = "up" if row["healthy"] else "silent"
     report = ProcessReport(row["role"], row["id"], row["address"], None, state)
+    if row.get("self"):
+        return replace(report, health=health)
+    if health and not row["healthy"] and (note := _unreachable_note(row, health)):
+        mode = modes.get(report.role)
+        return replace(report, state="up", leading=row.get("leading"), mode=mode, note=note)
     if report.role not in GROUPS or not row["healthy"]:
         return report
     names = ("leading", "epoch", "voter", "caught_up", "serving", "lag", "incarnation", "group")
@@ -50,3 +62,13 @@ def _report(row: dict[str, Any], modes: dict[str, str]) -> ProcessReport:
         mode=modes.get(report.role),
         note=divergence_note(row),
     )
+
+
+def _unreachable_note(row: dict[str, Any], health: FrontendHealth) -> str:
+    """The note for a process that the frontend cannot reach, if other processes show that it runs.
+    Only running processes appear in problems."""
+    role, via = row["role"], health.via.get(row["role"])
+    if row.get("leading") and via is not None:
+        return f"reached through {role}-{via}"
+    running = any(f"{role}-{row['id']}" in problem.processes for problem in health.problems)
+    return "unreachable from this frontend" if running else ""

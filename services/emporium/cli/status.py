@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+import contextlib
+from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from typing import Any
 
+import msgspec
+
 from emporium.cli.console import Console
+from emporium.contracts.leaders import NO_REPLICA
 from emporium.contracts.roles import GROUPS
+from emporium.contracts.store_health import FrontendHealth
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.modes import DEFAULT_MODE
@@ -48,6 +54,7 @@ class ProcessReport:
     ledger_mismatch: bool | None = None
     diverged: bool | None = None  # its state differs from its group's at the same log index
     feature_level: int | None = None
+    health: FrontendHealth | None = None  # a frontend's own view
 
 
 def read_reports(launcher: Launcher) -> list[ProcessReport]:
@@ -87,12 +94,21 @@ def _report(
     report = ProcessReport(
         endpoint.role, endpoint.replica, endpoint.address, pid, state, note=endpoint.note
     )
-    if endpoint.role == "frontend" and status.get("serving") is False:
-        return replace(report, serving=False, note="not serving: a leader is unreachable")
+    if endpoint.role == "frontend":
+        leaderless = [
+            role
+            for role in GROUPS
+            if status.get(f"{role}_leader", status.get(f"{role}_primary")) == NO_REPLICA
+        ]
+        report = replace(report, health=frontend_health(status.get("health"), leaderless))
+        if status.get("serving") is False:
+            return replace(report, serving=False, note="not serving: a leader is unreachable")
     if endpoint.role not in GROUPS or not status:
         return report
     stopped = status.get("up") is False
     why = fetches(status) or ("shut down, not serving" if stopped else "")
+    if not why and status.get("reaches_majority") is False:
+        why = "cannot reach a majority"
     why = divergence_note(status) or why
     report = replace(report, note=", ".join(filter(None, [endpoint.note, why])))
     if stopped:
@@ -115,6 +131,15 @@ def _report(
         diverged=_flag(status, "diverged"),
         feature_level=_number(status, "feature_level"),
     )
+
+
+def frontend_health(reported: object, leaderless: Iterable[str]) -> FrontendHealth | None:
+    """Parse a frontend's `health`. Older releases do not report it: they cannot sell while a group
+    is `leaderless`, and otherwise their health is unknown (None)."""
+    with contextlib.suppress(msgspec.ValidationError):
+        return msgspec.convert(reported, FrontendHealth)
+    reason = "; ".join(f"the {role} group has no known leader" for role in leaderless)
+    return FrontendHealth(selling=False, reason=reason) if reason else None
 
 
 def divergence_note(status: dict[str, Any]) -> str:

@@ -9,7 +9,7 @@ import time
 from dataclasses import asdict
 
 from emporium.admin.replay import has_sales
-from emporium.cli import remote_status, status
+from emporium.cli import remote_status, status, status_health
 from emporium.cli.console import Console
 from emporium.cli.item_files import add_item_options
 from emporium.cli.options import Commands, add_data, folder_of
@@ -47,7 +47,7 @@ def register(commands: Commands) -> None:
     """Add the parsers."""
     _register_up(commands.add_parser("up", help="run a store on this machine, in the foreground"))
     look = commands.add_parser(
-        "status", help="show each process's state, leadership and replication lag"
+        "status", help="show whether the store can sell, and the state of each process"
     )
     add_data(look)
     look.add_argument(
@@ -247,25 +247,26 @@ def _stop(launcher: Launcher, console: Console, ending: str = DATA_STAYS) -> Non
 
 
 def show_status(arguments: argparse.Namespace, console: Console) -> int:
-    """Print the table once, or every second until an interrupt. Exit code 1 when a process is dead
-    or silent, has diverged from its group, or reports a ledger mismatch."""
+    """Print the table once, or every second until an interrupt. Exit code 1 when the store cannot
+    sell, or a process is dead or silent, has diverged, or reports a ledger mismatch."""
     while True:
         store, reports = _read_status(arguments)
+        health = status_health.assess(reports)
         if arguments.watch and not arguments.json:
             console.clear()
             console.line(f"{store}  {time.strftime('%H:%M:%S')}", "dim")
         if arguments.json:
-            console.line(
-                json.dumps(
-                    [with_aliases("process report", asdict(report)) for report in reports],
-                    indent=None if arguments.watch else 1,
-                )
-            )
+            # Released programs expect an array of processes, so every row carries the verdict.
+            verdict = {"store_health": asdict(health)}
+            rows = [with_aliases("process report", asdict(report) | verdict) for report in reports]
+            console.line(json.dumps(rows, indent=None if arguments.watch else 1))
         else:
             status.show(console, reports)
+            status_health.show(console, health)
         if not arguments.watch:
             all_up = all(report.state == "up" for report in reports)
-            return 0 if all_up and not status.diverged_names(reports) else 1
+            failed = health.selling is False or not all_up or status.diverged_names(reports)
+            return 1 if failed else 0
         time.sleep(REFRESH_S)
 
 

@@ -1,5 +1,7 @@
 """`emporium status --url`."""
 
+import json
+
 import pytest
 
 from emporium.cli import main as cli
@@ -31,3 +33,66 @@ def test_bad_input_is_an_error(monkeypatch, capsys, words, code):
     monkeypatch.setattr(Client, "get", lambda *_: {})
     assert cli.main(["status", "--url", *words]) == code
     assert capsys.readouterr().err.startswith("emporium: ")
+
+
+@pytest.fixture
+def cluster(shop):
+    """The document of a healthy store, which a test may change."""
+    return shop.client.get("/v1/cluster").json
+
+
+@pytest.fixture
+def run(cluster, monkeypatch, capsys):
+    """Returns the exit code, the store's health and the rows by name."""
+    monkeypatch.setattr(Client, "get", lambda *_: cluster)
+
+    def status():
+        code = cli.main(["status", "--json", "--url", URL])
+        rows = {f"{row['role']}-{row['id']}": row for row in json.loads(capsys.readouterr().out)}
+        return code, rows["frontend-0"]["store_health"], rows
+
+    return status
+
+
+def test_the_status_fails_if_the_frontend_cannot_sell(cluster, run):
+    """The other frontends were not asked, so the reason names this frontend."""
+    cluster["frontends"].append(cluster["frontends"][0] | {"id": 1, "self": False})
+    cluster["health"] |= {"selling": False, "reason": "cut off"}
+    code, health, _ = run()
+    assert (code, health["selling"]) == (1, False)
+    assert "cut off" in health["reason"]
+    assert "frontend-0" in health["reason"]
+
+
+@pytest.mark.parametrize("diagnosed", [False, True])
+def test_a_leader_behind_a_broken_link_is_up(cluster, run, diagnosed):
+    """The frontend relays through a follower even before it has diagnosed the link."""
+    link = {"kind": "link_down", "processes": ["frontend-0", "order-0"], "ms": None, "text": "down"}
+    cluster["replicas"][3]["healthy"] = False
+    cluster["health"] |= {"problems": [link] * diagnosed, "via": {"order": 1, "catalog": None}}
+    code, health, rows = run()
+    assert (code, health["selling"], health["problems"]) == (0, True, [link] * diagnosed)
+    assert (rows["order-0"]["state"], rows["order-0"]["leading"]) == ("up", True)
+    assert "order-1" in rows["order-0"]["note"]
+
+
+def test_a_follower_behind_a_broken_link_is_up(cluster, run):
+    """A link is reported as down only while both of its ends run."""
+    link = {"kind": "link_down", "processes": ["frontend-0", "order-1"], "ms": None, "text": "down"}
+    cluster["replicas"][4]["healthy"] = False
+    cluster["health"]["problems"] = [link]
+    code, _, rows = run()
+    assert (code, rows["order-1"]["state"]) == (0, "up")
+
+
+@pytest.mark.parametrize("field", ["leaders", "reigns"])
+def test_an_older_release_is_judged_by_its_leaders(cluster, run, field):
+    """With both leaders it is unknown whether the store sells."""
+    leaders = cluster.pop("leaders")
+    del cluster["health"], cluster["reigns"]
+    cluster[field] = leaders
+    code, health, _ = run()
+    assert (code, health["selling"]) == (0, None)
+    leaders["order"] = None
+    code, health, _ = run()
+    assert (code, health["selling"]) == (1, False)

@@ -1,0 +1,144 @@
+"""`emporium status` on a local store: whether it sells, why not, and which faults it has."""
+
+import json
+from types import SimpleNamespace
+
+import pytest
+
+from emporium.cli import main as cli
+from emporium.cli import status
+from emporium.local.launcher import Launcher
+
+NAMES = ("frontend-0", "frontend-1", "catalog-0", "catalog-1", "order-0", "order-1")
+
+
+def problem(kind, *processes, ms=None):
+    """An element of `problems`."""
+    return {"kind": kind, "processes": processes, "ms": ms, "text": f"{kind} {processes} {ms}"}
+
+
+def frontend(reason="", *problems):
+    """The `/status` of a frontend."""
+    health = {"selling": not reason, "reason": reason, "problems": problems, "via": {}}
+    return {"serving": True, "health": health}
+
+
+@pytest.fixture
+def statuses(monkeypatch):
+    """The `/status` of each process. A deleted process is dead, and None does not respond."""
+    found = {name: {"leading": name.endswith("0")} for name in NAMES}
+    found |= {"frontend-0": frontend(), "frontend-1": frontend()}
+    launcher = SimpleNamespace(
+        plan=SimpleNamespace(
+            endpoints=[
+                SimpleNamespace(
+                    name=name, role=name[:-2], replica=int(name[-1]), address="", note=""
+                )
+                for name in NAMES
+            ]
+        ),
+        folder=SimpleNamespace(root="store"),
+        state=lambda name: "up" if name in found else "dead",
+        keys=lambda: dict.fromkeys(NAMES, SimpleNamespace(pid=1)),
+        unsupported_data=lambda _: "",
+    )
+    monkeypatch.setattr(Launcher, "running", lambda _: launcher)
+    monkeypatch.setattr(status, "status_of", lambda each: json.loads(json.dumps(found[each.name])))
+    return found
+
+
+@pytest.fixture
+def run(capsys, tmp_path):
+    """Returns the exit code and the store's health, which the text form must show too."""
+
+    def both_forms():
+        code = cli.main(["status", "--json", "--data", str(tmp_path)])
+        first, *others = (row["store_health"] for row in json.loads(capsys.readouterr().out))
+        assert all(other == first for other in others)
+        assert cli.main(["status", "--data", str(tmp_path)]) == code
+        text = capsys.readouterr().out
+        assert first["reason"] in text
+        assert all(each["text"] in text for each in first["problems"])
+        return code, SimpleNamespace(**first)
+
+    return both_forms
+
+
+def test_the_problems_of_all_frontends_are_merged(statuses, run):
+    """A problem that both report appears once, and a degraded store passes."""
+    link = problem("link_down", "frontend-1", "order-0")
+    statuses["frontend-0"] = frontend("", problem("slow_disk", "order-1", ms=400))
+    statuses["frontend-1"] = frontend("", problem("slow_disk", "order-1", ms=410), link)
+    code, health = run()
+    assert (code, health.selling) == (0, True)
+    assert [each["processes"] for each in health.problems] == [["order-1"], [*link["processes"]]]
+
+
+def test_the_store_sells_while_one_frontend_does(statuses, run):
+    """The other frontend is listed as a problem."""
+    statuses["frontend-1"] = frontend("isolated")
+    code, health = run()
+    assert (code, health.selling) == (0, True)
+    (found,) = health.problems
+    assert (found["kind"], found["processes"]) == ("not_selling", ["frontend-1"])
+
+
+@pytest.mark.parametrize("reasons", [("cut off", "cut off"), ("cut off", "isolated")])
+def test_the_status_fails_if_no_frontend_sells(statuses, run, reasons):
+    """All processes are up. Each reason is given once."""
+    statuses["frontend-0"], statuses["frontend-1"] = map(frontend, reasons)
+    code, health = run()
+    assert (code, health.selling) == (1, False)
+    assert all(health.reason.count(reason) == 1 for reason in reasons)
+
+
+@pytest.mark.parametrize(
+    ("name", "fields", "named"),
+    [
+        ("order-0", {"leading": False}, "order"),
+        ("catalog-0", {"leading": False}, "catalog"),
+        ("order-0", {"ledger_mismatch": True}, "order-0"),
+    ],
+)
+def test_the_replicas_overrule_a_frontend_that_is_behind(statuses, run, name, fields, named):
+    """Frontends learn of a lost leader or a ledger mismatch later."""
+    statuses[name] |= fields
+    code, health = run()
+    assert (code, health.selling) == (1, False)
+    assert named in health.reason
+
+
+def test_a_leader_whose_health_port_is_silent_may_still_sell(statuses, run):
+    """The status fails only because of the silent process."""
+    statuses["order-0"] = None
+    code, health = run()
+    assert (code, health.selling) == (1, True)
+
+
+def test_a_store_without_frontends_does_not_sell(statuses, run):
+    """A missing leader is reported as well."""
+    del statuses["frontend-0"], statuses["frontend-1"]
+    assert run()[1].selling is False
+    statuses["order-0"]["leading"] = False
+    code, health = run()
+    assert code == 1
+    assert "frontend" in health.reason
+    assert "order" in health.reason
+
+
+@pytest.mark.parametrize(
+    ("reported", "expected"),
+    [
+        ({"order_leader": 0, "catalog_leader": 0}, (0, None)),
+        ({"order_leader": -1, "catalog_leader": 0}, (1, False)),
+        ({"order_primary": 0, "catalog_primary": -1}, (1, False)),
+        ({"health": {"selling": "maybe"}}, (0, None)),
+        (None, (1, None)),
+    ],
+)
+def test_frontends_that_report_no_health_are_not_said_to_sell(statuses, run, reported, expected):
+    """Older releases report only their leaders, and a silent frontend reports nothing."""
+    statuses["frontend-0"] = statuses["frontend-1"] = reported
+    code, health = run()
+    assert (code, health.selling) == expected
+    assert health.reason
