@@ -19,6 +19,7 @@ WORDS: Final = {
     "silent": "is unreachable",
     "voter": "became a voter",
     "leader": "became leader",
+    "route": "now receives a frontend's requests for the leader",
 }
 LEGEND: Final = (
     "The top of each timeline shows purchase throughput as seen by the clients, and red columns"

@@ -25,10 +25,17 @@ const faultOf = (process, kind) => (process.faults || []).find((fault) => fault.
 /** Whether a voter counts for the majority. */
 export const isHere = (process) => process.healthy && !faultOf(process, "paused");
 
+/** Whether other processes show that it runs. Only running processes appear in problems. */
+const runs = (process) =>
+  process.leading || model.cluster.health?.problems.some(({ processes }) => processes.includes(nameOf(process)));
+
 /** What a process does: a word, and the kind of its drawing. */
 function stateOf(process) {
   if (faultOf(process, "dead")) return ["down", "dead"];
   if (faultOf(process, "paused")) return ["paused", "paused"];
+  if (process.healthy === false && runs(process)) {
+    return process.leading ? [leaderWord(process.role), "leader"] : ["unreachable", "learner"];
+  }
   if (process.healthy === false && faultOf(process, "cut")) return ["isolated", "learner"];
   if (process.healthy === false) return ["offline", "dead"];
   if (process.self) return ["you are here", "here"];

@@ -6,6 +6,7 @@ import { loadCart } from "./cart.js";
 import { startCharts } from "./charts.js";
 import { startCheckout } from "./checkout.js";
 import { follow, watch } from "./connection.js";
+import { startHealth } from "./health.js";
 import { followHolds } from "./holds.js";
 import { unpack } from "./luggage.js";
 import { startMap } from "./map.js";
@@ -21,6 +22,7 @@ import { startTimeline } from "./timeline.js";
 
 startNarrowLayout();
 startStrip();
+startHealth();
 startMap();
 startBreaking();
 startTimeline();

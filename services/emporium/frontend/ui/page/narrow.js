@@ -1,13 +1,16 @@
-// On a narrow screen the shop comes first, before the status figures and the map. The elements
-// move in the document, so that keyboards and screen readers follow the visible order.
+// On a narrow screen the health notice and the shop come before the status figures and the map. The
+// elements move in the document, so that keyboards and screen readers follow the visible order.
 
 import { byId } from "./dom.js";
 
 export function startNarrowLayout() {
   const narrow = matchMedia("(width < 70rem)");
   const place = () => {
-    if (narrow.matches) byId("panel").after(byId("figures"), byId("map"));
-    else {
+    if (narrow.matches) {
+      byId("panel").before(byId("health"));
+      byId("panel").after(byId("figures"), byId("map"));
+    } else {
+      byId("map").prepend(byId("health"));
       byId("tools").before(byId("figures"));
       byId("panel").before(byId("map"));
     }

@@ -30,6 +30,7 @@ export function textOf(change) {
     if (id < 0) return `${role} has no ${leaderWord(role)}`;
     return `${role}-${id} is the ${leaderWord(role)}, epoch ${epoch}${more}`;
   }
+  if (what === "route") return `${nameOf(change)} now receives requests for the ${leaderWord(role)}${more}`;
   return `${nameOf(change)} ${MARKS[what]?.[1] || WORDS[what] || what.replaceAll("_", " ")}${more}`;
 }
 

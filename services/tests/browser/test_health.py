@@ -1,0 +1,84 @@
+"""The notice for a store that is degraded or cannot sell."""
+
+import pytest
+
+from tests.browser import browsing
+from tests.browser.browsing import BUY, PHONE, SCREEN, reaches, says
+
+LINK = {
+    "kind": "link_down",
+    "processes": ["frontend-0", "order-0"],
+    "ms": None,
+    "text": "the link between frontend-0 and order-0 is down",
+}
+
+
+def disk(name, ms=400):
+    """The problem of a slow disk."""
+    text = f"the disk of {name} is slow ({ms} ms per sync)"
+    return {"kind": "slow_disk", "processes": [name], "ms": ms, "text": text}
+
+
+def health(*problems, reason="", via=None):
+    """The `health` of `/v1/cluster`."""
+    routes = {"order": via, "catalog": None}
+    return {"selling": not reason, "reason": reason, "problems": problems, "via": routes}
+
+
+@pytest.mark.parametrize("size", [SCREEN, PHONE], ids=["desktop", "phone"])
+def test_the_notice_names_the_faults_until_they_end(browser, fake, address, size):
+    """It is visible without scrolling, accessible, and announced to screen readers."""
+    with browser.visit(address, size) as page:
+        notice = page.locator("#health")
+        assert not notice.is_visible()
+        fake.health = health(LINK, disk("catalog-2"), via=1)
+        fake.silent.add("order-0")
+        reaches(page, "#health", "degraded")
+        for name in ("order-0", "catalog-2"):
+            says(page, "#health", name)
+            says(page, "#health-announcer", name)
+        page.wait_for_selector('#picture [data-name="order-0"]:not(.dead)')
+        assert browsing.violations(page, "#health") == []
+        browsing.picture(page, f"degraded-{size['width']}")
+
+        disks = (disk(f"catalog-{number}") for number in range(3))
+        reason = "the order group has no known leader"
+        fake.health = health(LINK, *disks, disk("order-2"), reason=reason)
+        reaches(page, "#health", "stopped")
+        says(page, "#health", reason)
+        says(page, "#health-announcer", reason)
+        box = notice.bounding_box()
+        assert 0 <= box["y"] < box["y"] + box["height"] < size["height"] / 2
+        assert page.evaluate("document.documentElement.scrollWidth") <= size["width"]
+        assert browsing.violations(page, "#health") == []
+        browsing.picture(page, f"cannot-sell-{size['width']}")
+        page.click("#health summary")
+        assert page.locator("#health li", has_text="order-2").is_visible()
+
+        fake.health = health()
+        notice.wait_for(state="hidden")
+
+
+def test_a_new_measurement_is_shown_but_not_announced(browser, fake, address):
+    """Markup from the server stays text, and on a desktop the shop does not move."""
+    with browser.visit(address) as page:
+        before = page.locator(BUY).first.bounding_box()
+        fake.health = health(disk("<i>order-1</i>"))
+        says(page, "#health", "<i>order-1</i>")
+        announced = page.text_content("#health-announcer")
+        fake.health = health(disk("<i>order-1</i>", 555))
+        says(page, "#health", "555")
+        assert page.text_content("#health-announcer") == announced
+        assert page.locator(BUY).first.bounding_box() == before
+        fake.dead = True
+        page.locator("#health").wait_for(state="hidden")
+
+
+def test_a_route_change_is_in_the_event_log(browser, fake, address):
+    """It names the replica and the leader's title, and does not count as a new leader."""
+    with browser.visit(address) as page:
+        page.click("#events summary")
+        fake.add("route", "order", 1, epoch=2)
+        says(page, '#events [data-event="route"]', "order-1")
+        assert "primary" in page.text_content('#events [data-event="route"]')
+        says(page, "#leader-order", "order-0")
