@@ -24,6 +24,7 @@ VALUES: Final = {
         "last_sale_timestamp_seconds": 60,
     },
     ("order",): {"ledger_mismatch": 0},
+    ("frontend",): {"up": 1, "selling": 1},
 }
 Series = Mapping[str, str]
 
@@ -66,6 +67,12 @@ def diverged(frontend: int) -> str:
     return series("replica_diverged", "frontend", frontend, member="catalog-2")
 
 
+def frontends(metric: str, values: str, **labels: str) -> Series:
+    """A series that every frontend reports."""
+    replicas = range(ROLES["frontend"])
+    return {series(metric, "frontend", replica, **labels): values for replica in replicas}
+
+
 def syncs(longest: str) -> str:
     """The name of a bucket of the journal's histogram, at order-2."""
     return series("journal_sync_seconds_bucket", "order", 2, le=longest)
@@ -90,11 +97,17 @@ def healthy() -> dict[str, str]:
     return found | {backup(what): constant(at) for what, at in times.items()}
 
 
+ENDED: Final = f"1x{MINUTES - 5} stale"
+LINK: Final = {"member": "catalog-0", "peer": "order-1"}
+NOT_SELLING: Final = frontends("selling", constant(0))
+LINK_DOWN: Final = frontends("link_down", constant(1), **LINK)
+SLOW_LINK: Final = frontends("slow_link_seconds", constant(0.6), **LINK)
+SLOW_DISK: Final = frontends("slow_disk_seconds", constant(0.4), member="order-2")
 FAULTS: Final[tuple[tuple[str, Series], ...]] = (
     ("", {}),
     ("", {purchases("failed"): growing(0.05)}),
-    ("NoLeader", {series("leading", "order", 0): constant(0)}),
-    ("NoLeader", {series("leading", "catalog", n): f"_x{MINUTES}" for n in range(3)}),
+    ("NoLeader", {series("leading", "order", 0): constant(0), **NOT_SELLING}),
+    ("NoLeader", {**{series("leading", "catalog", n): "_" for n in range(3)}, **NOT_SELLING}),
     ("ReplicaMissing", {series("voter", "catalog", 2): f"_x{MINUTES}"}),
     ("ReplicaMissing ReplicaIsLearner", {series("voter", "order", 2): constant(0)}),
     ("ReplicaBehind", {series("caught_up", "order", 1): constant(0)}),
@@ -105,8 +118,23 @@ FAULTS: Final[tuple[tuple[str, Series], ...]] = (
     ("BudgetBurns", {purchases("failed"): f"0x{MINUTES - 60} 0+3x60"}),
     ("RequestsFail", {series("requests_total", "frontend", 1, status="503"): growing(5)}),
     ("SlowDisk", {syncs("0.1"): growing(90)}),
+    ("SlowDisk", SLOW_DISK),
+    ("LinkDown", LINK_DOWN),
+    ("SlowLink", SLOW_LINK),
+    (
+        "",
+        {
+            **frontends("link_down", ENDED, **LINK),
+            **frontends("slow_link_seconds", ENDED, **LINK),
+            **frontends("slow_disk_seconds", ENDED, member="order-2"),
+        },
+    ),
+    ("CannotSell LinkDown", {**NOT_SELLING, **LINK_DOWN}),
+    ("CannotSell", {**frontends("up", "_"), **frontends("selling", "_")}),
+    ("", frontends("selling", "_")),  # an older release
+    ("", {series("selling", "frontend", 1): constant(0)}),
     ("ClockAhead", {series("clock_ahead", "catalog", 1): constant(1)}),
-    ("LedgerMismatch", {series("ledger_mismatch", "order", 0): constant(1)}),
+    ("LedgerMismatch", {series("ledger_mismatch", "order", 0): constant(1), **NOT_SELLING}),
     ("ReplicaDiverged", {diverged(1): constant(1)}),
     ("", {diverged(1): f"1x{MINUTES - 10} 0x10"}),  # the replica was rebuilt
     ("HoldsNearLimit", {series("holds_full_ratio", "catalog", 0): constant(0.9)}),
@@ -131,6 +159,7 @@ def promtool_tests(rules: str, leaderships: str) -> dict[str, Any]:
         "evaluation_interval": "4m",
         "tests": [
             *(_test(number, *fault) for number, fault in enumerate(FAULTS)),
+            _names_test(),
             _failback_test(leaderships),
         ],
     }
@@ -160,6 +189,30 @@ def _test(number: int, alerts: str, changed: Series) -> dict[str, Any]:
                 "eval_time": end,
                 "exp_samples": [age | {"value": MINUTES * 60 - 60}],
             },
+        ],
+    }
+
+
+def _names_test() -> dict[str, Any]:
+    """A fault that several processes report raises one alert, whose labels name the processes."""
+    faults = {**LINK_DOWN, **SLOW_LINK, **SLOW_DISK, syncs("0.1"): growing(90)}
+    link = 'member="catalog-0",peer="order-1"'
+    names = {"LinkDown": link, "SlowLink": link, "SlowDisk": 'role="order",id="2"'}
+    return {
+        "name": "alerts name the link or disk",
+        "interval": "1m",
+        "input_series": [
+            {"series": name, "values": values} for name, values in (healthy() | faults).items()
+        ],
+        "promql_expr_test": [
+            {
+                "expr": "count by (alertname, member, peer, role, id) (ALERTS)",
+                "eval_time": "20m",
+                "exp_samples": [
+                    {"labels": f'{{alertname="Emporium{name}",{labels}}}', "value": 1}
+                    for name, labels in names.items()
+                ],
+            }
         ],
     }
 
