@@ -23,7 +23,6 @@ from emporium.frontend.monitor.health import assess
 from emporium.frontend.monitor.observer import ClusterObserver, NoPeers
 from emporium.frontend.monitor.peer_link import PeerStreams
 from emporium.frontend.monitor.peers import Peers
-from emporium.frontend.monitor.problem_metrics import ProblemCollector
 from emporium.frontend.monitor.sales_meter import SalesMeter
 from emporium.frontend.monitor.supervisor import SupervisorClient
 from emporium.frontend.routing.cache_log import LoggingCacheClient
@@ -51,6 +50,7 @@ from emporium.ops.random_ids import new_suffix
 from emporium.ops.telemetry import tracing
 from emporium.ops.telemetry.activity_log import open_log
 from emporium.ops.telemetry.metrics import FrontendMetrics
+from emporium.ops.telemetry.problem_metrics import ProblemCollector
 from emporium.replication.policies import policy_of
 
 GROUPS = ("catalog", "order")

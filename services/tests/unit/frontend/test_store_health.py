@@ -5,10 +5,10 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from emporium.frontend.monitor.divergence import Divergence
 from emporium.frontend.monitor.health import assess
-from emporium.frontend.monitor.problem_metrics import ProblemCollector
 from emporium.frontend.routing.diagnosis import LINK_DOWN, SLOW_DISK, SLOW_LINK, Problem
 from emporium.frontend.routing.view import ClusterChange, ObservedLeader
 from emporium.ops.telemetry.metrics import FrontendMetrics
+from emporium.ops.telemetry.problem_metrics import ProblemCollector
 
 PROBLEMS = (
     Problem(LINK_DOWN, ("catalog-0", "order-0")),

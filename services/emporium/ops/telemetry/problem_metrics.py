@@ -3,19 +3,33 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import Final
+from typing import Final, Protocol
 
 from prometheus_client.metrics_core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from emporium.frontend.routing.diagnosis import FRONTEND, LINK_DOWN, SLOW_DISK, SLOW_LINK, Problem
-
 _ENDS: Final = ("member", "peer")
 _GAUGES: Final = {
-    LINK_DOWN: ("emporium_link_down", "1 while the link between member and peer is down", _ENDS),
-    SLOW_LINK: ("emporium_slow_link_seconds", "Round-trip time of a slow link", _ENDS),
-    SLOW_DISK: ("emporium_slow_disk_seconds", "Sync time of a member's slow disk", ("member",)),
+    "link_down": ("emporium_link_down", "1 while the link between member and peer is down", _ENDS),
+    "slow_link": ("emporium_slow_link_seconds", "Round-trip time of a slow link", _ENDS),
+    "slow_disk": ("emporium_slow_disk_seconds", "Sync time of a member's slow disk", ("member",)),
 }
+
+
+class Problem(Protocol):
+    """A lasting fault, as a frontend diagnoses it."""
+
+    @property
+    def kind(self) -> str:
+        """`link_down`, `slow_link` or `slow_disk`."""
+
+    @property
+    def processes(self) -> tuple[str, ...]:
+        """Both ends of a link, or the owner of a disk."""
+
+    @property
+    def ms(self) -> int | None:
+        """The round-trip or sync time; None for a link that is down."""
 
 
 class ProblemCollector(Collector):
@@ -33,5 +47,5 @@ class ProblemCollector(Collector):
             for problem in problems:
                 if problem.kind == kind:
                     value = 1.0 if problem.ms is None else problem.ms / 1000
-                    gauge.add_metric((FRONTEND, str(self._replica), *problem.processes), value)
+                    gauge.add_metric(("frontend", str(self._replica), *problem.processes), value)
             yield gauge
