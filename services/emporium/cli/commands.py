@@ -24,7 +24,7 @@ GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
     },
     "Inject faults": {
         "replicas": ("kill", "start", "pause", "resume"),
-        "faults": ("cut", "delay", "heal"),
+        "faults": ("cut", "delay", "slow-disk", "heal"),
     },
     "Test fault tolerance": {"proof": ("demo", "scenarios", "kill-loop")},
     "Generate load and measure performance": {

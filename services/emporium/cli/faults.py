@@ -1,4 +1,4 @@
-"""`cut`, `delay`, `heal`: broken links between the replicas of a running store."""
+"""`cut`, `delay`, `slow-disk`, `heal`: link and disk faults in a running store."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import json
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, add_json, chosen_names, folder_of
 from emporium.cli.shop import operate
+from emporium.contracts.fault_requests import MAX_DISK_DELAY_MS
 from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
 from emporium.ops.config.arguments import whole_number
@@ -30,17 +31,35 @@ def register(commands: Commands) -> None:
         help="added one-way latency in ms (default: 300)",
     )
     delay.set_defaults(run=lambda arguments, console: _disturb("delay", arguments, console))
-    heal = commands.add_parser("heal", help="remove injected partitions and latency")
+    _add_slow_disk(commands)
+    heal = commands.add_parser("heal", help="remove injected link and disk faults")
     add_data(heal)
     heal.add_argument(
         "name",
         metavar="ROLE-ID",
         nargs="?",
         default="",
-        help="process whose links to restore (default: all)",
+        help="replica whose links and disk to restore (default: all)",
     )
     add_json(heal)
     heal.set_defaults(run=_heal)
+
+
+def _add_slow_disk(commands: Commands) -> None:
+    parser = commands.add_parser("slow-disk", help="add latency to a replica's disk writes")
+    add_data(parser)
+    parser.add_argument(
+        "name", metavar="ROLE-ID", help="target replica, such as catalog-0 or order-leader"
+    )
+    parser.add_argument(
+        "--ms",
+        type=whole_number(1, MAX_DISK_DELAY_MS),
+        default=300,
+        metavar="N",
+        help="latency added to each durable write in ms (default: 300)",
+    )
+    add_json(parser)
+    parser.set_defaults(run=_slow_disk)
 
 
 def _add_ends(parser: argparse.ArgumentParser) -> None:
@@ -70,12 +89,19 @@ def _disturb(action: str, arguments: argparse.Namespace, console: Console) -> in
     return _ask(arguments, console, wanted, f"{what} between {ends}.")
 
 
+def _slow_disk(arguments: argparse.Namespace, console: Console) -> int:
+    name = _name(arguments, arguments.name)
+    wanted: dict[str, object] = {"action": "slow-disk", "target": name, "ms": arguments.ms}
+    done = f"Added {arguments.ms} ms of latency to each disk write of {name}."
+    return _ask(arguments, console, wanted, done)
+
+
 def _heal(arguments: argparse.Namespace, console: Console) -> int:
     wanted: dict[str, object] = {"action": "heal"}
     if arguments.name:
         wanted["target"] = _name(arguments, arguments.name)
     whose = wanted.get("target", "all processes")
-    return _ask(arguments, console, wanted, f"Restored the links of {whose}.")
+    return _ask(arguments, console, wanted, f"Removed the link and disk faults of {whose}.")
 
 
 def _name(arguments: argparse.Namespace, word: str) -> str:

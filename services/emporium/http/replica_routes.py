@@ -4,8 +4,8 @@
 |---|---|---|
 | `GET /v1/status` | public | the replica's status |
 | `GET /v1/digest` | operator | count and digest of its state, to compare replicas |
-| `GET /v1/faults` | operator | the faults of its streams |
-| `POST /v1/faults` | operator | one rule for the table, or `{"cut": [name, ...]}` |
+| `GET /v1/faults` | operator | the faults of its streams and disk |
+| `POST /v1/faults` | operator | one rule, `{"cut": [name, ...]}` or `{"disk_delay_ms": ms}` |
 | `DELETE /v1/faults` | operator | no faults any more |
 | `PUT /v1/voters/{id}` | operator | add a voter to the group (PROTOCOL 1.5); at its leader |
 | `DELETE /v1/voters/{id}` | operator | remove one |
@@ -33,7 +33,7 @@ _NAME: Final = re.compile(r"(frontend|cache|catalog|order)-[0-9]{1,4}|\*")
 _NAME_RULE: Final = "must be a process name such as catalog-1, or *"
 _VOTER: Final = re.compile("[0-4]")
 _VOTER_RULE: Final = "must be a replica id from 0 to 4"
-_FAULT_FIELDS: Final = ("to", "loss", "delay_ms", "duplicate", "cut")
+_FAULT_FIELDS: Final = ("to", "loss", "delay_ms", "duplicate", "cut", "disk_delay_ms")
 
 
 class Faults(Protocol):
@@ -203,7 +203,13 @@ def _faults(replica: Replica) -> Response:
 
 
 def _rules(document: dict[str, Any]) -> list[dict[str, Any]]:
-    """One rule for the table, or one for each name in a list of cuts."""
+    """One rule for the table, one for each name in a list of cuts, or a disk delay."""
+    if "disk_delay_ms" in document:
+        if len(document) > 1:
+            raise errors.BadRequest(
+                "disk_delay_ms", "`disk_delay_ms` cannot be combined with other fields"
+            )
+        return [document]
     cut = document.get("cut")
     if isinstance(cut, list):
         if len(document) > 1:

@@ -1,4 +1,4 @@
-"""An operator's faults, which a frontend passes on to the replica that sends the messages.
+"""An operator's faults, which a frontend passes on to the affected replica.
 
 These records travel past all faults: else a replica that is cut off from the frontends could never
 be healed by one.
@@ -6,7 +6,16 @@ be healed by one.
 
 from __future__ import annotations
 
-from emporium.contracts.fault_requests import ChangeFaults, FaultsInForce, StreamFault
+from emporium.contracts.failures import Malformed
+from emporium.contracts.fault_requests import (
+    DISK_FAULTS_VERSION,
+    MAX_DISK_DELAY_MS,
+    ChangeFaults,
+    DiskAndLinkFaults,
+    FaultsInForce,
+    SlowDisk,
+    StreamFault,
+)
 from emporium.net.faults import FaultRule, FaultTable
 from emporium.net.frames import Answered, Ask, Peer
 from emporium.net.streams import Stream
@@ -23,26 +32,42 @@ class FaultControl:
         self._table = table
         self._reported = False
 
-    def change(self, stream: Stream, ask: Ask, wanted: ChangeFaults) -> None:
-        """Do what a frontend asks for, and answer with the rules that are in force then."""
+    def change(self, stream: Stream, ask: Ask, wanted: ChangeFaults | SlowDisk) -> None:
+        """Apply a frontend's request, and respond with the faults that are then active."""
+        rejection = self._apply(wanted)
+        stream.send(
+            Answered(ask.id, rejection or self._in_force(stream), (), 0.0), past_faults=True
+        )
+
+    def _apply(self, wanted: ChangeFaults | SlowDisk) -> Malformed | None:
+        if isinstance(wanted, SlowDisk):
+            try:
+                self._table.slow_disk(wanted.delay_ms)
+            except ValueError:
+                return Malformed("ms", f"must be between 0 and {MAX_DISK_DELAY_MS}")
+            return None
         if not wanted.rules:
             self._table.clear()
         for each in wanted.rules:
             self._table.set(each.to, FaultRule(cut=each.cut, delay_ms=each.delay_ms))
-        stream.send(Answered(ask.id, self._in_force(), (), 0.0), past_faults=True)
+        return None
 
     def report(self, streams: tuple[Stream, ...]) -> None:
         """Send the rules to the frontends, and once more when the last one has gone."""
-        if self._table.active or self._reported:
-            self._reported = self._table.active
-            found = self._in_force()
+        active = self._table.active or self._table.disk_delay_ms > 0
+        if active or self._reported:
+            self._reported = active
             for stream in streams:
                 if stream.peer.role == FRONTEND:
-                    stream.send(found, past_faults=True)
+                    stream.send(self._in_force(stream), past_faults=True)
 
-    def _in_force(self) -> FaultsInForce:
+    def _in_force(self, stream: Stream) -> FaultsInForce:
         rules = tuple(
             StreamFault(str(rule["to"]), bool(rule["cut"]), float(str(rule["delay_ms"])))
-            for rule in self._table.describe()
+            for rule in self._table.describe_links()
         )
-        return FaultsInForce(self._own.role, self._own.replica, rules)
+        if stream.version < DISK_FAULTS_VERSION:
+            return FaultsInForce(self._own.role, self._own.replica, rules)
+        return DiskAndLinkFaults(
+            self._own.role, self._own.replica, rules, self._table.disk_delay_ms
+        )

@@ -5,6 +5,9 @@ A rule belongs to a pair (from, to) of names such as catalog-0; `*` stands for e
 stream looks into its table before it sends. An empty table costs one attribute look-up: `active` is
 False. Only an operator, or the tests, change it at run time. A cut drops the frames and leaves the
 connection open, as a network does.
+
+The table also holds the process's disk delay, which `node/disk_delay.py` applies, so that faults
+are listed and cleared in one place.
 """
 
 from __future__ import annotations
@@ -16,9 +19,11 @@ import threading
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from emporium.contracts.fault_requests import MAX_DISK_DELAY_MS
 from emporium.ops.clock import SYSTEM
 
 EVERYBODY = "*"
+DISK_DELAY = "disk_delay_ms"
 MAXIMUM_DELAY_MS = 60_000.0
 MAXIMUM_DELAYED = 10_000
 """The number of frames that may be delayed at the same time; further ones are lost."""
@@ -54,7 +59,8 @@ class FaultTable:
     def __init__(self, own: str, seed: int = 0) -> None:
         """No rule; the same seed loses the same frames."""
         self.own = own
-        self.active = False
+        self.active = False  # whether a link has a rule
+        self.disk_delay_ms = 0.0
         self._rules: dict[tuple[str, str], FaultRule] = {}
         self._random = random.Random(seed)
         self._lock = threading.Lock()
@@ -70,17 +76,29 @@ class FaultTable:
             self._rules = rules
             self.active = bool(rules)
 
+    def slow_disk(self, delay_ms: float) -> None:
+        """Add `delay_ms` to each durable write; 0 ends the fault. Raises ValueError, naming the
+        field."""
+        if not 0 <= delay_ms <= MAX_DISK_DELAY_MS:
+            raise ValueError(f"{DISK_DELAY}: must be between 0 and {MAX_DISK_DELAY_MS}")
+        self.disk_delay_ms = delay_ms
+
     def clear(self) -> None:
-        """Remove all rules; delayed frames still arrive."""
+        """Remove all rules and the disk delay; delayed frames still arrive."""
         with self._lock:
+            self.disk_delay_ms = 0.0
             self._rules = {}
             self.active = False
 
     def set_from_json(self, document: object) -> None:
         """Add an operator's rule `{"to": "catalog-1", "loss": 0.1, "delay_ms": 50, "duplicate":
-        0.05, "cut": true}`; all but `to` may be left out. Raises ValueError, naming the field."""
+        0.05, "cut": true}`; all but `to` may be left out. `{"disk_delay_ms": 400}` sets the disk
+        delay instead. Raises ValueError, naming the field."""
         if not isinstance(document, dict):
             raise ValueError("to: expected a JSON object")  # noqa: TRY004 (a bad request)
+        if set(document) == {DISK_DELAY}:
+            self.slow_disk(_number(document, DISK_DELAY))
+            return
         unknown = set(document) - {"to", "loss", "delay_ms", "duplicate", "cut"}
         if unknown:
             raise ValueError(
@@ -97,7 +115,13 @@ class FaultTable:
         self.set(to, FaultRule(cut=cut, **shares))
 
     def describe(self) -> list[dict[str, object]]:
-        """The active rules, for the operator."""
+        """The active rules and the disk delay, for the operator."""
+        delay_ms = self.disk_delay_ms
+        disk: list[dict[str, object]] = [{"from": self.own, DISK_DELAY: delay_ms}]
+        return self.describe_links() + (disk if delay_ms else [])
+
+    def describe_links(self) -> list[dict[str, object]]:
+        """The active rules."""
         return [
             {
                 "from": sender,
@@ -149,7 +173,10 @@ def _number(document: dict[str, object], name: str) -> float:
     value = document.get(name, 0.0)
     if isinstance(value, bool) or not isinstance(value, int | float):
         raise ValueError(f"{name}: expected a number")  # noqa: TRY004 (a bad request)
-    return float(value)
+    try:
+        return float(value)
+    except OverflowError:
+        raise ValueError(f"{name}: the number is too large") from None
 
 
 class Delayer:

@@ -22,7 +22,7 @@ from functools import partial
 from typing import Protocol, TypeVar
 
 from emporium.contracts.failures import OutcomeUnknown, Overloaded
-from emporium.contracts.fault_requests import ChangeFaults
+from emporium.contracts.fault_requests import ChangeFaults, SlowDisk
 from emporium.net import frames
 from emporium.net.connection_manager import ConnectionManager, Done, supported_levels
 from emporium.net.connector import probe
@@ -261,7 +261,9 @@ class StreamTransport:
                 if record.sender not in self._group:
                     self._remember(self._unlisted, record.sender, stream, MOST_UNLISTED)
                 self._deliver(Received(record))
-            case Ask(payload=ChangeFaults() as wanted) if stream.peer.role == "frontend":
+            case Ask(payload=ChangeFaults() | SlowDisk() as wanted) if (
+                stream.peer.role == "frontend"
+            ):
                 self._fault_control.change(stream, record, wanted)
             case Ask(payload=CopyRows() as wanted) if stream.peer.role == self._role:
                 asked = StreamCorrelationId(stream, record, self._clock.now_ms(), self._clock)

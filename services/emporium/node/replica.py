@@ -28,6 +28,7 @@ from emporium.net.connection_manager import build_connections
 from emporium.net.faults import FaultTable
 from emporium.net.frames import Peer
 from emporium.net.transport import Identity, StreamTransport
+from emporium.node.disk_delay import DelayedJournal
 from emporium.node.driver import DrivenNode, Driver, DriverSettings
 from emporium.node.node import Node, Service
 from emporium.node.row_copying import copy_rows, lacks_many
@@ -436,7 +437,7 @@ def _assemble(
         connections.trace_of = traced.context_for
     driver = Driver(
         driven,
-        opened.journal,
+        DelayedJournal(opened.journal, faults, SYSTEM),
         SYSTEM,
         metrics,
         activity.write,

@@ -105,6 +105,20 @@ def test_a_cut_link_is_seen_and_healed(shop: Shop) -> None:
     eventually(lambda: not cut(), "it is healed")
 
 
+def test_a_slow_disk_is_seen_and_healed(shop: Shop) -> None:
+    """The command slows one replica, and the frontends list the fault."""
+    shop.run("slow-disk", "order-2", "--ms", "400")
+
+    def faults() -> dict[str, Any]:
+        rows = shop.ask("GET", "/v1/cluster")["replicas"]
+        return {f"{row['role']}-{row['id']}": row["faults"] for row in rows if row.get("faults")}
+
+    slow = {"order-2": [{"kind": "slow-disk", "from": None, "ms": 400}]}
+    eventually(lambda: faults() == slow, "the slow disk is listed")
+    shop.run("heal", "order-2")
+    eventually(lambda: not faults(), "the disk is healed")
+
+
 def test_the_shop_from_a_terminal(shop: Shop) -> None:
     """Items, orders, load and restock as JSON."""
     figures = shop.run("load", "--clients", "2", "--p", "1", "--seconds", "2")

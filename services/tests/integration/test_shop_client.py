@@ -189,7 +189,12 @@ def test_concurrent_writes_do_not_inflate_the_stock(client):
 
 @pytest.mark.parametrize(
     ("command", "advice"),
-    [("load --seconds 1", "sell token"), ("client", "sell token"), ("heal", "--faults")],
+    [
+        ("load --seconds 1", "sell token"),
+        ("client", "sell token"),
+        ("heal", "--faults"),
+        ("slow-disk order-0", "--faults"),
+    ],
 )
 def test_demo_commands_explain_why_a_shop_rejects_them(run, command, advice):
     """They would otherwise count rejections, or report an unknown path."""

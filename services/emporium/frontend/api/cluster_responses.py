@@ -19,9 +19,9 @@ Object = dict[str, Any]
 class FaultInForce(Struct):
     """An active fault. `from` is the other end of a cut or delay, or null for all processes."""
 
-    kind: Literal["paused", "dead", "cut", "delay"]
+    kind: Literal["paused", "dead", "cut", "delay", "slow-disk"]
     peer: str | None = field(name="from")
-    ms: Annotated[float | None, Meta(description="The length of a delay")]
+    ms: Annotated[float | None, Meta(description="The latency that a delay or slow disk adds")]
 
 
 class LogSummary(Struct):

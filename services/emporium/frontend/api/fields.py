@@ -27,7 +27,7 @@ from emporium.contracts.shop_limits import (
     MAX_LINES,
 )
 from emporium.contracts.text import PATTERN, RULE
-from emporium.frontend.monitor.controls import GROUPS, OF_PROCESSES, OF_STREAMS
+from emporium.frontend.monitor.controls import GROUPS, OF_PROCESSES, OF_REPLICAS
 from emporium.http import web
 from emporium.http.validation import Parameter, string
 from emporium.net.faults import MAXIMUM_DELAY_MS
@@ -81,7 +81,7 @@ ProcessName = Annotated[
     string("^(frontend|cache|catalog|order)-[0-9]{1,4}$", "must be a process name such as order-2"),
 ]
 ReplicaId = Annotated[int, Meta(ge=0, le=max(GROUP_SIZES) - 1)]
-Action: TypeAlias = Literal[OF_PROCESSES + OF_STREAMS]  # type: ignore[valid-type]
+Action: TypeAlias = Literal[OF_PROCESSES + OF_REPLICAS]  # type: ignore[valid-type]
 
 
 class Purchase(Struct, forbid_unknown_fields=True):
@@ -166,7 +166,8 @@ class ItemChanges(Struct, forbid_unknown_fields=True):
 
 class FaultRequest(Struct, forbid_unknown_fields=True):
     """A fault to inject or remove. `target` is required, except that `heal` defaults to all
-    replicas. `from` is the other end of a `cut` or `delay`, and defaults to all processes."""
+    replicas. `from` is the other end of a `cut` or `delay`, and defaults to all processes. `ms` is
+    the latency that `delay` adds to each message, or `slow-disk` to each write (at most 2,000)."""
 
     action: Action
     target: ProcessName | UnsetType = UNSET

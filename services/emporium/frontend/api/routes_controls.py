@@ -48,7 +48,9 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         if own:
             response.call_on_close(controls.stop_self(action, target))
         else:
-            controls.act(action, target, fault.peer or "", fault.ms if action == "delay" else 0)
+            delay_ms = fault.ms if action in ("delay", "slow-disk") else 0
+            write_ms = dependencies.faults.longest_disk_delay_ms()
+            controls.act(action, target, fault.peer or "", delay_ms, write_ms)
         return response
 
     @routes.post("/v1/cluster/load")

@@ -1,8 +1,8 @@
 """What an operator may do to the store from its page: faults, load and switchovers.
 
-Kills, pauses and starts need the supervisor of `emporium up`. Cuts and delays are rules of the
-replicas that send the messages, which take them from frontends; so they work everywhere. On
-Kubernetes a pod is killed with `kubectl`, and the page shows the line for it.
+Kills, pauses and starts need the supervisor of `emporium up`. Replicas apply cuts, delays and slow
+disks themselves at a frontend's request, so these faults work everywhere. On Kubernetes
+a pod is killed with `kubectl`, and the page shows the line for it.
 """
 
 from __future__ import annotations
@@ -12,7 +12,14 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Final, Protocol
 
-from emporium.contracts.fault_requests import ChangeFaults, FaultsInForce, StreamFault
+from emporium.contracts.fault_requests import (
+    MAX_DISK_DELAY_MS,
+    ChangeFaults,
+    DiskAndLinkFaults,
+    FaultsInForce,
+    SlowDisk,
+    StreamFault,
+)
 from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.ops.errors import (
     Abandoned,
@@ -26,8 +33,11 @@ from emporium.replication.messages import ChangeRefused, ChooseLeader, LeaderCho
 
 OF_PROCESSES: Final = ("kill", "start", "pause", "resume")
 OF_STREAMS: Final = ("cut", "heal", "delay")
+OF_REPLICAS: Final = (*OF_STREAMS, "slow-disk")
 GROUPS: Final = ("catalog", "order")
 FAULT_MS: Final = 1_000.0
+BLOCKING_WRITES: Final = 4
+"""The writes that a replica may finish before it reads a request (`node.driver.READER_STEPS`)."""
 SWITCHOVER_MS: Final = 5_000.0
 _POD: Final = re.compile(r"(?P<pod>[a-z0-9-]+)-0\.[a-z0-9-]+\.(?P<namespace>[a-z0-9-]+)\.svc\.")
 
@@ -56,7 +66,7 @@ class Controls:
         processes = OF_PROCESSES if self._supervisor is not None else ()
         return {
             "by": "replicas" if self._supervisor is None else "supervisor",
-            "actions": [*processes, *OF_STREAMS],
+            "actions": [*processes, *OF_REPLICAS],
             "kubectl": kubectl(self._cluster.addresses("catalog")[0]),
         }
 
@@ -72,17 +82,23 @@ class Controls:
         """Play a scenario. Raises FaultRefused, NotServing."""
         self._supervised().act("/scenarios", {"number": number, "reading_ms": reading_ms})
 
-    def act(self, action: str, target: str, other: str, delay_ms: float) -> None:
+    def act(
+        self, action: str, target: str, other: str, delay_ms: float, write_ms: float = 0
+    ) -> None:
         """Do something to a process. `other` is the other end of a cut or delay; empty: all.
-        Raises BadRequest, FaultRefused, NotServing."""
+        `write_ms` is the longest active disk delay, which extends the wait for a replica. Raises
+        BadRequest, FaultRefused, NotServing."""
+        timeout_ms = FAULT_MS + BLOCKING_WRITES * write_ms
         if action in OF_PROCESSES:
             self._supervised().act(
                 "/processes", {"action": action, "target": target, "when": "now"}
             )
         elif action == "heal":
-            self._heal(target)
+            self._heal(target, timeout_ms)
+        elif action == "slow-disk":
+            self._slow_disk(target, other, delay_ms, timeout_ms)
         else:
-            self._disturb(target, other, cut=action == "cut", delay_ms=delay_ms)
+            self._disturb(target, other, timeout_ms, cut=action == "cut", delay_ms=delay_ms)
 
     def stop_self(self, action: str, name: str) -> Callable[[], None]:
         """Prepare a kill or pause of this frontend, which could not respond afterwards. It stops
@@ -128,7 +144,9 @@ class Controls:
             raise FaultRefused("this action requires a store that was started with `emporium up`")
         return self._supervisor
 
-    def _disturb(self, target: str, other: str, *, cut: bool, delay_ms: float) -> None:
+    def _disturb(
+        self, target: str, other: str, timeout_ms: float, *, cut: bool, delay_ms: float
+    ) -> None:
         """Both ends of a fault drop or delay what they send to the other, as a broken link does."""
         replicas = self._replicas()
         if target not in replicas:
@@ -138,10 +156,26 @@ class Controls:
         rules = {target: StreamFault(other or "*", cut, delay_ms)}
         others = [other] if other else [each for each in replicas if each != target]
         rules |= {each: StreamFault(target, cut, delay_ms) for each in others}
-        self._change({name: ChangeFaults((rule,)) for name, rule in rules.items()}, needed=target)
+        wanted = {name: ChangeFaults((rule,)) for name, rule in rules.items()}
+        self._change(wanted, target, timeout_ms)
 
-    def _heal(self, target: str) -> None:
-        """End the cuts and delays of a replica; those of all where `target` is empty."""
+    def _slow_disk(self, target: str, other: str, delay_ms: float, timeout_ms: float) -> None:
+        if target not in (replicas := self._replicas()):
+            raise BadRequest("target", f"target must have a disk: one of {', '.join(replicas)}")
+        if other:
+            raise BadRequest("from", "from applies only to cut and delay")
+        if delay_ms > MAX_DISK_DELAY_MS:
+            raise BadRequest("ms", f"ms must be from 1 to {MAX_DISK_DELAY_MS} for slow-disk")
+        # An older replica would close the stream on SlowDisk. Its response to a rule without
+        # effect shows whether it knows that record.
+        no_change = ChangeFaults((StreamFault(target, cut=False, delay_ms=0.0),))
+        current = self._change({target: no_change}, target, timeout_ms)[target]
+        if not isinstance(current, DiskAndLinkFaults):
+            raise FaultRefused(f"{target} runs an older release that does not support slow-disk")
+        self._change({target: SlowDisk(delay_ms)}, target, timeout_ms)
+
+    def _heal(self, target: str, timeout_ms: float) -> None:
+        """End the link and disk faults of a replica, or of all replicas if `target` is empty."""
         replicas = self._replicas()
         if target and target not in replicas:
             raise BadRequest("target", f"target must be one of {', '.join(replicas)}")
@@ -149,16 +183,17 @@ class Controls:
         wanted = dict.fromkeys(replicas, ChangeFaults((none,) if target else ()))
         if target:
             wanted[target] = ChangeFaults(())
-        self._change(wanted, needed=target)
+        self._change(wanted, target, timeout_ms)
 
-    def _change(self, wanted: Mapping[str, ChangeFaults], needed: str) -> None:
-        """Tell each replica its part. One that is dead has no faults; only `needed` must answer."""
-        replicas = self._replicas()
+    def _change(
+        self, wanted: Mapping[str, ChangeFaults | SlowDisk], needed: str, timeout_ms: float
+    ) -> dict[str, FaultsInForce]:
+        """Send each replica its request and return the responses. Only `needed` must respond,
+        because a dead replica has no faults."""
+        replicas, responses = self._replicas(), {}
         for name, change in wanted.items():
-            role, replica = replicas[name]
-            deadline = self._cluster.now_ms() + FAULT_MS
             try:
-                answer, _ = self._cluster.call(role, replica, change, deadline)
+                answer = self._call(*replicas[name], change, timeout_ms)
             except EmporiumError as error:
                 if name == needed:
                     raise FaultRefused(
@@ -167,6 +202,17 @@ class Controls:
             else:
                 if not isinstance(answer, FaultsInForce):
                     raise FaultRefused(f"unexpected {type(answer).__name__} from {name}")
+                responses[name] = answer
+        return responses
+
+    def _call(self, role: str, replica: int, change: object, timeout_ms: float) -> object:
+        """A slow write can make a replica appear silent, which abandons the call. Fault requests
+        are idempotent, so they are retried."""
+        deadline = self._cluster.now_ms() + timeout_ms
+        for _ in range(BLOCKING_WRITES):
+            with suppress(Abandoned):
+                return self._cluster.call(role, replica, change, deadline)[0]
+        return self._cluster.call(role, replica, change, deadline)[0]
 
     def _replicas(self) -> dict[str, tuple[str, int]]:
         return {

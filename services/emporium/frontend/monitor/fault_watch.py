@@ -1,6 +1,6 @@
 """The faults in force at every process, and their beginnings and ends as changes of the history.
 
-Replicas report their cut and delayed streams themselves. Where the store runs under `emporium up`,
+Replicas report their link and disk faults themselves. Where the store runs under `emporium up`,
 its supervisor knows which processes are dead or paused, and who did that when.
 """
 
@@ -8,12 +8,26 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 
-from emporium.contracts.fault_requests import FaultsInForce, StreamFault
+from emporium.contracts.fault_requests import DiskAndLinkFaults, FaultsInForce, StreamFault
 from emporium.frontend.monitor.history import ObservedChange
 from emporium.ops.clock import SYSTEM, Clock
 
 EVERYBODY = "*"
+WRITES_PER_REPORT = 2
+"""Reports accompany heartbeats, which wait for the disk."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Report:
+    rules: tuple[StreamFault, ...] = ()
+    disk_delay_ms: float = 0.0
+    received: float = 0.0
+
+    @property
+    def active(self) -> bool:
+        return bool(self.rules or self.disk_delay_ms)
 
 
 class FaultWatch:
@@ -29,7 +43,7 @@ class FaultWatch:
         with their process."""
         self._report, self._timeout_ms, self._clock = report, failure_timeout_ms, clock
         self._lock = threading.Lock()
-        self._rules: dict[tuple[str, int], tuple[float, tuple[StreamFault, ...]]] = {}
+        self._reports: dict[tuple[str, int], _Report] = {}
         self._states: dict[str, str] = {}
 
     def received(self, _role: str, _replica: int, record: object) -> None:
@@ -37,16 +51,19 @@ class FaultWatch:
         if not isinstance(record, FaultsInForce):
             return
         who = (record.role, record.replica)
+        disk_ms = record.disk_delay_ms if isinstance(record, DiskAndLinkFaults) else 0.0
         with self._lock:
             before = self._in_force(*who)
-            self._rules[who] = (self._clock.now_ms(), record.rules)
+            after = self._reports[who] = _Report(record.rules, disk_ms, self._clock.now_ms())
         stamp = self._clock.stamp_ms()
         changes = [
             ObservedChange(stamp, "cut" if rule.cut else "delay", *who, detail=_text(rule))
             for rule in record.rules
-            if rule not in before
+            if rule not in before.rules
         ]
-        if before and not record.rules:
+        if disk_ms and disk_ms != before.disk_delay_ms:
+            changes.append(ObservedChange(stamp, "slow-disk", *who, detail=f"{disk_ms:g} ms"))
+        if before.active and not after.active:
             changes.append(ObservedChange(stamp, "heal", *who))
         self._report(changes)
 
@@ -55,22 +72,30 @@ class FaultWatch:
         with self._lock:
             self._states = dict(states)
 
-    def _in_force(self, role: str, replica: int) -> tuple[StreamFault, ...]:
-        reported_at, rules = self._rules.get((role, replica), (0.0, ()))
-        return rules if self._clock.now_ms() - reported_at <= self._timeout_ms else ()
+    def _in_force(self, role: str, replica: int) -> _Report:
+        report = self._reports.get((role, replica), _Report())
+        valid_ms = self._timeout_ms + WRITES_PER_REPORT * report.disk_delay_ms
+        return report if self._clock.now_ms() - report.received <= valid_ms else _Report()
+
+    def longest_disk_delay_ms(self) -> float:
+        """The longest active disk delay of any replica; 0 if there is none."""
+        with self._lock:
+            return max((self._in_force(*who).disk_delay_ms for who in self._reports), default=0.0)
 
     def of(self, role: str, replica: int) -> list[dict[str, object]]:
         """The faults of one process."""
         with self._lock:
             state = self._states.get(_name(role, replica), "up")
-            rules = self._in_force(role, replica)
+            report = self._in_force(role, replica)
         found: list[dict[str, object]] = []
         if state != "up":
             found.append({"kind": state, "from": None, "ms": None})
-        for rule in rules:
+        for rule in report.rules:
             kind, delay = ("cut", None) if rule.cut else ("delay", rule.delay_ms)
             other = None if rule.to == EVERYBODY else rule.to
             found.append({"kind": kind, "from": other, "ms": delay})
+        if report.disk_delay_ms:
+            found.append({"kind": "slow-disk", "from": None, "ms": report.disk_delay_ms})
         return found
 
 

@@ -38,7 +38,7 @@ GAUGES: Final[dict[str, str]] = {
     "group_voters": "Number of voters in the group",
     "caught_up": "1 if this replica is within one batch of the known commit index",
     "reaches_majority": "1 if this replica is in contact with a majority of voters",
-    "active_faults": "Injected faults on this process's outgoing links",
+    "active_faults": "Injected faults on this process's outgoing links and disk",
     "clock_ahead": "1 if the local clock is more than 10 s ahead of the majority's",
     "impaired": "1 while this replica avoids leadership because of its disk or links",
     "failure_timeout_seconds": "Current failure timeout, including any backoff",

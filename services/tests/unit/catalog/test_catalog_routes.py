@@ -262,6 +262,13 @@ def test_faults_are_set_shown_and_cleared() -> None:
     assert replica.faults.rules == []
 
 
+def test_a_disk_delay_needs_no_peer() -> None:
+    """It reaches the fault table."""
+    client, replica, _ = make(faults=True)
+    assert client.post("/v1/faults", json={"disk_delay_ms": 400}).status_code == 200
+    assert replica.faults.rules == [{"disk_delay_ms": 400}]
+
+
 @pytest.mark.parametrize(
     ("body", "field"),
     [
@@ -270,6 +277,8 @@ def test_faults_are_set_shown_and_cleared() -> None:
         ({"to": 1}, "to"),
         ({"to": "catalog-1", "loss": 2}, "loss"),
         ({"to": "catalog-1", "jitter": 1}, "jitter"),
+        ({"disk_delay_ms": 400, "to": "catalog-1"}, "disk_delay_ms"),
+        ({"disk_delay_ms": 400, "cut": ["catalog-1"]}, "disk_delay_ms"),
         ({"cut": []}, "cut"),
         ({"cut": ["x"]}, "cut"),
         ({"cut": ["catalog-1"] * 17}, "cut"),

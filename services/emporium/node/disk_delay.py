@@ -1,0 +1,27 @@
+"""The slow-disk fault: a journal whose durable writes take longer.
+
+The delay blocks the stepping thread, as a slow fsync does, so the driver measures it as sync time.
+"""
+
+from __future__ import annotations
+
+from emporium.net.faults import FaultTable
+from emporium.node.driver import Writable
+from emporium.ops.clock import Clock
+from emporium.replication.effects import Persist
+
+
+class DelayedJournal:
+    """Adds the fault table's current disk delay to the writes of `journal`."""
+
+    def __init__(self, journal: Writable, faults: FaultTable, clock: Clock) -> None:
+        """Without a disk delay, writes pass straight through."""
+        self._journal, self._faults, self._clock = journal, faults, clock
+
+    def write(self, persist: Persist) -> None:
+        """Write a transaction. Fetched rows are not synced, so they are not delayed. Raises
+        FatalError."""
+        delay_ms = self._faults.disk_delay_ms
+        if delay_ms and not persist.fetched:
+            self._clock.sleep_ms(delay_ms)
+        self._journal.write(persist)
