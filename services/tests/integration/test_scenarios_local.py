@@ -14,21 +14,29 @@ from emporium.local.layout import DEFAULT_COUNTS
 from emporium.local.modes import settings_of
 
 OPTIONS = Options(purchases=60, before=20, during=20)
+MODES = [
+    pytest.param("primary-backup", marks=pytest.mark.acceptance),
+    pytest.param("leader", marks=pytest.mark.long),
+    pytest.param("raft", marks=pytest.mark.long),
+]
 
 
-@pytest.mark.parametrize(
-    "mode",
-    [
-        pytest.param("primary-backup", marks=pytest.mark.acceptance),
-        pytest.param("leader", marks=pytest.mark.long),
-        pytest.param("raft", marks=pytest.mark.long),
-    ],
-)
+@pytest.mark.parametrize("mode", MODES)
 def test_the_scenarios_pass(tmp_path: Path, mode: str) -> None:
     """Scenarios 1 to 16 pass. test_modes.py runs 17 and 18."""
     settings = settings_of({"catalog": mode, "order": mode})
     with LocalCluster.fresh(DEFAULT_COUNTS, items=scenario_items(), settings=settings) as cluster:
         report = runner.run(cluster, ["1-16"], tmp_path, lambda _line: None, OPTIONS)
+    assert report.passed, report.to_text()
+
+
+@pytest.mark.parametrize("mode", MODES)
+def test_lasting_faults_are_tolerated(tmp_path: Path, mode: str) -> None:
+    """Scenarios 41 and 42 pass. They get their own store, where no earlier fault delays a
+    failback."""
+    settings = settings_of({"catalog": mode, "order": mode})
+    with LocalCluster.fresh(DEFAULT_COUNTS, items=scenario_items(), settings=settings) as cluster:
+        report = runner.run(cluster, ["41-42"], tmp_path, lambda _line: None, OPTIONS)
     assert report.passed, report.to_text()
 
 

@@ -10,7 +10,7 @@ from typing import Any
 
 from emporium.lab.cluster import port as cluster
 from emporium.lab.cluster.port import MemberStatus
-from tests.support.fake_replicas import NO_FAULT, Process, ReplicatedStore
+from tests.support.fake_replicas import FLAPS, NO_FAILBACK, NO_FAULT, Process, ReplicatedStore
 from tests.support.fake_server import serve
 
 
@@ -19,7 +19,9 @@ class FakeCluster:
 
     def __init__(self, store: ReplicatedStore) -> None:
         self.store = store
-        self._injectable = frozenset({cluster.KILL, cluster.PAUSE, cluster.LOSE_DISK, cluster.CUT})
+        self._injectable = frozenset(
+            {cluster.KILL, cluster.PAUSE, cluster.LOSE_DISK, cluster.CUT, cluster.SLOW_DISK}
+        )
 
     @classmethod
     @contextmanager
@@ -51,6 +53,8 @@ class FakeCluster:
 
     def replicas(self, role: str = "") -> list[MemberStatus]:
         with self.store.lock:
+            if self.store.bug == FLAPS:
+                self.store.elect()
             return [self._replica(p) for p in self.store.processes.values() if role in ("", p.role)]
 
     def _replica(self, process: Process) -> MemberStatus:
@@ -68,6 +72,7 @@ class FakeCluster:
             caught_up=True,
             serving=True,
             incarnation=process.incarnation,
+            impaired=store.impaired(process.name),
         )
 
     def pods(self, role: str) -> dict[str, bool]:
@@ -140,8 +145,18 @@ class FakeCluster:
         assert milliseconds > 0
         self.store.delays.add((source, target))
 
+    def slow_disk(self, name: str, milliseconds: float) -> None:
+        assert milliseconds > 0
+        with self.store.lock:
+            self.store.slow_disks.add(name)
+            self.store.elect()
+
     def heal(self) -> None:
         with self.store.lock:
+            if self.store.slow_disks and self.store.bug != NO_FAILBACK:
+                self.store.primaries["catalog"] = "catalog-0"
+                self.store.epochs["catalog"] += 1
+            self.store.slow_disks.clear()
             self.store.delays.clear()
             self.store.cuts.clear()
             self.store.elect()

@@ -22,6 +22,10 @@ from tests.support.frontend import make_frontend
 # Injected bugs, in addition to those of `fake_store`.
 UNEVEN = "uneven"  # one replica gets all reads
 UNCACHED = "uncached"  # the cache never hits
+NO_HANDOVER = "no handover"  # an impaired leader keeps leading
+FLAPS = "flaps"  # an impaired replica keeps taking the leadership back
+NO_FAILBACK = "no failback"  # a healed replica never leads again
+NO_RELAY = "no relay"  # a frontend sells only if it reaches the order leader
 NO_FAULT = "no fault"  # killed processes keep running
 
 
@@ -88,6 +92,7 @@ class ReplicatedStore(FakeStore):
         self.primaries = {"catalog": "catalog-0", "order": "order-0"}
         self.cuts: set[tuple[str, str]] = set()
         self.delays: set[tuple[str, str]] = set()
+        self.slow_disks: set[str] = set()
         self.log_turn = 0
         self.token = ""
         self.cache = LoggingCache(self.processes["cache-0"], hits=bug != UNCACHED)
@@ -95,7 +100,14 @@ class ReplicatedStore(FakeStore):
 
     def isolated(self, name: str) -> bool:
         """Whether a replica lacks both directions to both others."""
-        return sum(name in pair for pair in self.cuts) >= 2
+        role = self.processes[name].role
+        inside = [pair for pair in self.cuts if all(end.startswith(role) for end in pair)]
+        return sum(name in pair for pair in inside) >= 2
+
+    def impaired(self, name: str) -> bool:
+        """Whether a replica has a slow disk, or is an order replica cut from the catalog leader."""
+        cut = name.startswith("order") and (name, self.primaries["catalog"]) in self.cuts
+        return cut or name in self.slow_disks
 
     def able(self, name: str) -> bool:
         """Whether a process runs and can be reached."""
@@ -108,8 +120,10 @@ class ReplicatedStore(FakeStore):
             names = [
                 p.name for p in self.processes.values() if p.role == role and self.able(p.name)
             ]
-            if len(names) >= 2 and primary not in names:
-                self.primaries[role] = names[0]
+            fit = [name for name in names if self.bug == NO_HANDOVER or not self.impaired(name)]
+            flaps = self.bug == FLAPS and fit != names
+            if len(names) >= 2 and (primary not in fit or flaps):
+                self.primaries[role] = fit[0]
                 self.epochs[role] += 1
             for name in names if len(names) >= 2 else []:
                 self.processes[name].epoch = self.epochs[role]
@@ -163,7 +177,8 @@ class ReplicatedStore(FakeStore):
             if request.path == "/v1/cluster":
                 return json_response(self.view_of(name))
             buys = request.method == "POST" or request.path == "/buy"
-            if not self.serves("catalog") or (buys and not self.serves("order")):
+            stranded = self.bug == NO_RELAY and (self.primaries["order"], name) in self.cuts
+            if not self.serves("catalog") or (buys and (stranded or not self.serves("order"))):
                 return json_response({"definite": True}, 503)
             return forward(self._frontend, request)
 
@@ -180,10 +195,12 @@ class ReplicatedStore(FakeStore):
 
     def view_of(self, frontend: str) -> dict[str, Any]:
         """The cluster as a frontend sees it, which may be cut off from a leader."""
-        leaders: dict[str, Any] = dict.fromkeys(self.primaries)
-        leaders |= {
+        leaders = {
             role: {"id": self.processes[name].replica, "epoch": self.epochs[role]}
             for role, name in self.primaries.items()
-            if (name, frontend) not in self.cuts
         }
-        return {"edition": self.edition, "leaders": leaders, "nominated": {}}
+        rows = [
+            {"role": p.role, "id": p.replica, "healthy": (p.name, frontend) not in self.cuts}
+            for p in self.processes.values()
+        ]
+        return {"edition": self.edition, "leaders": leaders, "nominated": {}, "replicas": rows}

@@ -24,6 +24,7 @@ from emporium.lab.cluster.port import (
     KILL,
     LOSE_DISK,
     PAUSE,
+    SLOW_DISK,
     DeadlinePassedError,
     FaultInjectionError,
     HttpCluster,
@@ -100,9 +101,9 @@ class KubernetesCluster(HttpCluster):
         self._uids: dict[str, str] = {}  # by pod
 
     def injectable(self) -> frozenset[str]:
-        """The faults that the API server allows this pod, cuts by the operator's fault routes, and
-        the verbs of the fault agent."""
-        found = {KILL, CUT, fault_injection.SCALE} | self._agent_verbs
+        """The faults that the API server allows this pod, cuts and slow disks by the operator's
+        fault routes, and the verbs of the fault agent."""
+        found = {KILL, CUT, SLOW_DISK, fault_injection.SCALE} | self._agent_verbs
         if {fault_injection.FREEZE, fault_injection.THAW} <= self._agent_verbs:
             found.add(PAUSE)
         if fault_injection.LOSE_DISK in self._agent_verbs:

@@ -21,6 +21,7 @@ from emporium.lab.cluster.port import (
     KILL,
     LOSE_DISK,
     PAUSE,
+    SLOW_DISK,
     FaultInjectionError,
     HttpCluster,
     Member,
@@ -111,9 +112,9 @@ class LocalCluster(HttpCluster):
             shutil.rmtree(root, ignore_errors=True)
 
     def injectable(self) -> frozenset[str]:
-        """All faults of processes and disks; cuts where the fault routes are open."""
+        """Kills, pauses and disk loss; cuts and slow disks where the fault routes are open."""
         faults = {KILL, PAUSE, LOSE_DISK}
-        return frozenset(faults | {CUT} if self.launcher.plan.faults else faults)
+        return frozenset(faults | {CUT, SLOW_DISK} if self.launcher.plan.faults else faults)
 
     def members(self) -> list[Member]:
         """Every process of the plan, running or not."""

@@ -27,6 +27,7 @@ from emporium.ops.telemetry.scrape import (
 )
 
 KILL, PAUSE, LOSE_DISK, CUT = "kill", "pause", "lose-disk", "cut"
+SLOW_DISK = "slow-disk"
 FAULT_TIMEOUT_S = 5.0
 POLL_S = 0.05
 
@@ -85,6 +86,7 @@ class MemberStatus:
     message_version: int = 0  # the lowest on any of its connections
     mode: str = ""  # of its group
     feature_level: int = 0
+    impaired: bool = False  # by a slow disk, or by a slow or cut link
 
     @property
     def healthy(self) -> bool:
@@ -100,7 +102,7 @@ class Cluster(Protocol):
 
     def injectable(self) -> frozenset[str]:
         """The faults that this cluster can inject: KILL, PAUSE, LOSE_DISK, CUT (which includes
-        delays), and verbs of `inject`."""
+        delays), SLOW_DISK, and verbs of `inject`."""
 
     def frontends(self) -> list[str]:
         """Base URLs of all frontends, in id order, running or not."""
@@ -154,8 +156,11 @@ class Cluster(Protocol):
     def delay(self, source: str, target: str, milliseconds: float) -> None:
         """Delay all messages from `source` to `target` from now on. Raises FaultInjectionError."""
 
+    def slow_disk(self, name: str, milliseconds: float) -> None:
+        """Delay each durable write of a replica from now on. Raises FaultInjectionError."""
+
     def heal(self) -> None:
-        """End all cuts and delays. Raises FaultInjectionError after it has tried every process."""
+        """End all link and disk faults. Raises FaultInjectionError after trying every process."""
 
     def logs(self, name: str) -> list[str]:
         """The lines of a process's activity log since the store's first start. Raises
@@ -206,6 +211,7 @@ def with_status(member: Member, status: Mapping[str, Any] | None) -> MemberStatu
         message_version=int(status.get("message_version", 0)),
         mode=str(status.get("mode", "")),
         feature_level=int(status.get("feature_level", 0)),
+        impaired=bool(status.get("impaired", False)),
     )
 
 
@@ -281,8 +287,12 @@ class HttpCluster:
         """Make `source` delay its messages to `target`."""
         self._fault(source, "POST", {"to": target, "delay_ms": milliseconds})
 
+    def slow_disk(self, name: str, milliseconds: float) -> None:
+        """Make a replica delay its durable writes."""
+        self._fault(name, "POST", {"disk_delay_ms": milliseconds})
+
     def heal(self) -> None:
-        """Make every running replica drop and delay no messages any more."""
+        """Remove the link and disk faults of every running replica."""
         errors = []
         for member in self.members():
             if member.role in GROUPS and member.running:

@@ -62,6 +62,26 @@ def partition(cluster: Cluster, peers: Sequence[str], *, outgoing: bool = True) 
     return _links(cluster, peers, lambda name, peer: cluster.cut(peer, name))
 
 
+def two_way_partition(cluster: Cluster, peers: Sequence[str]) -> FaultKind:
+    """Drop messages in both directions between the targets and `peers`, which are replicas."""
+
+    def cut(name: str, peer: str) -> None:
+        cluster.cut(name, peer)
+        cluster.cut(peer, name)
+
+    return _links(cluster, peers, cut)
+
+
+def slow_disk(cluster: Cluster, milliseconds: float) -> FaultKind:
+    """Delay each durable write of the targets."""
+
+    def begin(names: Sequence[str]) -> None:
+        for name in names:
+            cluster.slow_disk(name, milliseconds)
+
+    return FaultKind(begin, lambda _name: cluster.heal())
+
+
 def delay(cluster: Cluster, peers: Sequence[str], milliseconds: float) -> FaultKind:
     """Delay messages from the targets to `peers`."""
     return _links(cluster, peers, lambda name, peer: cluster.delay(name, peer, milliseconds))

@@ -16,6 +16,7 @@ from emporium.client.shops import shop_of
 from emporium.lab.checkers.history import Recorder
 from emporium.lab.cluster.port import (
     Cluster,
+    DeadlinePassedError,
     MemberStatus,
 )
 from emporium.lab.faults.runner import Deadlines, FaultRunner, Outage
@@ -37,6 +38,7 @@ class Options:
     takeover_s: float = 30.0  # until a group has a new leader
     load_s: float = 120.0  # until the load has its purchases
     settle_s: float = 30.0  # until the replicas are equal
+    hold_s: float = 4.0  # of watching for a failback that must not happen
     longest_gap_s: float = 0.0  # without a buy; a longer one fails. 0: no bound
     repeats: int = 1  # of a fault whose gaps are compared with a threshold
     rolling_purchases: int = 5000  # while every pod is deleted, one after the other
@@ -125,6 +127,15 @@ class ScenarioContext(FaultRunner):
             self.load.wait_acknowledged(more or self.options.during, self.options.load_s)
 
     # --- evidence of faults ---
+
+    def expect_evidence(self, name: str, shown: Callable[[], object]) -> None:
+        """Wait until `shown` is true, and add the outcome as evidence."""
+        try:
+            self.cluster.wait_until(shown, self.options.settle_s, name)
+        except DeadlinePassedError as error:
+            self.evidence(name, shown=False, detail=str(error))
+        else:
+            self.evidence(name, shown=True)
 
     def expect_failover(self, outage: Outage) -> list[MemberStatus]:
         """Wait for the successors of the affected leaders, and add their epochs as evidence."""

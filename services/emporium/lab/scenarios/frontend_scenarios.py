@@ -6,24 +6,23 @@ The replicas must find one leader all the same.
 
 from __future__ import annotations
 
-from contextlib import closing
-
 from emporium.lab.cluster.port import CUT, KILL, MemberStatus
 from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import NotPossibleError, ScenarioContext
-from emporium.lab.workload.store import Store
+from emporium.lab.scenarios.frontend_views import reaches, view_of
 
 GROUP = "order"
 
 
 def _picks(context: ScenarioContext) -> list[int | None]:
-    """The order replica that each frontend nominates or, in other modes, sees as the leader."""
+    """The order replica that each frontend nominates or, in other modes, reaches as the leader."""
     found = []
     for frontend in context.cluster.frontends():
-        with closing(Store([frontend])) as store:
-            view = store.get("/v1/cluster")
+        view = view_of(frontend)
         leader = view["leaders"][GROUP]
-        found.append(view["nominated"].get(GROUP, leader and leader["id"]))
+        # A frontend that is cut off still learns the leader from the followers.
+        direct = leader["id"] if leader and reaches(view, GROUP, leader["id"]) else None
+        found.append(view["nominated"].get(GROUP, direct))
     return found
 
 
@@ -41,7 +40,7 @@ def two_frontends(context: ScenarioContext) -> None:
         return len(set(picks)) > 1
 
     with context.outage(kinds.partition(context.cluster, [frontends[0].name]), before):
-        what = "the frontends disagree about the leader"
+        what = "the frontends reach or nominate different leaders"
         context.cluster.wait_until(contradict, context.options.takeover_s, what)
         context.evidence(what, shown=True, detail=f"{GROUP} leader per frontend: {picks}")
         context.wait_for_purchases()

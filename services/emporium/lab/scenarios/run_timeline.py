@@ -28,7 +28,8 @@ MARKS: Final = {
     "resume": "resumed",
     "cut": "cut off",
     "delay": "delayed",
-    "heal": "cuts and delays ended",
+    "slow_disk": "disk slowed",
+    "heal": "link and disk faults ended",
     "inject": "fault",
 }
 """Methods of a `Cluster` that break or mend something, in words."""

@@ -20,6 +20,7 @@ from emporium.lab.scenarios import (
     flash_sale,
     frontend_scenarios,
     kill_scenarios,
+    lasting_fault_scenarios,
     pod_deletion_scenarios,
     purchase_scenarios,
 )
@@ -108,8 +109,11 @@ ONE_MACHINE = (
     Scenario(17, "two-frontends", frontend_scenarios.two_frontends, under_load=True),
     Scenario(18, "frontends-gone", frontend_scenarios.frontends_gone, under_load=True),
     FLASH_SALE,
+    Scenario(41, "partial-partition", lasting_fault_scenarios.partial_partition, under_load=True),
+    Scenario(42, "slow-disk", lasting_fault_scenarios.slow_disk, under_load=True),
 )
-"""Those of one machine: in Kubernetes all frontends have one name and one address."""
+"""Those of one machine: in Kubernetes all frontends have one name and one address. The numbers 21
+to 40 are reserved for `KUBERNETES`."""
 
 KUBERNETES = (
     Scenario(21, "graceful-deletion", pod_deletion_scenarios.graceful_deletion, under_load=True),

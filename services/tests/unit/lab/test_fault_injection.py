@@ -20,7 +20,7 @@ from emporium.admin.findings import Finding
 from emporium.lab.cluster import fault_injection
 from emporium.lab.cluster import kubernetes as kubernetes_cluster
 from emporium.lab.cluster.kubernetes import KubernetesCluster, RefusedError
-from emporium.lab.cluster.port import CUT, KILL, LOSE_DISK, PAUSE, FaultInjectionError
+from emporium.lab.cluster.port import CUT, KILL, LOSE_DISK, PAUSE, SLOW_DISK, FaultInjectionError
 from emporium.lab.report.results import Report, ScenarioResult
 from emporium.lab.scenarios import job
 from emporium.ops.config import settings
@@ -249,7 +249,7 @@ def test_another_pod_is_not_deleted(tmp_path: Path, monkeypatch: pytest.MonkeyPa
 def test_the_agent_adds_faults(tmp_path: Path) -> None:
     """Without an agent the cluster can kill, cut by the fault routes, and scale."""
     with fake_cluster(tmp_path) as (cluster, api):
-        assert cluster.injectable() == {KILL, CUT, fault_injection.SCALE}
+        assert cluster.injectable() == {KILL, CUT, SLOW_DISK, fault_injection.SCALE}
         with pytest.raises(FaultInjectionError, match="cut-node"):
             cluster.inject(fault_injection.CUT_NODE, pod="catalog-0")
         cluster.inject(fault_injection.SCALE, role="catalog", replicas="5")

@@ -27,6 +27,7 @@ QUICK = Options(
     takeover_s=0.1,  # the fake elects synchronously
     load_s=60,
     settle_s=0.2,
+    hold_s=0.05,
     load=LoadSettings(buyers=3, readers=2, buy_pause_s=0.001, read_pause_s=0.002, deadline_s=5),
 )
 TIMES_OUT = ("kill", fault_injection.SCALE, healing_cluster.ROTATION, healing_cluster.TOKEN)
@@ -53,14 +54,17 @@ def explain(report: Report) -> str:
 def test_all_scenarios_pass_on_a_correct_store(tmp_path: Path) -> None:
     """Every scenario passes, and the output folder has the report and the histories."""
     report = run("", [], tmp_path)
-    assert [result.verdict for result in report.results] == [PASSED] * 18, explain(report)
+    assert [result.verdict for result in report.results] == [PASSED] * 20, explain(report)
     assert report.passed
     document = json.loads((tmp_path / "scenarios.json").read_text("utf-8"))
-    assert document["passed"] and len(document["results"]) == 18
+    assert document["passed"] and len(document["results"]) == 20
     assert "frontends-gone" in (tmp_path / "scenarios.md").read_text()
     page = (tmp_path / "scenarios.html").read_text("utf-8")
-    assert page.count("<svg") == 18
+    assert page.count("<svg") == 20
     assert "order-0 killed" in page
+    partition, disk = report.results[-2:]
+    assert {"handover_s", "sales_resumed_s", "relay_s"} <= set(partition.figures)
+    assert {"handover_s", "failback_s"} <= set(disk.figures)
     operations = history.read(tmp_path / "history-09.jsonl")
     assert sum(operation.acknowledged for operation in operations) >= QUICK.purchases
     assert (tmp_path / "operation_logs" / "catalog0_log").exists()
@@ -102,6 +106,29 @@ def test_a_fault_that_did_not_happen_is_not_a_pass(name: str, tmp_path: Path) ->
     )
     assert report.results[0].verdict in (NOT_SHOWN, FAILED)
     assert not report.passed
+
+
+@pytest.mark.parametrize(
+    ("bug", "name"),
+    [
+        (fake_replicas.NO_HANDOVER, "partial-partition"),
+        (fake_replicas.FLAPS, "partial-partition"),
+        (fake_replicas.NO_RELAY, "partial-partition"),
+        (fake_replicas.NO_HANDOVER, "slow-disk"),
+        (fake_replicas.FLAPS, "slow-disk"),
+        (fake_replicas.NO_FAILBACK, "slow-disk"),
+    ],
+)
+def test_a_store_that_does_not_tolerate_a_lasting_fault_fails(
+    bug: str, name: str, tmp_path: Path
+) -> None:
+    """The scenario still removes its faults."""
+    load = dataclasses.replace(QUICK.load, deadline_s=0.5)
+    options = dataclasses.replace(QUICK, load=load, load_s=2)
+    with FakeCluster.open(bug) as cluster:
+        report = runner.run(cluster, [name], tmp_path, lambda _line: None, options)
+        assert not cluster.store.cuts and not cluster.store.slow_disks
+    assert report.results[0].verdict == FAILED, explain(report)
 
 
 def test_a_scenario_that_needs_a_fresh_store_runs_once(tmp_path: Path) -> None:
@@ -206,7 +233,7 @@ def test_a_store_without_digests_is_not_checked(
 def test_names_numbers_and_ranges_choose_scenarios() -> None:
     """Scenarios are chosen by number, range or name, and an unknown one is an error."""
     assert [s.number for s in runner.choose(["05", "9-11", "race"])] == [4, 5, 9, 10, 11]
-    assert len(runner.choose([])) == len(runner.catalogue()) == 19
+    assert len(runner.choose([])) == len(runner.catalogue()) == 21
     with pytest.raises(ValueError, match="'zebra'"):
         runner.choose(["zebra"])
 
