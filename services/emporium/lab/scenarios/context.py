@@ -38,12 +38,12 @@ class Options:
     takeover_s: float = 30.0  # until a group has a new leader
     load_s: float = 120.0  # until the load has its purchases
     settle_s: float = 30.0  # until the replicas are equal
-    hold_s: float = 4.0  # of watching for a failback that must not happen
     longest_gap_s: float = 0.0  # without a buy; a longer one fails. 0: no bound
     repeats: int = 1  # of a fault whose gaps are compared with a threshold
     rolling_purchases: int = 5000  # while every pod is deleted, one after the other
     next_tag: str = ""  # of images whose message version is one higher
     load: LoadSettings = field(default_factory=LoadSettings)
+    hold_s: float = 4.0  # of watching for a failback that must not happen
 
 
 class NotPossibleError(Exception):
