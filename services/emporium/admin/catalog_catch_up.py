@@ -10,6 +10,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
+from msgspec.structs import replace
+
 from emporium.catalog.inventory import Inventory
 from emporium.catalog.item_writes import ItemWrites
 from emporium.catalog.state_machine import CatalogState
@@ -39,7 +41,9 @@ def catalog_from_baseline(ledger: Ledger, *, sells_within_stock: bool) -> Catalo
     catalog.level, catalog.sells_within_stock = EVENTS_LEVEL, sells_within_stock
     for change in map(change_of, records(ledger, ledger.orders_at(end.number), end.number)):
         for state in change.items if isinstance(change, ItemBatch) else ():
-            catalog.inventory.create(state)
+            # A baseline omits earlier sales back, so its stock can be negative. `catch_up` sets the
+            # real stock when it reaches this row.
+            catalog.inventory.create(replace(state, stock=max(state.stock, 0)))
     return catalog
 
 
