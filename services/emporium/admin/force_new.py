@@ -57,7 +57,8 @@ def force_new(plan: ForceNewPlan) -> list[str]:
     for each. Raises LocalError."""
     check_stopped(plan.folder)
     backup = plan.state.backup(plan.role, plan.chosen.report.group, len(plan.logs))
-    return place_group(plan.folder, backup, plan.state.row_texts())
+    source = plan.chosen.name if plan.placed else ""
+    return place_group(plan.folder, backup, plan.state.row_texts(), source)
 
 
 def _plan_orders(folder: StoreFolder, catalog: Remains, order: Remains) -> ForceNewPlan:
@@ -65,7 +66,9 @@ def _plan_orders(folder: StoreFolder, catalog: Remains, order: Remains) -> Force
         raise _has_majority(folder, order)
     other = catalog.states[0].state if catalog.starts else None
     new = recover_orders(order, other)
-    return ForceNewPlan(folder, "order", order.logs, new.log, new.state, other, new.additions)
+    return ForceNewPlan(
+        folder, "order", order.logs, new.log, new.state, other, new.additions, placed=order.placed
+    )
 
 
 def _plan_catalog(
@@ -92,6 +95,7 @@ def _plan_catalog(
         new.additions,
         other_is_empty=orders is None,
         electable=catalog.electable,
+        placed=catalog.placed,
     )
 
 

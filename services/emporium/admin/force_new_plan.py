@@ -23,6 +23,7 @@ class ForceNewPlan:
     additions: Additions = field(default_factory=Additions)
     other_is_empty: bool = False  # the other group has no journal left
     electable: bool = False  # the group has a majority, but its ledger lacks orders
+    placed: bool = False  # `chosen` has a bootstrap state instead of a journal
 
     @property
     def missing(self) -> list[str]:

@@ -39,8 +39,13 @@ def explain(plan: ForceNewPlan) -> list[str]:
 
 def _sources(plan: ForceNewPlan) -> Iterator[str]:
     state, added = plan.state, plan.additions
-    if state.index:
-        own = plural(state.sales.orders - added.orders, _COUNTED[plan.role])
+    own = plural(state.sales.orders - added.orders, _COUNTED[plan.role])
+    if plan.placed:
+        yield (
+            f"A new {plan.role} group would start from the bootstrap state that was placed in"
+            f" {plan.chosen.name}: {own}."
+        )
+    elif state.index:
         yield (
             f"A new {plan.role} group would start from {plan.chosen.name}: entry {state.index} of"
             f" epoch {state.epoch}, {own}."
@@ -53,6 +58,12 @@ def _sources(plan: ForceNewPlan) -> Iterator[str]:
             f" {plural(added.rows, 'ledger row')}."
         )
     yield "Order numbers, their idempotency keys and the ledger's hash chain are preserved."
+    if added.dropped:
+        yield (
+            f"WARNING: the committed ledger rows of {', '.join(added.dropped)} contradict the"
+            " recovered ledger and would not be used. Check whether those disks belong to this"
+            " store."
+        )
 
 
 def _catalog_losses(plan: ForceNewPlan) -> Iterator[str]:
@@ -84,8 +95,8 @@ def _catalog_losses(plan: ForceNewPlan) -> Iterator[str]:
         )
     if added.contradicting:
         yield (
-            f"WARNING: the last entries of {', '.join(added.contradicting)} contradict the recorded"
-            " orders and would be discarded, with any item changes among them."
+            f"WARNING: the last entries of {', '.join(added.contradicting)} contradict committed"
+            " ledger rows and would be discarded, with any item changes among them."
         )
     if added.rows and _may_end_within_a_batch(plan):
         yield (

@@ -63,9 +63,13 @@ def unfinished(folder: StoreFolder, role: str) -> UnfinishedRun | None:
     return UnfinishedRun(folder, role, store, digest, source)
 
 
-def place_group(folder: StoreFolder, backup: Backup, rows: Iterable[str]) -> list[str]:
-    """Give the state to every replica. Returns a sentence for each. Raises LocalError."""
+def place_group(
+    folder: StoreFolder, backup: Backup, rows: Iterable[str], source: str = ""
+) -> list[str]:
+    """Give the state to every replica. `source` names the replica whose bootstrap state it is based
+    on. Returns a sentence for each. Raises LocalError."""
     paths = _directories(folder, backup.role, len(backup.voters))
+    paths.sort(key=lambda path: path.name == source)  # it is rewritten only once copies exist
     with _failing():
         return _replace(folder, backup.role, paths, backup_lines(backup, rows), _digest(backup))
 

@@ -1,8 +1,9 @@
 """Combines the surviving disks of both groups into the state of a new group. Nothing is written.
 
 The order group records only rows that the catalog has committed, so every order journal is a prefix
-of the true ledger, whatever its epoch and whether or not it belongs to a voter. A catalog journal
-may instead end in entries that were never committed. Where the two differ, the orders are right.
+of the true ledger, whatever its epoch and whether or not it belongs to a voter. The rows of a state
+transfer or a bootstrap state are committed too. A catalog journal may instead end in entries that
+were never committed, so it is compared with the longest committed copy, the reference.
 """
 
 from __future__ import annotations
@@ -39,11 +40,12 @@ class Additions:
     level: int = levels.BASE  # of the journal, before the additions
     restocked: dict[str, int] = field(default_factory=dict)  # inferred units by item
     contradicting: tuple[str, ...] = ()  # replicas whose last entries are discarded
+    dropped: tuple[str, ...] = ()  # replicas whose committed rows contradict the new ledger
 
 
 @dataclass(frozen=True)
 class Recovered:
-    """The state of a new group. `log` is an order journal if the catalog was rebuilt from it."""
+    """The state of a new group. If the catalog was rebuilt, `log` has supplied the ledger."""
 
     log: ReplicaLog
     state: ReplayedState
@@ -60,7 +62,7 @@ def longest_orders(order: Remains) -> Survivor | None:
     longest = max(order.states, key=lambda each: each.state.sales.length, default=None)
     for each in order.states:
         if longest is not None and not contains(longest.state.sales, each.state.sales):
-            raise _diverged(each.state, longest.state)
+            raise _diverged(each.state, LedgerCopy(longest.log.name, longest.state.sales))
     return longest
 
 
@@ -71,11 +73,13 @@ def recover_orders(order: Remains, catalog: ReplayedState | None) -> Recovered:
         raise _no_journal(order, f"{RESTORE_HINT}, or start the store if its catalog is intact")
     newest = order.survivors[0]
     state, ledger = newest.state, newest.state.sales
-    source = _longest([*_copies(order.survivors), *order.transfers], ledger)
+    copies = [*_copies(order.survivors), *order.transfers]
+    source = _longest(copies, ledger)
+    dropped = _contradicting(copies, ledger if source is None else source.ledger)
     if source is None or (catalog is not None and contains(catalog.sales, source.ledger)):
-        return Recovered(newest.log, state, Additions(level=state.machine.level))
+        return Recovered(newest.log, state, Additions(level=state.machine.level, dropped=dropped))
     rows, orders = source.ledger.length - ledger.length, source.ledger.orders - ledger.orders
-    additions = Additions(source.name, rows, orders, state.machine.level)
+    additions = Additions(source.name, rows, orders, state.machine.level, dropped=dropped)
     with reading(source.name):
         for record in records(source.ledger, ledger.length, source.ledger.length):
             if state.machine.level < EVENTS_LEVEL and not isinstance(record, Sale):
@@ -87,19 +91,19 @@ def recover_orders(order: Remains, catalog: ReplayedState | None) -> Recovered:
 def recover_catalog(
     catalog: Remains, order: Remains, sells_within_stock: Callable[[], bool]
 ) -> Recovered:
-    """The newest catalog state that agrees with the orders, plus all later rows on any disk.
+    """The newest catalog state that agrees with the committed rows, plus all later rows.
     Raises LocalError if the histories have diverged or the items are unknown."""
     orders = longest_orders(order)
-    contradicting = tuple(
-        each.log.name
-        for each in catalog.survivors
-        if orders is not None and _first_difference(each.state.sales, orders.state.sales)
+    copies = [*_copies(order.states), *order.transfers, *catalog.transfers]
+    reference = _reference(copies, orders)
+    known = [] if reference is None else [reference.ledger]
+    contradicting = _contradicting(_copies(catalog.survivors), *known)
+    start = _agreeing(catalog, reference, orders) or _rebuilt(
+        catalog, order, reference, sells_within_stock
     )
-    start = _agreeing(catalog, orders) or _rebuilt(catalog, orders, sells_within_stock)
     machine = cast("CatalogState", start.state.machine)
-    known = [machine.ledger, *([] if orders is None else [orders.state.sales])]
-    source = _longest([*_copies(order.states), *order.transfers, *catalog.transfers], *known)
-    source = source or LedgerCopy("", machine.ledger)
+    source = _longest(copies, machine.ledger, *known) or LedgerCopy("", machine.ledger)
+    dropped = _contradicting(copies, source.ledger)
     rows = source.ledger.length - machine.ledger.length
     added_orders, own_level = source.ledger.orders - machine.ledger.orders, machine.level
     level = max((each.state.machine.level for each in order.states), default=levels.BASE)
@@ -111,12 +115,32 @@ def recover_catalog(
             f" {error}",
             _DIVERGED_HINT,
         ) from None
-    additions = Additions(source.name, rows, added_orders, own_level, restocked, contradicting)
+    additions = Additions(
+        source.name, rows, added_orders, own_level, restocked, contradicting, dropped
+    )
     return Recovered(start.log, start.state, additions)
 
 
 def _copies(survivors: Iterable[Survivor]) -> list[LedgerCopy]:
     return [LedgerCopy(each.log.name, each.state.sales) for each in survivors]
+
+
+def _reference(copies: Iterable[LedgerCopy], orders: Survivor | None) -> LedgerCopy | None:
+    """The longest committed copy that includes the recorded orders."""
+    agreeing = [
+        copy for copy in copies if orders is None or contains(copy.ledger, orders.state.sales)
+    ]
+    return max(agreeing, key=lambda copy: copy.ledger.length, default=None)
+
+
+def _contradicting(copies: Iterable[LedgerCopy], *ledgers: Ledger) -> tuple[str, ...]:
+    """The replicas whose copy differs from any of the ledgers in a row that both have."""
+    names = (
+        copy.name
+        for copy in copies
+        if any(_first_difference(copy.ledger, ledger) for ledger in ledgers)
+    )
+    return tuple(dict.fromkeys(names))
 
 
 def _longest(copies: Iterable[LedgerCopy], own: Ledger, *others: Ledger) -> LedgerCopy | None:
@@ -137,14 +161,18 @@ def _first_difference(one: Ledger, other: Ledger) -> int:
     return rows[equal] if equal < len(rows) else 0
 
 
-def _agreeing(catalog: Remains, orders: Survivor | None) -> Survivor | None:
-    """The newest journal if it agrees with the orders, otherwise the longest state that does."""
+def _agreeing(
+    catalog: Remains, reference: LedgerCopy | None, orders: Survivor | None
+) -> Survivor | None:
+    """The newest journal if it agrees with the reference, otherwise the longest state that does."""
     if not catalog.survivors:
         return None
     newest = catalog.survivors[0]
-    if orders is None or not _first_difference(newest.state.sales, orders.state.sales):
+    if reference is None or not _first_difference(newest.state.sales, reference.ledger):
         return newest
-    found = [_rewound(each, orders, electable=catalog.electable) for each in catalog.survivors]
+    found = [
+        _rewound(each, reference, orders, electable=catalog.electable) for each in catalog.survivors
+    ]
     return max(
         (each for each in found if each is not None),
         key=lambda each: (each.state.sales.length, each.state.epoch, each.state.index),
@@ -152,32 +180,58 @@ def _agreeing(catalog: Remains, orders: Survivor | None) -> Survivor | None:
     )
 
 
-def _rewound(survivor: Survivor, orders: Survivor, *, electable: bool) -> Survivor | None:
-    """The state before the first entry that contradicts the orders; None if a snapshot covers that
-    entry. Raises LocalError instead of discarding an order that is known to be committed."""
+def _rewound(
+    survivor: Survivor, reference: LedgerCopy, orders: Survivor | None, *, electable: bool
+) -> Survivor | None:
+    """The state before the first entry that contradicts the reference; None if a snapshot covers
+    that entry. Raises LocalError instead of discarding an order that is known to be committed."""
     log, state, ledger = survivor.log, survivor.state, survivor.state.sales
-    row = _first_difference(ledger, orders.state.sales)
+    row = _first_difference(ledger, reference.ledger)
     if not row:
         return survivor
     index = ledger.index_of(row)
     in_snapshot = index <= max(log.report.snapshot_index, 1)
     committed = electable or in_snapshot or log.table.text(row) == ledger.rows.text(row)
-    fenced = orders.log.report.group in cast("CatalogState", state.machine).former_groups
+    fenced = (
+        orders is not None
+        and row <= orders.state.sales.length
+        and orders.log.report.group in cast("CatalogState", state.machine).former_groups
+    )
     has_orders = ledger.orders > ledger.orders_at(row - 1)
     if fenced or (committed and has_orders) or (in_snapshot and row == 1):
-        raise _diverged(state, orders.state)
+        raise _diverged(state, reference)
     return None if in_snapshot else Survivor(log, replay("catalog", log, index - 1))
 
 
 def _rebuilt(
-    catalog: Remains, orders: Survivor | None, sells_within_stock: Callable[[], bool]
+    catalog: Remains,
+    order: Remains,
+    reference: LedgerCopy | None,
+    sells_within_stock: Callable[[], bool],
 ) -> Survivor:
-    if orders is not None:
-        machine = catalog_from_baseline(orders.state.sales, sells_within_stock=sells_within_stock())
+    if catalog.replaced:
+        raise LocalError(
+            "cannot rebuild the catalog from the ledger, because a used or unusable bootstrap state"
+            f" in {', '.join(catalog.replaced)} may have had more orders",
+            "after `emporium pods place`, run `emporium pods pull` with a new directory; otherwise"
+            f" {RESTORE_HINT}, or move those directories away to rebuild without their orders",
+        )
+    if reference is not None:
+        try:
+            machine = catalog_from_baseline(
+                reference.ledger, sells_within_stock=sells_within_stock()
+            )
+        except BrokenInventory as error:
+            raise LocalError(
+                f"the ledger of {reference.name} has an invalid baseline: {error}", RESTORE_HINT
+            ) from None
         if machine is not None:
-            return Survivor(orders.log, ReplayedState(orders.log.name, 0, 0, "", machine))
+            logs = [each.log for each in order.states]
+            logs += [*order.logs, *order.removed, *catalog.logs, *catalog.removed]
+            log = next(each for each in logs if each.name == reference.name)
+            return Survivor(log, ReplayedState(log.name, 0, 0, "", machine))
         if catalog.survivors:
-            raise _diverged(catalog.survivors[0].state, orders.state)
+            raise _diverged(catalog.survivors[0].state, reference)
     reason = f"no order journal lists the items, which needs feature level {EVENTS_LEVEL}"
     raise _no_journal(catalog, f"{reason}; {RESTORE_HINT}")
 
@@ -187,9 +241,9 @@ def _no_journal(group: Remains, hint: str) -> LocalError:
     return LocalError(f"the {group.role} group has no usable journal ({defects})", hint)
 
 
-def _diverged(one: ReplayedState, other: ReplayedState) -> LocalError:
+def _diverged(one: ReplayedState, other: LedgerCopy) -> LocalError:
     return LocalError(
         f"the histories of {one.name} and {other.name} have diverged at ledger row"
-        f" {_first_difference(one.sales, other.sales)} and cannot be merged",
+        f" {_first_difference(one.sales, other.ledger)} and cannot be merged",
         _DIVERGED_HINT,
     )

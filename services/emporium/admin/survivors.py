@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
 from emporium.admin.electability import can_elect
@@ -19,10 +20,12 @@ from emporium.admin.replay import (
 from emporium.catalog.state_machine import CatalogState
 from emporium.ledger.sales import Ledger, keys_of_rows
 from emporium.local.errors import LocalError
-from emporium.local.folder import StoreFolder
+from emporium.local.folder import StoreFolder, forced_role
 from emporium.order.state_machine import OrderState
 from emporium.replication.rows import PAGE_CHARACTERS, PAGE_ROWS, Rows
 from emporium.replication.wire import Unsupported
+from emporium.storage.backup import Backup
+from emporium.storage.data_folder import RESTORE, RESTORED
 from emporium.storage.journal import RESTORED_ROWS
 from emporium.storage.restore import placed_backup, restore_bootstrap
 from emporium.storage.row_table import Progress, RowsOfFile
@@ -53,8 +56,10 @@ class Remains:
     removed: tuple[ReplicaLog, ...]  # of replicas that the group had before it shrank
     survivors: tuple[Survivor, ...]  # voters or not, by descending log position
     electable: bool
-    prepared: Survivor | None  # the bootstrap state of a group that has not formed yet
-    transfers: tuple[LedgerCopy, ...]  # committed rows of unfinished state transfers
+    prepared: Survivor | None  # the bootstrap state that every replica of an unformed group has
+    transfers: tuple[LedgerCopy, ...]  # committed rows of state transfers and bootstrap states
+    placed: bool  # the survivors are bootstrap states, which have replaced the journals
+    replaced: tuple[str, ...]  # replicas with a bootstrap state, even a used or corrupt state
 
     @property
     def states(self) -> tuple[Survivor, ...]:
@@ -84,14 +89,28 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
     survivors = [Survivor(log, state) for log, state in read if state is not None]
     survivors.sort(key=lambda each: each.log.last_position, reverse=True)
     transfers = [_transferred(log, state) for log, state in read if log.report.group in ("", group)]
+    placed = [each for each in map(partial(_placed, role), paths, logs) if each is not None]
+    states = [Survivor(log, state) for _, log, state in placed]
+    states.sort(key=lambda each: each.state.sales.length, reverse=True)
+    transfers += [LedgerCopy(each.log.name, each.state.sales) for each in states]
+    unformed = bool(placed) and not _groups(logs)
+    complete = len(placed) == replicas and all(each[0] == placed[0][0] for each in placed)
+    # An interrupted run may have left a partial state of its own, but has quarantined nothing.
+    marks = () if forced_role(folder) == role else (RESTORE, RESTORED)
     return Remains(
         role,
         logs,
         tuple(log for log, _ in read[replicas:]),
-        tuple(survivors),
+        tuple(states if unformed else survivors),
         can_elect(_members(logs, group)),
-        None if _groups(logs) else _prepared(role, paths, logs),
+        states[0] if unformed and complete else None,
         tuple(each for each in transfers if each is not None),
+        unformed,
+        tuple(
+            path.name
+            for path, log in zip(paths, logs, strict=True)
+            if not log.report.inaccessible and any((path / mark).exists() for mark in marks)
+        ),
     )
 
 
@@ -145,28 +164,42 @@ def _transferred(log: ReplicaLog, state: ReplayedState | None) -> LedgerCopy | N
             last = rows.table.last
             if last <= (0 if state is None else state.sales.length):
                 return None
-            rows.resume(last)
-            while page := rows.after(checked, last, PAGE_ROWS, PAGE_CHARACTERS):
-                keys_of_rows(rows.known_text(checked), page)
-                checked += len(page)
+            _check_rows(rows, checked, last)
             ledger.resume(last, ledger.record(last).chain)
     except DamagedState:
         return None
     return LedgerCopy(log.name, ledger)
 
 
-def _prepared(role: str, paths: list[Path], logs: tuple[ReplicaLog, ...]) -> Survivor | None:
-    """The state that `restore` or `force-new` has placed in every replica's directory."""
-    path, log = paths[0], logs[0]
+def _check_rows(rows: Rows, checked: int, last: int) -> None:
+    rows.resume(last)
+    while page := rows.after(checked, last, PAGE_ROWS, PAGE_CHARACTERS):
+        keys_of_rows(rows.known_text(checked), page)
+        checked += len(page)
+
+
+def _placed(
+    role: str, path: Path, log: ReplicaLog
+) -> tuple[Backup, ReplicaLog, ReplayedState] | None:
+    """The intact state that `restore` or `force-new` has placed instead of a replica's journal,
+    with a log that names the group from which the state came."""
+    if not defect(log):
+        return None
     try:
         with reading(log.name):
-            backup, *others = [placed_backup(each, role) for each in paths]
-            if backup is None or any(each != backup for each in others):
+            backup = placed_backup(path, role)
+            if backup is None:
                 return None
             # A replica's first start turns the placed rows into its journal.
             table = log.table if log.contents else RowsOfFile(path / RESTORED_ROWS)
             machine = CatalogState(table) if role == "catalog" else OrderState(table)
             machine.start(restore_bootstrap(backup, table))
+            _check_rows(Rows(table, keys_of_rows), 0, backup.ledger_length)
     except (DamagedState, OSError):
         return None
-    return Survivor(log, ReplayedState(log.name, backup.index, backup.epoch, backup.chain, machine))
+    origin = ReplicaLog(log.name, replace(log.report, group=backup.group), log.contents)
+    return (
+        backup,
+        origin,
+        ReplayedState(log.name, backup.index, backup.epoch, backup.chain, machine),
+    )

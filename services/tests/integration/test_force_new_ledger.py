@@ -284,3 +284,50 @@ def test_a_rebuilt_catalog_keeps_the_rules_of_its_edition(folder):
     store = json.loads(folder.store_file.read_text()) | {"edition": "stocks", "dialect": "002"}
     folder.store_file.write_text(json.dumps(store))
     assert recovered(folder).sells_within_stock
+
+
+@pytest.mark.parametrize("name", ["catalog-1", "order-1"])
+@pytest.mark.parametrize("has_orders", [False, True])
+def test_a_state_transfer_overrules_an_uncommitted_sale(folder, capsys, name, has_orders):
+    """Transferred rows are committed, even if no order journal has them."""
+    history = with_sales(1, level=3)
+    deposed, orders = list(history.catalog), {"order-0": list(history.order)}
+    extend(deposed, COMMAND, history.take("never", "2"))
+    for number in range(1, 5):
+        history.buy(number)
+    write_disks(folder, {"catalog-0": deposed, **(orders if has_orders else {})})
+    write_disk(folder, name, [], "learner", rows=history.state.rows.take())
+    expect_same(recovered(folder), history)
+    assert "catalog-0" in warnings_in(capsys)
+
+
+def test_a_state_transfer_alone_rebuilds_the_catalog(folder):
+    """At level 3, its rows include the items."""
+    history = with_sales(2, level=3)
+    write_disks(folder, {})
+    write_disk(folder, "catalog-1", [], "learner", rows=history.state.rows.take())
+    expect_same(recovered(folder), history)
+
+
+@pytest.mark.parametrize("role", ["catalog", "order"])
+def test_a_dropped_state_transfer_is_reported(folder, capsys, role):
+    """Rows that contradict an order journal are not used, however many they are."""
+    history, other = with_sales(2), with_sales(1)
+    for name in ("other-1", "other-2"):
+        other.buy(name)
+    write_disks(folder, {"catalog-0": history.catalog, "order-0": history.order})
+    write_disk(folder, f"{role}-1", [], "learner", rows=other.state.rows.take())
+    assert force(folder, role) == 0
+    assert f"{role}-1" in warnings_in(capsys)
+    assert state_at_start(folder.replica(f"{role}-1"), role).rows.length == 2
+
+
+def test_a_rebuild_from_a_negative_baseline(folder):
+    """The baseline omits earlier sales, so removing units that were sold back makes it negative."""
+    history = History(1)
+    history.buy("back", "0", 10, "sell")
+    history.change("0", restock=-1_005)
+    history.apply(SetLevel(3))
+    write_disks(folder, {"order": history.order})
+    catalog = recovered(folder)
+    assert (catalog.inventory["0"].stock, catalog.ledger.chain) == (5, history.state.ledger.chain)
