@@ -326,8 +326,8 @@ def pull(pods: Source, folder: StoreFolder) -> Iterator[str]:
             yield f"{name}: NOT pulled: {error}{_mark_unless_lost(pods, name, target, error)}"
             continue
         report, _ = read_any_journal(target)
-        whole = "; ".join(report.problems) or f"intact, up to entry {report.last_index}"
-        yield f"{name}: {whole}"
+        state = f"intact, up to entry {report.last_index}" if report.group else "empty journal"
+        yield f"{name}: {'; '.join(report.problems) or state}"
 
 
 def _mark_unless_lost(pods: Source, name: str, target: Path, error: LocalError) -> str:
