@@ -36,7 +36,7 @@
     "summary" "Only {{ $value }} voters of {{ $labels.role }} are responding")
   (dict "name" "EmporiumReplicaIsLearner" "for" "5m" "severity" "warning"
     "expr" (printf "emporium_voter{%s,%s} == 0 unless emporium_outside{%s,%s} == 1" $ns $groups $ns $groups)
-    "summary" "{{ $labels.role }}-{{ $labels.id }} is a learner, not a voter")
+    "summary" "{{ $labels.role }}-{{ $labels.id }} is a learner or has not joined its group")
   (dict "name" "EmporiumReplicaBehind" "for" "2m" "severity" "warning"
     "expr" (printf "emporium_caught_up{%s,%s} == 0" $ns $groups)
     "summary" "{{ $labels.role }}-{{ $labels.id }} is not catching up")
