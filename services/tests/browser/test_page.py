@@ -156,6 +156,8 @@ def test_everything_that_can_be_broken(browser: Browser, store: RunningStore) ->
         do("order-2", "delay", "200")
         says(page, '[data-name="order-2"] .fact.bad', "200 ms")
         assert page.locator("#picture .fact.bad").count() == 1  # not at the other ends
+        do("order-2", "slow-disk")
+        says(page, '[data-name="order-2"] .fact.bad', "400 ms")
         do("order-2", "heal")
         page.wait_for_function("() => !document.querySelector('#picture .fact.bad')")
         do("order-2", "pause")

@@ -13,7 +13,14 @@ WIDTH, LEFT, TOP, LANE, BARS, LABEL = 960, 84, 16, 17, 56, 54
 STEPS_MS: Final = (500, 1_000, 2_000, 5_000, 10_000, 30_000, 60_000, 300_000, 600_000, 3_600_000)
 MOST_STEPS: Final = 12
 ROLES: Final = ("frontend", "order", "catalog", "cache")
-SIGNS: Final = {"started": "▸", "resumed": "▸", "paused": "‖", "cut off": "⫽", "delayed": "~"}
+SIGNS: Final = {
+    "started": "▸",
+    "resumed": "▸",
+    "paused": "‖",
+    "cut off": "⫽",
+    "delayed": "~",
+    "disk slowed": "~",
+}
 WORDS: Final = {
     "healthy": "is reachable",
     "silent": "is unreachable",

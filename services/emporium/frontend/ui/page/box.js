@@ -67,6 +67,8 @@ function troubleOf(process) {
   const cuts = own.filter(({ kind }) => kind === "cut");
   if (cuts.length > 1) return `no link to ${cuts.length} peers`;
   if (cuts.length) return `no link to ${cuts[0].from || "any peer"}`;
+  const disk = own.find(({ kind }) => kind === "slow-disk");
+  if (disk) return `${disk.ms} ms per sync`;
   const delay = own.find(({ kind }) => kind === "delay");
   if (!delay) return "";
   return delay.from ? `${delay.ms} ms to ${delay.from}` : `${delay.ms} ms delay`;

@@ -8,10 +8,12 @@ import { leaderWord, model, nameOf, on } from "./model.js";
 import { asOperator, operate } from "./operator.js";
 
 const DELAYS = [50, 200, 1000];
+const DISK_DELAY_MS = 400;
 const LOADS = [0, 4, 16];
 const DONE = {
   kill: "killed", start: "started", pause: "paused", resume: "resumed",
   cut: "partitioned", heal: "healed", delay: "delayed", lead: "promoted",
+  "slow-disk": "has a slowed disk",
 };
 
 let chosen = null; // {name, node} of the box whose panel is open
@@ -73,7 +75,8 @@ function actions(replica) {
     late.append(...DELAYS.map((ms) => make("option", { value: ms }, `${ms} ms`)));
     const cut = button("cut", "Isolate from", () => (from.value ? { from: from.value } : {}));
     const delay = button("delay", "Delay by", () => ({ ms: Number(late.value) }));
-    rows.push([cut, cut && from], [delay, delay && late], [button("heal", "Clear network faults")]);
+    const disk = button("slow-disk", "Slow disk", () => ({ ms: DISK_DELAY_MS }));
+    rows.push([cut, cut && from], [delay, delay && late], [disk, button("heal", "Clear faults")]);
     if ((allowed.length || hasScope("operator")) && !replica.leading) {
       rows.push([make("button", lead, `Promote to ${leaderWord(replica.role)}`)]);
     }

@@ -13,7 +13,7 @@ const TOP = 18;
 const MARKS = {
   kill: ["✕", "killed"], start: ["▸", "started"], pause: ["‖", "paused"], resume: ["▸", "resumed"],
   cut: ["/", "partitioned"], heal: ["○", "healed"], delay: ["~", "delayed"], upgrade: ["↑", "upgraded"],
-  chosen: ["⇄", "was selected for switchover"],
+  chosen: ["⇄", "was selected for switchover"], "slow-disk": ["~", "has a slowed disk"],
 };
 const WORDS = {
   silent: "is not responding", healthy: "is healthy", voter: "is a voter", learner: "is a learner",
