@@ -19,6 +19,7 @@ from emporium.contracts.roles import GROUPS
 from emporium.lab.bench import (
     failover,
     large_catalog,
+    lasting_faults,
     one_request,
     overload,
     process_costs,
@@ -42,6 +43,7 @@ from emporium.ops.config.arguments import whole_number, whole_numbers
 
 RATES = dict(zip(("cached", "uncached", "buy"), throughput.COMPARISONS, strict=True))
 PARTS = ("failover", *RATES, "request", "cost", "overload", "viewers", "scale", "items")
+LASTING = {"faults": lasting_faults.measure, "busy": lasting_faults.measure_busy}  # on request
 RIVALS = "rivals"  # only on request: it needs PostgreSQL and Redis
 COST_BUYS, QUICK_COST_BUYS = 3_000, 500
 
@@ -61,8 +63,9 @@ def register(commands: Commands) -> None:
         help="benchmarks to run: failover (write downtime), cached and uncached (lookup"
         " throughput), buy (purchase throughput), request (telemetry overhead), cost (CPU time per"
         " purchase), overload (1 to 512 clients), viewers (event streams), scale (large stores),"
-        " items (100,000 items and holds), rivals (comparison with PostgreSQL and Redis)"
-        " (default: all except rivals)",
+        " items (100,000 items and holds), faults (lasting faults), busy (elections on a busy"
+        " machine), rivals (comparison with PostgreSQL and Redis) (default: all except the last"
+        " three)",
     )
     parser.add_argument("--quick", action="store_true", help="run fewer and shorter rounds")
     parser.add_argument(
@@ -95,7 +98,7 @@ def register(commands: Commands) -> None:
 
 def run_bench(arguments: argparse.Namespace, console: Console) -> int:
     """Measure, and print the tables. Raises LocalError."""
-    known = (*PARTS, RIVALS)
+    known = (*PARTS, *LASTING, RIVALS)
     unknown = [part for part in arguments.parts if part not in known]
     if unknown:
         raise CommandLineError(
@@ -142,9 +145,22 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
             effort = large_catalog.QUICK if arguments.quick else large_catalog.FULL
             found["items"] += large_catalog.run(effort, progress)
             show_values(console, f"store with {large_catalog.ITEMS:,} items", found["items"])
+        found |= _run_lasting(arguments, console, progress)
     if arguments.json:
         _write(Path(arguments.json), found, quick=arguments.quick)
     return 0
+
+
+def _run_lasting(
+    arguments: argparse.Namespace, console: Console, progress: scale.Progress
+) -> dict[str, list[ScaleFigure]]:
+    durations = lasting_faults.QUICK if arguments.quick else lasting_faults.FULL
+    found = {}
+    for part, measure in LASTING.items():
+        if part in arguments.parts:
+            found[part] = list(measure(durations, progress))
+            show_values(console, part, found[part])
+    return found
 
 
 def _run_scale(

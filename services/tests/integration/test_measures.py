@@ -18,6 +18,7 @@ from emporium.cli.main import build_parser
 from emporium.lab.bench import (
     cost_by_tier,
     failover,
+    lasting_faults,
     one_request,
     overload,
     process_costs,
@@ -164,6 +165,22 @@ def test_bench_measures_what_watching_costs(console, tmp_path, monkeypatch) -> N
     assert metrics_percent == pytest.approx(100 * metrics / total)
     assert tracing_percent == pytest.approx(100 * tracing / total)
     assert f"{total:.2f}" in printed(console)
+
+
+@pytest.mark.acceptance
+def test_bench_measures_lasting_faults_and_a_busy_machine(console, tmp_path, monkeypatch):
+    """Both parts run against real stores and report their figures."""
+    name = "catalog-0 syncs in 400 ms"
+    monkeypatch.setattr(lasting_faults, "FAULTS", {name: lasting_faults.FAULTS[name]})
+    monkeypatch.setattr(lasting_faults, "QUICK", lasting_faults.Durations(0.2, 3.0, 5.0))
+    monkeypatch.setattr(lasting_faults, "BUSY_CLIENTS", 4)
+    path = tmp_path / "bench.json"
+    words = ["bench", "faults", "busy", "--quick", "--json", str(path)]
+    assert bench.run_bench(build_parser().parse_args(words), console) == 0
+    found = json.loads(path.read_text("utf-8"))
+    assert [each["name"].startswith(name) for each in found["faults"]] == [True] * 3
+    assert found["busy"][0]["value"] > 0
+    assert name in printed(console)
 
 
 def test_bench_measures_the_gap_that_a_kill_leaves() -> None:
