@@ -172,7 +172,8 @@ def _view(settings: FrontendSettings) -> ClusterView:
     addresses = {role: tuple(str(each) for each in settings.public(role)) for role in GROUPS}
     picked = policy_of(settings.order_mode).takes_nominations
     leader_only = frozenset({"order"} if picked else ())
-    return ClusterView(addresses, float(settings.failure_timeout_ms), settings.replica, leader_only)
+    failure_ms, request_ms = float(settings.failure_timeout_ms), float(settings.request_timeout_ms)
+    return ClusterView(addresses, failure_ms, settings.replica, leader_only, request_ms)
 
 
 def _cluster(

@@ -29,6 +29,7 @@ from emporium.ops.errors import Abandoned, CallError, Overloaded, TimedOut, Unre
 from emporium.ops.telemetry import logs
 from emporium.replication import levels
 from emporium.replication.messages import Heartbeat
+from emporium.replication.vital_signs import VITALS_VERSION, Vitals
 
 CALLS_IN_FLIGHT = 4_096
 FRONTEND_DELAY_MS = 2_000.0
@@ -155,7 +156,9 @@ class ConnectionManager:
     def send(self, role: str, replica: int, message: object) -> bool:
         """Send a message that has no answer. False when it is surely not sent."""
         stream = self._stream(role, replica)
-        return stream is not None and stream.send(message)
+        if stream is None or (isinstance(message, Vitals) and stream.version < VITALS_VERSION):
+            return False
+        return stream.send(message)
 
     def call(
         self, role: str, replica: int, payload: object, timeout_ms: float, done: Done | None = None

@@ -15,13 +15,15 @@ from typing import Final
 from emporium.replication.vital_signs import UNREACHABLE, Link, Name, Vitals
 
 SILENT_TIMEOUTS: Final = 2
+SILENT_SYNCS: Final = 2
+"""A replica sends no vitals while it waits for its disk."""
 FORGOTTEN_TIMEOUTS: Final = 20
 MAX_UNANSWERED: Final = 4
 """A peer that keeps reporting but echoes none of this many vitals does not receive them."""
 SAMPLES: Final = 4
 """The minimum of this many round trips counts, so that a busy process does not look like a slow
 link."""
-ECHOED_VITALS: Final = 16
+ECHOED_VITALS: Final = 256
 MAX_PEERS: Final = 256
 
 
@@ -54,16 +56,23 @@ class Links:
             peer.unanswered = 0
         peer.vitals, peer.received = vitals, received
         for link in vitals.links:
-            # An echo of an earlier process with our name is on another clock, and not in `_sent`.
-            ours = (link.role, link.replica) == self.own and link.echo in self._sent
-            if ours and link.echo > peer.echoed:
-                peer.echoed, peer.unanswered = link.echo, 0
-                peer.samples.append(max(0.0, received - link.echo - link.held_ms))
+            if (link.role, link.replica) == self.own:
+                self._on_echo(peer, link)
+
+    def _on_echo(self, peer: _Peer, link: Link) -> None:
+        if link.echo not in self._sent:
+            # It is meant for another process with our name: an earlier one, or a frontend that
+            # also has the default id. While that one is heard, missing echoes prove nothing.
+            if link.held_ms <= self.timeout_ms:
+                peer.unanswered = 0
+        elif link.echo > peer.echoed:
+            peer.echoed, peer.unanswered = link.echo, 0
+            peer.samples.append(max(0.0, peer.received - link.echo - link.held_ms))
 
     def report(self, now: float) -> tuple[Link, ...]:
         """The links for the vitals that are sent at `now`."""
-        previous = self._sent[-1] if self._sent else math.inf
-        self._sent.append(now)
+        previous = self._sent[0] if self._sent else math.inf
+        self._sent.appendleft(now)
         for name, peer in list(self._peers.items()):
             peer.unanswered += peer.received >= previous
             if now - peer.received > FORGOTTEN_TIMEOUTS * self.timeout_ms:
@@ -95,4 +104,5 @@ class Links:
         return self._peers[name].received
 
     def _silent(self, peer: _Peer, now: float) -> bool:
-        return now - peer.received > SILENT_TIMEOUTS * self.timeout_ms
+        allowed_ms = SILENT_TIMEOUTS * self.timeout_ms + SILENT_SYNCS * peer.vitals.sync_ms
+        return now - peer.received > allowed_ms

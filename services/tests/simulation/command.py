@@ -35,7 +35,6 @@ EXPECTED = (
     " fault_lasting_crash fault_lasting_pause fault_lasting_slow_disk fault_lasting_slow_links"
     " fault_lasting_slow_link fault_lasting_cut fault_lasting_one_way fault_lasting_tangle"
     " steady_under_lasting_faults watched_under_lasting_faults replica_impaired"
-    " lease_suspended"
     # transitions of the groups
     " group_formed campaign_started leadership_began leadership_open log_synced log_truncated"
     " snapshot_taken snapshot_installed state_fetched voter_replaced voter_added voter_removed"

@@ -29,6 +29,8 @@ SLOW_LINK = (0.2, 0.8)
 
 
 class LastingFaults:
+    """The core and the faults of one seed."""
+
     def __init__(self, store):
         self._store, self._network = store, store.network
         self._random = Random(f"lasting faults {store.plan.seed}")

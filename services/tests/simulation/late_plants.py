@@ -222,7 +222,7 @@ LATE_PLANTS = (
         Tries,
         "failed",
         _surely_nothing,
-        20,
+        61,
     ),
     Plant(
         "a change makes no copy old",

@@ -3,7 +3,7 @@ sell steadily, and elections must end. Durations are in failure timeouts."""
 
 from __future__ import annotations
 
-from emporium.contracts.order_requests import OrderRecorded, Purchase, PurchaseRefused
+from emporium.contracts.order_requests import OrderRecorded, Purchase
 from tests.simulation.lasting_faults import LastingFaults
 from tests.simulation.world import SimulationFailure
 
@@ -30,7 +30,7 @@ class Customer:
         self.quick_ms = 0.0  # the time covered by quick purchases and their pauses
 
     def buy(self):
-        """Whether a purchase is decided quickly. Returns when the next one is due."""
+        """Whether a purchase succeeds quickly. Returns when the next one is due."""
         store, world, answers = self._store, self._world, []
         store.probes += 1
         purchase = Purchase("1", 1, "buy", f"probe-{store.probes}", forwarded=False)
@@ -41,8 +41,8 @@ class Customer:
         while not answers:
             world.run_until(world.now + PAUSE * self._timeout_ms)
         answer, ended = answers[0]
-        decided = isinstance(answer, OrderRecorded | PurchaseRefused)
-        quick = decided and ended - started <= QUICK * self._timeout_ms
+        sold = isinstance(answer, OrderRecorded)
+        quick = sold and ended - started <= QUICK * self._timeout_ms
         self.quick_ms += quick * (world.now - started)
         return quick
 

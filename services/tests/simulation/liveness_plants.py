@@ -1,9 +1,8 @@
-"""Injected bugs that only the liveness phase finds (PROTOCOL 2.4, 2.6, 2.7, 4.2)."""
+"""Injected bugs that only the liveness phase finds (PROTOCOL 2.4, 2.6, 2.7)."""
 
 from __future__ import annotations
 
 from emporium.frontend.routing.view import ClusterView
-from emporium.leases.slow_holders import SlowHolders
 from emporium.replication.transfer import LeadershipTransfer
 from tests.simulation.planting import Plant, always
 
@@ -17,8 +16,7 @@ def _plant(name, rule, owner, function, bug, seed):
 
 
 LIVENESS_PLANTS = (
-    _plant("an impaired leader stays", "2.6", LeadershipTransfer, "_faster", always(None), 1),
-    _plant("failback to any replica", "2.4", LeadershipTransfer, "_steady", always(1), 1),
-    _plant("no relay through a follower", "2.7", ClusterView, "_relayed", _directly, 1),
-    _plant("a slow holder keeps its lease", "4.2", SlowHolders, "suspended", always(0), 1),
+    _plant("an impaired leader stays", "2.6", LeadershipTransfer, "_faster", always(None), 4),
+    _plant("failback to any replica", "2.4", LeadershipTransfer, "_steady", always(1), 5),
+    _plant("no relay through a follower", "2.7", ClusterView, "_relayed", _directly, 3),
 )

@@ -97,7 +97,7 @@ MODE_PLANTS = (
         shows="acknowledged",
         unwatched=True,
     ),
-    Plant("equal timeouts", "2.2", Raft, "fraction", always(EQUAL), 55, "split votes"),
+    Plant("equal timeouts", "2.2", Raft, "fraction", always(EQUAL), 132, "split votes"),
     Plant(
         "a nomination is obeyed without a pre-vote",
         "2.5",

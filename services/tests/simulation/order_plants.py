@@ -107,7 +107,7 @@ ORDER_PLANTS = (
         OrderLookups,
         "_reach_ledger",
         _unregistered,
-        16,
+        34,
         "sold",
     ),
 )

@@ -212,7 +212,7 @@ PROTOCOL_PLANTS = (
         "three",
         "answer lost",
     ),
-    Plant("refusal not recorded", "3.1", CatalogState, "_record_refusal", always(None), 88),
+    Plant("refusal not recorded", "3.1", CatalogState, "_record_refusal", always(None), 121),
     Plant("request ids forgotten at fail-over", "3.3", Rows, "find", _forget_ids, 11, "snapshots"),
     Plant("new id per retry", "3.1", OrderService, "_request_id_for_retry", _new_id, 1),
     Plant(

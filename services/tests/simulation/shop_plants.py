@@ -117,6 +117,7 @@ SHOP_PLANTS = (
         (Ordering, "settle"),
         _confirms_late,
         "confirmed after its expiry",
+        21,
     ),
     _plant(
         "a stale state",
@@ -160,5 +161,6 @@ SHOP_PLANTS = (
         (item_writes.ItemWrites, "write"),
         _new_topic_only,
         "stale response to QueryTopic",
+        43,
     ),
 )

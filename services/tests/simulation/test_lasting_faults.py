@@ -6,12 +6,9 @@ import pytest
 
 from emporium.contracts import shop_requests as shop
 from emporium.contracts.catalog_requests import ItemFound
-from emporium.replication import levels
 from emporium.replication.messages import ChooseLeader
-from tests.simulation.liveness import Customer
-from tests.simulation.plan import MODES, Plan
-from tests.simulation.run import Store
-from tests.simulation.world import World
+from tests.simulation.plan import MODES
+from tests.simulation.small_shop import Shop
 
 pytestmark = pytest.mark.simulation
 every_mode = pytest.mark.parametrize("mode", MODES)
@@ -27,76 +24,14 @@ def cases(**axes):
     return pytest.mark.parametrize(tuple(axes), found)
 
 
-class Shop:
-    """A store that has started, and one customer."""
-
-    def __init__(self, mode="primary-backup", **changes):
-        plan = Plan(
-            1,
-            heartbeat_ms=250.0,
-            timeout_ms=1_000.0,
-            lease_ms=400.0,
-            steady_ms=2_000.0,
-            clients=0,
-            frontends=1,
-            catalog_mode=mode,
-            order_mode=mode,
-            nominators=("picking",) if mode == "leader" else (),
-            level=levels.NEWEST,
-        ).changed(**changes)
-        self.world = World(1)
-        self.store = Store(self.world, plan)
-        self.store.start()
-        self.frontend, self.leader = self.store.frontends[0], self.store.leader
-        self.customer = Customer(self.store, self.frontend)
-        self.idle(5)
-
-    def idle(self, seconds):
-        self.world.run_until(self.world.now + 1_000 * seconds)
-
-    def cut(self, source, target, *, both=True):
-        self.store.network.cut(source.name, target.name)
-        if both:
-            self.store.network.cut(target.name, source.name)
-
-    def delay(self, victim, ms, others=None):
-        for name in [each.name for each in others] if others else self.store.names:
-            self.store.network.delays[victim.name, name] = ms
-            self.store.network.delays[name, victim.name] = ms
-
-    def seconds_until_quick(self):
-        began = self.world.now
-        while not self.customer.buy():
-            assert self.world.now - began < 30_000, "sales do not recover"
-        return (self.world.now - began) / 1_000
-
-    def sell(self, seconds):
-        """Returns the share of the time with quick sales, and the number of elections."""
-        began, before, self.customer.quick_ms = self.world.now, self.epochs(), 0.0
-        while self.world.now - began < 1_000 * seconds:
-            self.customer.buy()
-        return self.customer.quick_ms / (self.world.now - began), self.epochs() - before
-
-    def epochs(self):
-        return sum(self.store.watch.newest_epochs.values())
-
-    def ask(self, send):
-        answers = []
-        send(5_000.0, lambda answer, **_: answers.append(answer))
-        while not answers:
-            self.idle(0.05)
-        return answers[0]
-
-    def problems(self):
-        return {(each.kind, *each.processes) for each in self.frontend.view.problems()}
-
-
 def name(replica):
+    """The name that operators see."""
     return f"{replica.role}-{replica.replica}"
 
 
 @cases(mode=MODES, lost=("both directions", "requests", "responses"))
 def test_sales_resume_within_five_seconds_of_a_cut_between_the_leaders(mode, lost):
+    """The order leader hands over once, and the frontend names the link."""
     s = Shop(mode)
     order, catalog = s.leader("order"), s.leader("catalog")
     ends = (catalog, order) if lost == "responses" else (order, catalog)
@@ -109,6 +44,7 @@ def test_sales_resume_within_five_seconds_of_a_cut_between_the_leaders(mode, los
 
 @every_mode
 def test_a_catalog_leader_that_reaches_no_order_replica_hands_over(mode):
+    """No order replica could help, so the catalog has to move."""
     s = Shop(mode)
     catalog = s.leader("catalog")
     for order in s.store.replicas["order"]:
@@ -118,6 +54,7 @@ def test_a_catalog_leader_that_reaches_no_order_replica_hands_over(mode):
 
 
 def test_groups_that_are_cut_apart_keep_their_leaders_and_report_it():
+    """No replica is better than another, so an election would not help."""
     s = Shop()
     for catalog in s.store.replicas["catalog"]:
         for order in s.store.replicas["order"]:
@@ -133,6 +70,7 @@ def test_groups_that_are_cut_apart_keep_their_leaders_and_report_it():
 
 @cases(mode=MODES, role=ROLES, fault=("cut", "requests lost", "slow"))
 def test_a_frontend_reaches_the_leader_through_a_follower(mode, role, fault):
+    """Orders, item writes and reads are quick, and the route ends with the fault."""
     s = Shop(mode, cache_mode="off")
     leader, epochs = s.leader(role), s.epochs()
     if fault == "slow":
@@ -155,6 +93,7 @@ def test_a_frontend_reaches_the_leader_through_a_follower(mode, role, fault):
 
 
 def test_a_request_in_flight_moves_to_a_follower():
+    """The purchase that was sent into the cut succeeds too."""
     s = Shop()
     s.cut(s.frontend, s.leader("order"))
     probes = s.store.probes
@@ -162,10 +101,12 @@ def test_a_request_in_flight_moves_to_a_follower():
     assert s.leader("order").machine.orders.orders == s.store.probes - probes
 
 
-def test_a_dead_leader_is_not_reported_as_a_broken_link():
-    s = Shop()
-    dead = s.leader("order")
-    dead.pause()
+@pytest.mark.parametrize("phase_s", [0.0, 0.15, 0.3])
+def test_a_dead_leader_is_not_reported_as_a_broken_link(phase_s):
+    """The followers' last reports about it must not create a route."""
+    s = Shop("raft")  # its election takes longest
+    s.idle(phase_s)
+    s.leader("order").pause()
     for _ in range(100):
         s.idle(0.05)
         leader = s.frontend.view.leader("order")
@@ -175,6 +116,7 @@ def test_a_dead_leader_is_not_reported_as_a_broken_link():
 
 @cases(mode=MODES, role=ROLES, delay_ms=(600.0, 150.0))
 def test_a_replica_with_slow_links_stops_leading_for_good(mode, role, delay_ms):
+    """600 ms also costs the leader its majority; 150 ms does not."""
     s = Shop(mode)
     slow = s.leader(role)
     s.delay(slow, delay_ms)
@@ -217,6 +159,7 @@ def test_a_leader_that_keeps_losing_its_majority_campaigns_last():
 @every_mode
 @pytest.mark.parametrize("role", ROLES)
 def test_a_leader_with_a_slow_disk_hands_over_until_the_disk_recovers(mode, role):
+    """The handover takes at most 10 s, and an idle replica notices the recovery."""
     s = Shop(mode)
     slow = s.leader(role)
     slow.sync_ms, began = 400.0, s.world.now
@@ -233,6 +176,7 @@ def test_a_leader_with_a_slow_disk_hands_over_until_the_disk_recovers(mode, role
 
 
 def test_a_replica_that_restarts_on_a_slow_disk_gets_no_failback():
+    """An operator cannot choose it either."""
     s = Shop()
     slow = s.leader("catalog")
     slow.crash()
@@ -246,6 +190,7 @@ def test_a_replica_that_restarts_on_a_slow_disk_gets_no_failback():
 
 
 def test_single_stalls_cause_no_handover():
+    """One slow sync per second is tolerated."""
     s = Shop()
     leader, epochs = s.leader("catalog"), s.epochs()
     for _ in range(10):
@@ -258,6 +203,7 @@ def test_single_stalls_cause_no_handover():
 
 @every_mode
 def test_a_store_with_only_slow_disks_elects_leaders_and_sells(mode):
+    """The failure timeout grows, and returns to its setting afterwards."""
     s = Shop(mode)
     for replica in s.store.everyone:
         replica.sync_ms = 440.0  # 550 ms on average
@@ -274,11 +220,78 @@ def test_a_store_with_only_slow_disks_elects_leaders_and_sells(mode):
     assert {replica.state.timeout for replica in s.store.everyone} == {1_000.0}
 
 
-def test_a_lease_holder_with_a_slow_link_does_not_slow_other_frontends():
+def test_a_lease_holder_with_a_slow_link_does_not_slow_other_frontends(monkeypatch):
+    """It loses its lease, and gets one again after the fault."""
     s = Shop(frontends=2)
-    s.delay(s.store.frontends[1], 140.0)
+    monkeypatch.setattr("tests.simulation.liveness.QUICK", 0.1)
+    s.delay(s.store.frontends[1], 80.0)  # much slower, and it would never obtain a lease
     s.sell(6)
     assert s.sell(20)[0] == pytest.approx(1)
     s.store.network.delays.clear()
     s.sell(15)
     assert s.store.frontends[1].cache_client.session()
+
+
+def health_samples(shop, seconds):
+    """Why the frontend cannot sell, and its problems, after each purchase for some time."""
+    samples, end = set(), shop.world.now + 1_000 * seconds
+    while shop.world.now < end:
+        shop.customer.buy()
+        samples.add((bool(shop.frontend.view.why_not_selling()), frozenset(shop.problems())))
+    return samples
+
+
+def test_frontends_that_share_an_id_keep_selling():
+    """The id defaults to 0, and replicas echo only one of them."""
+    s = Shop(frontends=2, cache_mode="off")
+    twin = s.store.frontends[1]
+    twin.crash()
+    twin.number = 0
+    twin.start()
+    for _ in range(100):
+        s.idle(0.1)
+        assert len(s.frontend.view.healthy("order")) == len(s.frontend.view.healthy("catalog")) == 3
+
+
+def test_a_frontend_that_reaches_no_catalog_replica_still_sells():
+    """Orders go through the order group."""
+    s = Shop()
+    for catalog in s.store.replicas["catalog"]:
+        s.cut(s.frontend, catalog)
+    s.idle(5)
+    assert s.customer.buy()
+    assert not s.frontend.view.why_not_selling()
+
+
+def test_a_follower_that_cannot_forward_is_not_a_route():
+    """It still hears the leader."""
+    s = Shop()
+    leader, follower, other = s.store.replicas["order"]
+    s.cut(s.frontend, leader)
+    s.cut(s.frontend, other)
+    s.cut(follower, leader, both=False)
+    s.idle(6)
+    assert s.frontend.view.why_not_selling()
+
+
+@pytest.mark.parametrize("slow", ["between the groups", "to the order group", "disks"])
+def test_a_store_that_is_slower_than_the_request_timeout_cannot_sell(slow):
+    """Nothing is down, but no order completes within 5 s."""
+    s = Shop(cache_mode="off")
+    if slow == "disks":
+        for replica in s.store.everyone:
+            replica.sync_ms = 2_000.0
+    else:
+        for end in s.store.replicas["catalog"] if slow == "between the groups" else [s.frontend]:
+            s.delay(end, 3_000.0, s.store.replicas["order"])
+    s.sell(25)
+    assert {stopped for stopped, _ in health_samples(s, 30)} == {True}
+
+
+def test_a_very_slow_disk_is_named_steadily_and_no_link_is_blamed():
+    """Its replica is silent for seconds at a time."""
+    s = Shop()
+    slow = s.leader("catalog")
+    slow.sync_ms = 3_000.0
+    s.sell(25)
+    assert health_samples(s, 25) == {(False, frozenset({("slow_disk", name(slow))}))}

@@ -44,7 +44,7 @@ COUNTED_EVENTS = frozenset(
     " stale_epoch_refused lease_lapsed session_opened death_proved transfer_started"
     " transfer_received record_failed foreign_group_refused"
     " campaign_started pre_vote_started nomination_refused items_restocked"
-    " replica_impaired lease_suspended".split()
+    " replica_impaired".split()
 )
 
 

@@ -118,7 +118,7 @@ class Controls:
         """Have replica `target` lead its group. Returns the epoch of its leadership. Raises
         BadRequest, SwitchoverRefused with the reason, NotServing and what a call raises."""
         cluster = self._cluster
-        count, before = len(cluster.addresses(role)), cluster.leader(role)
+        count, before = len(cluster.addresses(role)), cluster.direct_leader(role)
         if target >= count:
             raise BadRequest("id", f"id must be an integer from 0 to {count - 1}, got {target}")
         if before is None:

@@ -61,7 +61,7 @@ class Upgrade:
         return {levels.of_heartbeat(heartbeat) for heartbeat in self.cluster.heartbeats(role)}
 
     def _ask(self, role: str, deadline: float, *, dry_run: bool) -> LevelChecked:
-        if (leader := self.cluster.leader(role)) is not None:
+        if (leader := self.cluster.direct_leader(role)) is not None:
             request = RaiseLevel(levels.NEWEST, dry_run)
             response, _ = self.cluster.call(role, leader.replica, request, deadline)
             if isinstance(response, LevelChecked):

@@ -134,11 +134,13 @@ class ClusterClient:
             raise errors.Unreachable("the deadline expired before the request was sent", sent=False)
         within_leadership = within_leadership or role in self._view.leader_only
         leader = self._view.leader(role) if within_leadership else None
+        if self._bypassed(role, replica, leader):
+            raise errors.Unreachable(f"{role}-{replica} is unreachable", sent=False)
         pending = self._caller.call(role, replica, payload, timeout_ms)
         self._in_flight[pending] = _InFlightCall(role, replica, leader)
         try:
-            if self._replaced(role, leader):
-                pending.abandon()  # the leader changed before this call was registered
+            if self._replaced(role, leader) or self._bypassed(role, replica, leader):
+                pending.abandon()  # the route changed before this call was registered
             payload, timings = pending.wait(timeout_ms)
         finally:
             self._in_flight.pop(pending, None)
@@ -179,6 +181,15 @@ class ClusterClient:
     def leader(self, role: str) -> ObservedLeader | None:
         """See `ClusterView.leader`."""
         return self._view.leader(role)
+
+    def direct_leader(self, role: str) -> ObservedLeader | None:
+        """The leader, for requests that followers do not forward. Raises NotServing if it is known
+        but unreachable."""
+        leader = self.leader(role)
+        if leader is not None and self._bypassed(role, leader.replica, leader):
+            name = f"{role}-{leader.replica}"
+            raise errors.NotServing(f"this frontend has no link to the leader, {name}")
+        return leader
 
     def wait_for_change(self, after: int, timeout_ms: float) -> int:
         """Wait for a change with a number above `after`. Return the newest change's number."""
@@ -227,6 +238,11 @@ class ClusterClient:
         """See `ClusterView.why_not_selling`."""
         with self._changed:
             return self._view.why_not_selling()
+
+    def _bypassed(self, role: str, replica: int, leader: ObservedLeader | None) -> bool:
+        """Whether `replica` is silent, while its group's leader is reached through a follower."""
+        now = None if leader is None else self._view.leader(role)
+        return now is not None and now.route != now.replica and replica not in self.healthy(role)
 
     def _replaced(self, role: str, leader: ObservedLeader | None) -> bool:
         now = self._view.leader(role)

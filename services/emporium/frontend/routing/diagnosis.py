@@ -6,15 +6,17 @@ appear as several broken links.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from itertools import combinations
+from itertools import combinations, pairwise
 from typing import Final
 
 from emporium.replication.vital_signs import SLOW_TIMEOUTS, UNREACHABLE, Name, Vitals
 
 LINK_DOWN, SLOW_LINK, SLOW_DISK = "link_down", "slow_link", "slow_disk"
-FRONTEND: Final = "frontend"
+FRONTEND, CATALOG, ORDER = "frontend", "catalog", "order"
+COMMITS_PER_GROUP: Final = 3
+"""An order can wait for the writes in progress at the leader and a follower, and for its own."""
 LASTING_TIMEOUTS: Final = 1.5
 """Reports disagree for up to one timeout when a process starts or stops."""
 
@@ -46,13 +48,42 @@ class Diagnosis:
         self._timeout_ms = timeout_ms
         self._since: dict[Problem, float] = {}
         self.problems: tuple[Problem, ...] = ()
+        self._reports: Mapping[Name, Vitals] = {}
 
     def update(self, reports: Mapping[Name, Vitals], now: float) -> None:
         """Evaluate the current vitals, including this frontend's."""
+        self._reports = reports
         found = _problems(reports, SLOW_TIMEOUTS * self._timeout_ms)
         self._since = {problem: self._since.get(problem, now) for problem in found}
         lasting_ms = LASTING_TIMEOUTS * self._timeout_ms
         self.problems = tuple(each for each, at in self._since.items() if now - at >= lasting_ms)
+
+    def only_order_reaches_catalog(self, order: int) -> bool:
+        """Whether this frontend hears no catalog replica, while an order replica reports a working
+        link to the catalog's leader."""
+        if any(role == CATALOG for role, _ in self._reports):
+            return False
+        report = self._reports.get((ORDER, order))
+        return report is not None and report.other_group_ms < UNREACHABLE
+
+    def obstacle(self, path: Sequence[Name], request_timeout_ms: float) -> str:
+        """Why no order succeeds along `path`, from this frontend to the catalog's leader; empty if
+        orders can. Only lasting problems count."""
+        names = [_text(name) for name in path]
+        links = [sorted(ends) for ends in pairwise(names)]
+        on_path = [each for each in self.problems if sorted(each.processes) in links]
+        if down := next((each for each in on_path if each.kind == LINK_DOWN), None):
+            return str(down)
+        if not self.problems:
+            return ""
+        reports = [self._reports.get(name) for name in path]
+        commits_ms = [each.commit_ms for each in reports[-2:] if each is not None]
+        latency_ms = sum(each.ms or 0 for each in on_path)
+        latency_ms += COMMITS_PER_GROUP * sum(ms for ms in commits_ms if ms < UNREACHABLE)
+        if latency_ms <= request_timeout_ms:
+            return ""
+        limit = f"the request timeout of {request_timeout_ms:g} ms"
+        return f"slow links or disks delay each order by about {latency_ms:.0f} ms, beyond {limit}"
 
 
 def _problems(reports: Mapping[Name, Vitals], slow_ms: float) -> Iterator[Problem]:
@@ -63,17 +94,18 @@ def _problems(reports: Mapping[Name, Vitals], slow_ms: float) -> Iterator[Proble
     reached = (peer for row in times_ms.values() for peer, ms in row.items() if ms < UNREACHABLE)
     running = {*reports, *reached}
     slow_disks = {name for name, vitals in reports.items() if vitals.sync_ms > slow_ms}
+    # A replica that waits for its disk reads its streams late, which looks like a faulty link.
+    reliable = reports.keys() - slow_disks
     for name in sorted(slow_disks):
         yield Problem(SLOW_DISK, (_text(name),), round(reports[name].sync_ms))
     for one, other in combinations(sorted(running), 2):
         if one[0] == other[0] == FRONTEND:
             continue
-        ends = [(a, b) for a, b in ((one, other), (other, one)) if a in times_ms]
+        ends = [(a, b) for a, b in ((one, other), (other, one)) if a in reliable]
         measured = [times_ms[a].get(b, UNREACHABLE) for a, b in ends]
         names = (_text(one), _text(other))
         if max(measured, default=0.0) >= UNREACHABLE:
             yield Problem(LINK_DOWN, names)
-        # A replica that waits for its disk reads its streams late, which looks like a slow link.
         elif min(measured, default=0.0) > slow_ms and not {one, other} & slow_disks:
             yield Problem(SLOW_LINK, names, round(min(measured)))
 

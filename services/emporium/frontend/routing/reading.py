@@ -182,9 +182,8 @@ class Reader:
 
     def _target(self, role: str, level: str, tried: frozenset[int]) -> int:
         if level == PRIMARY:
-            leader = self._cluster.leader(role)
-            reachable = leader is not None and leader.replica in self._cluster.healthy(role)
-            return leader.replica if leader is not None and reachable else NO_REPLICA
+            leader = self._cluster.direct_leader(role)
+            return NO_REPLICA if leader is None else leader.replica
         chosen = self._cluster.choose(role, without=tried)
         if chosen == NO_REPLICA and level == LOCAL:  # one without a majority will do
             left = (each for each in self._cluster.healthy(role) if each not in tried)

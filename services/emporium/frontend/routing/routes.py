@@ -45,12 +45,12 @@ class Routes:
         return self._outliers[role].impaired
 
     def reports_of_leader(self, role: str, now: float) -> list[tuple[Vitals, float]]:
-        """The vitals of the followers that hear a leader, and when each last heard it."""
+        """The vitals of the followers that reach a leader, and when each last heard it."""
         oldest = now - (1 + INTERVAL_TIMEOUTS) * self._timeout_ms
         found = [
             (each, self.links.received(name) - each.leader_silent_ms)
             for name, each in self.links.current(now).items()
-            if each.role == role and each.leader not in (NO_REPLICA, each.replica)
+            if each.role == role and each.round_trip_ms((role, each.leader)) < UNREACHABLE
         ]
         return [(each, heard) for each, heard in found if heard >= oldest]
 

@@ -4,9 +4,9 @@ The view is pure: time comes in as an argument, and its callers hold a lock. It 
 replica is asked and what is shown; the groups decide what is safe.
 
 A replica is *healthy* while its last heartbeat is younger than the failure timeout and it
-receives this frontend's messages. It is *serving* when it is healthy, caught up and hears a majority
-of its group. The *leader* of a role is the healthy replica of the newest epoch that leads and hears
-a majority, or an unreachable one that a serving follower still hears (PROTOCOL 2.7).
+receives this frontend's messages. It is *serving* when it is healthy, caught up and hears a
+majority of its group. The *leader* of a role is the healthy replica of the newest epoch that leads
+and hears a majority, or an unreachable one that a serving follower still hears (PROTOCOL 2.7).
 
 The view numbers its changes from 1 and keeps the last 256: `healthy` and `silent` (of a replica),
 `leader` (of a role; replica -1: none), `voter`, `learner`, `caught_up`, `behind`, `transferring`,
@@ -23,13 +23,12 @@ from dataclasses import dataclass, field, replace
 
 from emporium.contracts.leaders import NO_REPLICA, newest_leader
 from emporium.contracts.revision import store_delay_of
-from emporium.frontend.routing.diagnosis import FRONTEND, LINK_DOWN, Diagnosis, Problem
+from emporium.frontend.routing.diagnosis import FRONTEND, Diagnosis, Problem
 from emporium.frontend.routing.routes import Routes
 from emporium.replication.messages import Heartbeat, Nominate
-from emporium.replication.vital_signs import UNREACHABLE, Name, Vitals
+from emporium.replication.vital_signs import Name, Vitals
 
 REMEMBERED_CHANGES = 256
-NO_CATALOG_LEADER = "the catalog group has no known leader"
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,11 +79,12 @@ class ClusterView:
         failure_timeout_ms: float,
         first: int = 0,
         leader_only: frozenset[str] = frozenset(),
+        request_timeout_ms: float = 5_000.0,
     ) -> None:
         """Of the roles `leader_only` the leader alone is asked (seeds 002 to 004)."""
         self.leader_only = leader_only
         self.addresses = dict(addresses)
-        self._timeout_ms = failure_timeout_ms
+        self._timeout_ms, self._request_timeout_ms = failure_timeout_ms, request_timeout_ms
         self._replicas: dict[tuple[str, int], _Replica] = {}
         self._leaders: dict[str, ObservedLeader | None] = dict.fromkeys(addresses)
         self._serving: dict[str, tuple[int, ...]] = dict.fromkeys(addresses, ())
@@ -240,15 +240,12 @@ class ClusterView:
         order, catalog = self.leader("order"), self.leader("catalog")
         if order is None:
             return "the order group has no known leader"
-        own = self._routes.links.current(self._now).get(("order", order.replica))
-        connected = None if own is None else own.other_group_ms < UNREACHABLE
         if catalog is None:
-            # This frontend may be the only one that is cut off from the catalog.
-            return "" if connected and not self.healthy("catalog") else NO_CATALOG_LEADER
-        link = (f"catalog-{catalog.replica}", f"order-{order.replica}")
-        if Problem(LINK_DOWN, link) in self.problems():
-            return f"the order leader, {link[1]}, cannot reach the catalog leader, {link[0]}"
-        return ""
+            sells = self._diagnosis.only_order_reaches_catalog(order.replica)
+            return "" if sells else "the catalog group has no known leader"
+        orders = dict.fromkeys(("order", each) for each in (order.route, order.replica))
+        path = (self._routes.links.own, *orders, ("catalog", catalog.replica))
+        return self._diagnosis.obstacle(path, self._request_timeout_ms)
 
     def nominations(self) -> dict[str, int]:
         """Which replica this frontend nominates, by role; in mode `leader` alone."""

@@ -47,6 +47,7 @@ from emporium.contracts.failures import (
     Unavailable,
 )
 from emporium.contracts.limits import FOLLOWED_MS, FOLLOWED_SALES
+from emporium.contracts.shop_requests import EditItems, ItemEdit
 from emporium.replication import wire
 from emporium.replication.effects import (
     NOT_LEADER,
@@ -172,6 +173,17 @@ def test_a_backup_passes_a_change_on_once_and_relays_the_answer(payload: object)
     replica.service.called(replica.context, CallReply(call.correlation_id, payload))
     assert answer(replica).payload == (OutcomeUnknown("c") if payload is None else payload)
     assert not replica.context.proposed
+
+
+def test_an_item_write_is_forwarded_only_once() -> None:
+    """Two followers with outdated views must not pass it back and forth."""
+    replica = catalog(leading=False, leader=2, epoch=7)
+    write = EditItems("e", (ItemEdit("1", price=5),))
+    replica.ask(write)
+    (call,) = replica.context.calls
+    request(replica, call.payload)
+    assert answer(replica).payload == NotLeader(2, 7)
+    assert len(replica.context.calls) == 1
 
 
 @pytest.mark.parametrize(

@@ -18,6 +18,7 @@ from emporium.ops.config.settings import read
 from emporium.ops.errors import Abandoned, Overloaded, TimedOut, Unreachable
 from emporium.ops.telemetry import logs
 from emporium.replication.messages import Heartbeat
+from emporium.replication.vital_signs import VITALS_VERSION, Vitals
 from tests.support.loopback import Listener, dialling, listening
 from tests.support.waiting import eventually, never
 
@@ -202,3 +203,14 @@ def test_each_role_dials_whom_it_must() -> None:
     assert dialled["order"] == catalog | order - {("order", 1)}
     assert dialled["cache"] == catalog | order
     assert dialled["frontend"] == catalog | order | {("cache", 0)}
+
+
+def test_vitals_are_not_sent_to_a_release_that_does_not_know_them() -> None:
+    """It would close the stream, for example after a rollback."""
+    vitals = Vitals("frontend", 0, 0.0, ())
+    with pair(None) as (listener, connections):
+        assert connections.send("catalog", 0, vitals)
+        connections.streams()[0].version = VITALS_VERSION - 1
+        assert not connections.send("catalog", 0, vitals)
+        assert connections.send("catalog", 0, QUERY)
+        eventually(lambda: listener.records == [vitals, QUERY], "the other records")

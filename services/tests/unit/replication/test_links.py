@@ -8,6 +8,8 @@ B_AHEAD_MS = 1e6
 
 
 class Pair:
+    """Two processes that exchange vitals."""
+
     def __init__(self):
         self.a, self.b, self.now = Links(A, 1_000.0), Links(B, 1_000.0), 0.0
 
@@ -26,10 +28,12 @@ class Pair:
 
 
 def test_the_round_trip_excludes_the_time_that_the_peer_held_the_echo():
+    """The peer holds it for almost 250 ms."""
     assert Pair().exchange(there=3.0, back=8.0) == 11.0
 
 
 def test_a_link_is_slow_only_after_four_slow_round_trips_and_fast_after_one():
+    """The minimum of the samples counts."""
     pair = Pair()
     pair.exchange()
     assert [pair.exchange(there=200.0) for _ in range(4)] == [10.0, 10.0, 10.0, 205.0]
@@ -37,6 +41,7 @@ def test_a_link_is_slow_only_after_four_slow_round_trips_and_fast_after_one():
 
 
 def test_a_link_that_loses_only_our_messages_is_down():
+    """A few lost reports are tolerated."""
     pair = Pair()
     pair.exchange(2)
     assert pair.exchange(3, there=None) == 10.0
@@ -46,6 +51,7 @@ def test_a_link_that_loses_only_our_messages_is_down():
 
 
 def test_a_peer_that_returns_after_a_silence_is_reachable_before_its_first_echo():
+    """A restarted replica must not have to wait for a round trip."""
     pair = Pair()
     pair.exchange()
     pair.exchange(6, there=None)
@@ -55,6 +61,7 @@ def test_a_peer_that_returns_after_a_silence_is_reachable_before_its_first_echo(
 
 
 def test_an_echo_for_an_earlier_process_is_not_a_measurement():
+    """That process had another clock."""
     pair = Pair()
     pair.exchange()
     pair.a, pair.now = Links(A, 1_000.0), 600.0
@@ -62,6 +69,7 @@ def test_an_echo_for_an_earlier_process_is_not_a_measurement():
 
 
 def test_the_table_is_bounded_and_forgets_peers_that_are_gone():
+    """Frontends come and go."""
     links = Links(A, 1_000.0)
     for number in range(MAX_PEERS + 5):
         links.observe(Vitals("frontend", number, 0.0, ()), 0.0)

@@ -48,11 +48,13 @@ def ask(parts: Parts, part: Membership, replica: int, *, voter: bool) -> object:
 
 
 def request(parts, part, replica, *, voter):
+    """Begin a step with an operator's request."""
     parts.outbox.begin()
     part.on_request(fx.Request("operator", m.ChangeVoters(replica, voter), math.inf))
 
 
 def answer_of(parts):
+    """The step's only reply."""
     [reply] = parts.outbox.effects.replies
     assert reply.correlation_id == "operator"
     return reply.payload
@@ -201,6 +203,7 @@ def test_a_change_needs_a_majority_of_the_new_set_after_the_request(replica, vot
 
 
 def test_an_unconfirmed_change_blocks_others_and_ends_with_the_leadership():
+    """It is never appended afterwards."""
     parts, part = leading()
     request(parts, part, 2, voter=False)
     request(parts, part, 1, voter=False)

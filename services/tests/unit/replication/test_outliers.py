@@ -17,6 +17,7 @@ from emporium.replication.vital_signs import UNREACHABLE
     ],
 )
 def test_only_a_large_and_lasting_difference_counts(costs_ms, impaired_after_ms):
+    """The fastest replica is never impaired."""
     outliers, first = Outliers(1_000.0), None
     for now in range(0, 10_000, 500):
         outliers.update(dict(enumerate(costs_ms)), now)
@@ -27,6 +28,7 @@ def test_only_a_large_and_lasting_difference_counts(costs_ms, impaired_after_ms)
 
 
 def test_one_good_measurement_restarts_the_wait():
+    """Intermittent stalls do not add up."""
     outliers = Outliers(1_000.0)
     for now, cost_ms in ((0, 400.0), (2_500, 2.0), (3_000, 400.0), (5_500, 400.0)):
         outliers.update({0: cost_ms, 1: 2.0}, now)
