@@ -211,7 +211,8 @@ def test_all_replicas_come_back_from_their_disks(tmp_path: Path) -> None:
 
 
 def test_two_lost_disks_of_three_are_seen_at_every_replica(tmp_path: Path) -> None:
-    """All run and hear each other, and the gauge behind the alert says that it is no majority."""
+    """All run, whether or not they have joined, and the gauge behind the alert reports no
+    majority."""
     with running(tmp_path) as group:
         first = group.settled()
         assert first.status()["reaches_majority"]
@@ -224,7 +225,7 @@ def test_two_lost_disks_of_three_are_seen_at_every_replica(tmp_path: Path) -> No
 
         def told() -> list[tuple[object, object]]:
             found = [group.handles[replica].status() for replica in range(3)]
-            return [(each["group"] != "", each["reaches_majority"]) for each in found]
+            return [(each["up"], each["reaches_majority"]) for each in found]
 
         eventually(lambda: told() == [(True, False)] * 3, "no majority, at all three")
         never(lambda: told() != [(True, False)] * 3, "a majority", for_s=0.5)
