@@ -36,8 +36,8 @@ MAX_STRETCH_TIMEOUTS: Final = 9
 
 
 class Fitness:
-    """Sends this replica's vitals, and maintains `costs_ms`, `suspects`, `impaired` and `timeout`
-    of the replica's state."""
+    """Sends this replica's vitals, and maintains `costs_ms`, `suspects`, `impaired` and
+    `stretch_ms` of the replica's state."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox) -> None:
         """Nothing is measured yet."""

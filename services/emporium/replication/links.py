@@ -2,7 +2,7 @@
 
 For example, replica 0 sends vitals at 1,000 ms on its clock. Replica 1 echoes that time in its own
 next vitals, 300 ms after they arrived. If those reach replica 0 at 1,310 ms, the round trip took
-10 ms. NTP's symmetric mode measures its delay in the same way (RFC 5905, section 8).
+10 ms.
 """
 
 from __future__ import annotations

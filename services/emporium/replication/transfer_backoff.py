@@ -37,7 +37,7 @@ class TransferBackoff:
 
     def leads(self, target: int, now: float, since: float) -> None:
         """Record that a replica has led without interruption from `since` to `now`."""
-        if target in self._failures and now - since >= SUCCESS_TIMEOUTS * self._timeout_ms:
+        if now - since >= SUCCESS_TIMEOUTS * self._timeout_ms:
             self.forgive(target)
 
     def forgive(self, target: int) -> None:

@@ -76,8 +76,8 @@ class Diagnosis:
             return str(down)
         if not self.problems:
             return ""
-        reports = [self._reports.get(name) for name in path]
-        commits_ms = [each.commit_ms for each in reports[-2:] if each is not None]
+        leaders = path[-2:]
+        commits_ms = [self._reports[name].commit_ms for name in leaders if name in self._reports]
         latency_ms: float = sum(each.ms or 0 for each in on_path)
         latency_ms += COMMITS_PER_GROUP * sum(ms for ms in commits_ms if ms < UNREACHABLE)
         if latency_ms <= request_timeout_ms:

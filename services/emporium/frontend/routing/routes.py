@@ -9,7 +9,6 @@ from __future__ import annotations
 import math
 from collections.abc import Collection, Iterable
 
-from emporium.contracts.leaders import NO_REPLICA
 from emporium.replication.links import Links
 from emporium.replication.outliers import Outliers
 from emporium.replication.vital_signs import INTERVAL_TIMEOUTS, UNREACHABLE, Name, Vitals
@@ -55,12 +54,12 @@ class Routes:
         return [(each, heard) for each, heard in found if heard >= oldest]
 
     def relay(self, role: str, followers: Collection[int], previous: int) -> int:
-        """The follower to send the leader's requests to. `previous` is kept while it is good."""
+        """Which of one or more followers gets the leader's requests. `previous` is kept while it is
+        good."""
         suspects, costs_ms = self._outliers[role].suspects, self._costs_ms[role]
         return min(
             followers,
             key=lambda each: (each in suspects, each != previous, costs_ms.get(each, 0.0)),
-            default=NO_REPLICA,
         )
 
 
