@@ -57,8 +57,11 @@ class StateTransfer:
     # --- the replica that lacks the state ---
 
     def fetch(self, missing: ev.StateMissing) -> None:
-        """Fetch the state from this source, unless another one sends it already. Named again: ask
-        once more for what didn't come."""
+        """Fetch the state from this source, or repeat a request that got no response.
+
+        An empty replica keeps a source that responds. A follower switches to each new leader,
+        because the former one may be too slow to ever finish the transfer.
+        """
         replica = self.replica
         silent = replica.now - replica.state_received
         if (missing.source, missing.bootstrap) == (self._source, self._bootstrap):
@@ -68,6 +71,11 @@ class StateTransfer:
             self._bootstrap, self._source = missing.bootstrap, missing.source
             replica.state_received = replica.now
             self._go_on_after(self.applier.machine.rows.fetched_up_to())
+            self.outbox.report("state_fetched", f"from replica {missing.source}")
+            self._ask()
+        elif missing.bootstrap is None and self._bootstrap is None and not self.writing:
+            self._source, replica.state_received = missing.source, replica.now
+            self._begin_head(_NO_HEAD)  # committed rows are the same everywhere; heads are not
             self.outbox.report("state_fetched", f"from replica {missing.source}")
             self._ask()
 
