@@ -19,7 +19,7 @@ import threading
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import Protocol, TypeVar
+from typing import Protocol, TypeVar, runtime_checkable
 
 from emporium.contracts.failures import OutcomeUnknown, Overloaded
 from emporium.contracts.fault_requests import ChangeFaults, SlowDisk
@@ -81,9 +81,6 @@ class Transport(Protocol):
     def broadcast(self, heartbeat: Heartbeat) -> None:
         """Send to the group and over every stream that another process has opened."""
 
-    def publish(self, vitals: Vitals) -> None:
-        """Send to the replicas of both groups and to the frontends."""
-
     def notify(self, holder: str, message: object) -> None:
         """Send to a lease holder."""
 
@@ -92,6 +89,14 @@ class Transport(Protocol):
 
     def push(self, role: str, replica: int, messages: tuple[object, ...]) -> None:
         """Send messages to a replica of another group, in order."""
+
+
+@runtime_checkable
+class VitalsPublisher(Protocol):
+    """An optional part of a transport. Without it, peers cannot detect its slow links or disk."""
+
+    def publish(self, vitals: Vitals) -> None:
+        """Send to the replicas of both groups and to the frontends."""
 
 
 @dataclass(frozen=True, slots=True)

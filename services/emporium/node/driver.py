@@ -36,7 +36,7 @@ from msgspec import structs
 
 from emporium.net.connection_manager import Done
 from emporium.net.streams import after_records, frame_bytes
-from emporium.net.transport import Transport
+from emporium.net.transport import Transport, VitalsPublisher
 from emporium.node.large_events import LARGE_BYTES, LargeEvent, LargeEvents
 from emporium.ops.clock import Clock
 from emporium.ops.errors import FatalError
@@ -419,7 +419,7 @@ class Driver:
             transport.notify(holder, message)
         if effects.heartbeat is not None and not effects.heartbeat.leading:
             self._heartbeat = None  # the last one may have said "leading"
-        if effects.vitals is not None:
+        if effects.vitals is not None and isinstance(transport, VitalsPublisher):
             transport.publish(effects.vitals)
         if effects.persist is not None:
             self._write(effects.persist)

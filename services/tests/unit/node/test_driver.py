@@ -30,6 +30,7 @@ from emporium.replication.effects import (
     VotedFor,
 )
 from emporium.replication.messages import Envelope, Heartbeat, StaleEpoch
+from emporium.replication.vital_signs import Vitals
 from tests.support.driven_world import (
     HEARTBEAT,
     QUERY,
@@ -82,6 +83,26 @@ def test_effects_are_applied_in_the_order_of_their_fields() -> None:
         ("push", "order", 2, (QUERY, QUERY)),
     ]
     assert world.steps[1] == [Persisted()]
+
+
+@pytest.mark.parametrize("publishes", [True, False])
+def test_vitals_are_optional_for_a_transport(publishes) -> None:
+    """A transport written for release b93e8d8 has no `publish`."""
+    world, waiter, vitals = World(), Waiter(), Vitals("catalog", 0, 0.0, ())
+    if publishes:
+        world.publish = world.happened.append
+
+    def react(events: list[object], effects: Effects) -> None:
+        if any(isinstance(event, Request) for event in events):
+            effects.vitals = vitals
+            effects.replies.append(Reply(waiter, QUERY))
+
+    world.react = react
+    with driven(world) as driver:
+        driver.submit(request())
+        eventually(lambda: waiter.wait(0) or world.fatal, "the end of the step")
+    assert not world.fatal
+    assert world.happened == ([vitals] if publishes else [])
 
 
 def test_what_comes_while_the_disk_syncs_is_one_step() -> None:
