@@ -45,6 +45,7 @@ class Fitness:
         self._base_ms = replica.settings.failure_timeout_ms
         self._links = Links((replica.settings.role, replica.id), self._base_ms)
         self._outliers = Outliers(self._base_ms)
+        self._slow_disks = Outliers(self._base_ms)
         self._syncs: deque[float] = deque(maxlen=SYNC_SAMPLES)
         self._synced = self._reported = -math.inf
 
@@ -128,15 +129,19 @@ class Fitness:
     # --- consequences ---
 
     def _compare(self, voters: list[Vitals]) -> None:
-        replica, outliers = self.replica, self._outliers
+        """Find the outliers by cost and by disk. Costs hide a slow disk that every majority needs,
+        but a leader's disk also delays its other work."""
+        replica, costs, disks = self.replica, self._outliers, self._slow_disks
         replica.costs_ms = {each.replica: each.leader_cost_ms for each in voters}
-        outliers.update(replica.costs_ms, replica.now)
-        for changed in sorted(outliers.impaired ^ replica.impaired):
-            name = "replica_impaired" if changed in outliers.impaired else "replica_recovered"
+        costs.update(replica.costs_ms, replica.now)
+        disks.update({each.replica: each.sync_ms for each in voters}, replica.now)
+        impaired = costs.impaired | disks.impaired
+        for changed in sorted(impaired ^ replica.impaired):
+            name = "replica_impaired" if changed in impaired else "replica_recovered"
             self.outbox.report(name, f"replica {changed}")
-        replica.impaired = outliers.impaired
-        one_way = (each for each in voters if self._links.one_way(each.name, replica.now))
-        replica.suspects = frozenset({*outliers.suspects, *(each.replica for each in one_way)})
+        replica.impaired = impaired
+        one_way = (each.replica for each in voters if self._links.one_way(each.name, replica.now))
+        replica.suspects = frozenset({*costs.suspects, *disks.suspects, *one_way})
 
     def _stretch_timeout(self, voters: list[Vitals]) -> None:
         """Lengthen the failure timeout while even the fastest voter would commit slowly."""

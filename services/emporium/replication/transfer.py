@@ -103,10 +103,10 @@ class LeadershipTransfer:
             peer
             for peer, cost_ms in replica.costs_ms.items()
             if much_slower(own_ms, cost_ms, timeout_ms)
-            and backoff.allows(peer, replica.now, max_delay_ms)
-        ]
+        ] or [peer for peer in replica.costs_ms if peer not in replica.suspects]  # a faster disk
+        allowed = [peer for peer in faster if backoff.allows(peer, replica.now, max_delay_ms)]
         return min(
-            self._able(faster),
+            self._able(allowed),
             key=lambda peer: (peer.id in replica.suspects, backoff.failures(peer.id) > 1),
             default=None,
         )

@@ -189,6 +189,22 @@ def test_a_replica_that_restarts_on_a_slow_disk_gets_no_failback():
     assert s.epochs() == epochs
 
 
+@cases(mode=MODES, role=ROLES)
+def test_a_slow_disk_does_not_lead_even_when_every_commit_needs_it(mode, role):
+    """Only two replicas are left, so their commit times are equal."""
+    s = Shop(mode)
+    slow = s.leader(role)
+    slow.sync_ms = 400.0
+    s.sell(12)
+    s.leader(role).crash()
+    s.sell(15)
+    assert s.leader(role) not in (slow, None)
+    assert s.sell(10)[1] == 0
+    slow.sync_ms = 1.0
+    s.sell(15)
+    assert (s.leader(role) is slow) == (mode != "raft")
+
+
 def test_single_stalls_cause_no_handover():
     """One slow sync per second is tolerated."""
     s = Shop()
