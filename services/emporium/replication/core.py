@@ -423,6 +423,7 @@ class Core:
     def _on_append(self, peer: PeerState, message: m.Append | m.EntriesDeleted) -> ev.Happened:
         if not self.follower.accepts(peer, message):
             return None
+        self.state_transfer.follow(peer.id)
         if isinstance(message, m.EntriesDeleted):
             self._follow_leader(peer, message.epoch, transferring=False)
             return self.follower.on_deleted(peer, message)

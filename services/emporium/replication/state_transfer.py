@@ -57,11 +57,8 @@ class StateTransfer:
     # --- the replica that lacks the state ---
 
     def fetch(self, missing: ev.StateMissing) -> None:
-        """Fetch the state from this source, or repeat a request that got no response.
-
-        An empty replica keeps a source that responds. A follower switches to each new leader,
-        because the former one may be too slow to ever finish the transfer.
-        """
+        """Fetch the state from this source, unless another one sends it already. Named again: ask
+        once more for what didn't come."""
         replica = self.replica
         silent = replica.now - replica.state_received
         if (missing.source, missing.bootstrap) == (self._source, self._bootstrap):
@@ -73,11 +70,12 @@ class StateTransfer:
             self._go_on_after(self.applier.machine.rows.fetched_up_to())
             self.outbox.report("state_fetched", f"from replica {missing.source}")
             self._ask()
-        elif missing.bootstrap is None and self._bootstrap is None and not self.writing:
-            self._source, replica.state_received = missing.source, replica.now
-            self._begin_head(_NO_HEAD)  # committed rows are the same everywhere; heads are not
-            self.outbox.report("state_fetched", f"from replica {missing.source}")
-            self._ask()
+
+    def follow(self, leader: int) -> None:
+        """Abandon a transfer from a former leader, which may be too slow to ever finish it. The
+        current leader then sends the missing entries, or a new transfer continues from the disk."""
+        if self._bootstrap is None and self._source not in (-1, leader) and not self.writing:
+            self._stop()
 
     def _go_on_after(self, number: int) -> None:
         """Fetch the rows after row `number`. Those of this replica that are in memory alone are

@@ -57,12 +57,9 @@ def test_a_newer_head_takes_the_place_of_one_that_is_half_here() -> None:
     assert fetched == ev.StateFetched(None, snapshot)
 
 
-def test_an_empty_replica_keeps_its_source_until_that_is_silent() -> None:
+def test_another_source_has_to_wait_for_the_silence_of_the_first() -> None:
     """For a timeout. The source itself is asked again after two heartbeats."""
-    parts = Parts(1)
-    parts.replica.state, first = State.EMPTY, parts.replica.bootstrap
-    part = StateTransfer(parts.replica, parts.outbox, Applier(parts.replica, parts.outbox, Words()))
-    part.fetch(ev.StateMissing(0, first))
+    parts, _, part = receiver("a", "b")
     parts.take_sent()
     for now, source, asked in (
         (200.0, 0, []),
@@ -72,26 +69,14 @@ def test_an_empty_replica_keeps_its_source_until_that_is_silent() -> None:
         (401.0, 0, []),
     ):
         parts.replica.now = now
-        part.fetch(ev.StateMissing(source, first))
+        part.fetch(ev.StateMissing(source, None))
         assert [to for to, _ in parts.take_sent()] == asked
     parts.replica.now = 800.0
-    part.on_part(parts.peer(2), replace(head(parts, 5, 0, "older"), after=0))
+    part.on_part(parts.peer(2), head(parts, 5, 0, "older"))
     parts.take_sent()
     parts.replica.now = 1_200.0
-    part.fetch(ev.StateMissing(0, first))
+    part.fetch(ev.StateMissing(0, None))
     assert not parts.take_sent(), "parts of 2 come"
-
-
-def test_a_follower_continues_the_transfer_with_a_new_leader() -> None:
-    """The former leader may be too slow to ever finish. The rows that it sent are kept."""
-    parts, _, part = receiver("a", "b")
-    rows = replace(head(parts, 5, 0, "older"), rows=("3 c", "4 d"), length=4)
-    part.on_part(parts.peer(0), rows)
-    parts.take_sent()
-    part.fetch(ev.StateMissing(2, None))
-    assert parts.take_sent() == [(2, m.FetchState(parts.replica.group, 4, digest_of("4 d"), 0, 0))]
-    part.on_part(parts.peer(2), replace(head(parts, 9, 0, '["", 4]', total=7), after=4, length=4))
-    assert [row.text for row in parts.outbox.persist().rows] == ["3 c", "4 d"]
 
 
 def test_the_next_rows_are_asked_for_before_these_are_checked() -> None:

@@ -277,6 +277,44 @@ def test_rows_that_are_made_while_the_source_is_silent_are_written() -> None:
     assert group.words(2) == group.words(0)
 
 
+class SlowSource(WordGroup):
+    """The state parts of replica 0 arrive late, though within the failure timeout."""
+
+    def __init__(self, **settings):
+        super().__init__(3, part_bytes=32, snapshot_entries=4, **settings)
+        self.held = []
+
+    def _send(self, process, target, message):
+        if process.replica == 0 and isinstance(message, m.StatePart):
+            self.held.append((process, target, message))
+        else:
+            super()._send(process, target, message)
+
+    def run_slowly(self, parts):
+        """Deliver one part every 150 ms."""
+        for _ in range(parts):
+            self.play(["run 150"])
+            if self.held:
+                super()._send(*self.held.pop(0))
+
+
+@pytest.mark.parametrize("kept_by_new_leader", [2, 1_000])
+def test_a_follower_does_not_wait_for_a_slow_former_leader(kept_by_new_leader) -> None:
+    """The new leader sends its state, or the entries if it still has them."""
+    group = SlowSource(keep_entries=kept_by_new_leader)
+    group.play(["quiet", "start 1"])
+    group._settings["keep_entries"] = 2
+    group.play(["start 0 2", "run 2000", "choose 1 0", "run 300", "crash 2"])
+    for batch in range(10):
+        group.play(["propose 0 " + " ".join(f"w{batch}x{n}" for n in range(10)), "run 20"])
+    group.play(["start 2"])
+    group.run_slowly(4)
+    assert 0 < len(group.words(2)) < len(group.words(0))
+    group.play(["choose 0 1"])
+    group.run_slowly(8)
+    assert group.words(2) == group.words(0)
+
+
 def test_a_part_that_comes_twice_is_answered_once() -> None:
     """Each answer brings one part: two answers to each would double all further parts."""
     group = formed(snapshot_entries=4, keep_entries=1)
