@@ -28,8 +28,8 @@ def register(commands: Commands) -> None:
         "switchover",
         help="transfer leadership to another replica",
         description="Transfer a group's leadership without stopping the store. The chosen"
-        " replica leads until it stops; then the group elects a leader according"
-        " to its mode.",
+        " replica leads until it stops or is impaired; then the group elects a leader"
+        " according to its mode.",
     )
     add_data(switchover)
     switchover.add_argument("role", choices=sorted(GROUPS), help="group whose leader changes")

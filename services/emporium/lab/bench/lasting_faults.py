@@ -38,7 +38,7 @@ MOST_THROUGHPUT: Final = Aim(0.8, ">= 0.8")
 
 @dataclass(frozen=True, slots=True)
 class Durations:
-    """In seconds. A fault gets `settle_s` before the throughput is measured for `window_s`."""
+    """In seconds. Each throughput window of `window_s` follows a warm-up of `settle_s`."""
 
     settle_s: float
     window_s: float
@@ -63,7 +63,8 @@ def _delay_leader(cluster: LocalCluster) -> None:
 def _slow_disks(cluster: LocalCluster) -> None:
     """The leader is killed too, so that the election happens on slow disks."""
     for number in range(3):
-        cluster.slow_disk(f"catalog-{number}", 550.0)
+        for role in GROUPS:
+            cluster.slow_disk(f"{role}-{number}", 550.0)
     cluster.kill("catalog-0")
 
 
@@ -71,7 +72,7 @@ FAULTS: dict[str, tuple[Callable[[LocalCluster], None], Aim | None]] = {
     "cut between the leaders": (_cut_leaders, MOST_THROUGHPUT),
     "catalog-0 delayed by 600 ms": (_delay_leader, MOST_THROUGHPUT),
     "catalog-0 syncs in 400 ms": (lambda each: each.slow_disk("catalog-0", 400.0), MOST_THROUGHPUT),
-    "all catalog disks sync in 550 ms": (_slow_disks, None),
+    "all disks sync in 550 ms": (_slow_disks, None),
 }
 
 
@@ -80,7 +81,7 @@ def measure(durations: Durations, progress: Progress) -> Iterator[ScaleFigure]:
     for name, (inject, aim) in FAULTS.items():
         progress(f"Lasting faults: {name}")
         with _store() as cluster, _buyers(cluster, CLIENTS) as buyers:
-            time.sleep(durations.window_s + 1)  # the generator needs a moment to start
+            time.sleep(durations.settle_s + durations.window_s)
             injected = time.monotonic()
             inject(cluster)
             time.sleep(durations.settle_s)
