@@ -29,6 +29,7 @@ class InFlightPurchase:
     called_at: float = 0.0
     catalog_ms: float = 0.0
     numbers: list[int] = field(default_factory=list)  # of all its takes
+    rivals: int = 0  # different purchases with this id that wait for its end
 
 
 @dataclass(slots=True)

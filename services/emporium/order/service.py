@@ -22,8 +22,9 @@ Invariants
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Generator, Sequence
 from math import inf
+from typing import Any
 
 from emporium.contracts import shop_limits
 from emporium.contracts import shop_requests as shop
@@ -66,8 +67,10 @@ from emporium.node.pending_requests import (
     Handler,
     HeldReply,
     JoinWaiters,
+    Need,
     PendingRequests,
     Steps,
+    WaitForStep,
 )
 from emporium.order import audit_queries
 from emporium.order.catalog_watch import CatalogWatch
@@ -274,11 +277,10 @@ class OrderService:
         problem = purchase_problem(purchase, self._sides)
         if problem is not None:
             return HeldReply(problem)
-        if not context.leading:
-            forwarded = yield from self._forwarding.forward(context, purchase, request.deadline)
-            if forwarded is not None:
-                self._log_order(context, forwarded.payload)
-                return forwarded
+        early = yield from self._await_turn(context, purchase, request.deadline)
+        if early is not None:
+            self._log_order(context, early.payload)
+            return early
         order = self._orders.find(purchase.request_id)
         if order is not None:
             return HeldReply(_answer_for(purchase, order, repeated=True))
@@ -290,8 +292,6 @@ class OrderService:
                 return HeldReply(Overloaded())
             in_flight = self._in_flight.open(purchase, request.deadline)
             self._take(context, in_flight)
-        elif fingerprint(in_flight.purchase) != fingerprint(purchase):
-            return HeldReply(PurchaseConflict())
         elif len(in_flight.waiters) >= WAITERS_LIMIT:
             return HeldReply(Overloaded())
         in_flight.deadline = max(in_flight.deadline, request.deadline)
@@ -303,6 +303,24 @@ class OrderService:
         if not purchase.forwarded:
             self._log_order(context, reply.payload)
         return reply
+
+    def _await_turn(
+        self, context: Context, purchase: Purchase, deadline: float
+    ) -> Generator[Need, Any, HeldReply | None]:
+        """None once this replica leads and no different purchase with the same key is in flight.
+        Only the catalog knows which of two such purchases is the conflict."""
+        while True:
+            reply = yield from self._forwarding.forward(context, purchase, deadline)
+            other = self._in_flight.by_id.get(purchase.request_id)
+            if reply or other is None or fingerprint(other.purchase) == fingerprint(purchase):
+                return reply
+            if other.rivals >= WAITERS_LIMIT:
+                return HeldReply(Overloaded())
+            other.rivals += 1
+            yield WaitForStep(deadline)
+            other.rivals -= 1
+            if context.now >= deadline:
+                return HeldReply(Unavailable("another request with this key is in progress"))
 
     def _submit(self, context: Context, request: Request) -> Steps:
         """Serve a cart, a confirmation or a cancellation."""

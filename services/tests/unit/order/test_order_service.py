@@ -94,24 +94,48 @@ def test_concurrent_purchases_of_one_id_share_one_take() -> None:
     for correlation_id in ("a", "b", "c"):
         replica.ask(purchase(), correlation_id)
     replica.ask(purchase(quantity=5), "d")
-    assert replica.said().payload == PurchaseConflict()
     replica.hear(replica.call(TakeStock), StockTaken(SALES[0]))
     replica.commit()
+    replica.service.tick(replica.context)
     said = {reply.correlation_id: reply.payload for reply in replica.context.take_said()}
     assert said == {
         "a": OrderRecorded(SALES[0], repeated=False),
         "b": OrderRecorded(SALES[0], repeated=True),
         "c": OrderRecorded(SALES[0], repeated=True),
+        "d": PurchaseConflict(),
     }
     assert replica.context.activity == ["bought book 1"]
+
+
+def test_a_retry_keeps_its_outcome_while_another_purchase_misuses_its_key() -> None:
+    """Only the catalog knows which of the two used the key first."""
+    replica = registered()
+    replica.ask(purchase(quantity=9), "misuse")
+    replica.ask(purchase(), "retry")
+    replica.hear(replica.call(TakeStock), TakeConflict())
+    replica.service.tick(replica.context)
+    replica.hear(replica.call(TakeStock), TakeRefused("out_of_stock"))
+    said = {reply.correlation_id: reply.payload for reply in replica.context.take_said()}
+    assert said == {"misuse": PurchaseConflict(), "retry": PurchaseRefused("out_of_stock")}
+
+
+def test_a_purchase_that_times_out_behind_another_with_its_key_has_done_nothing() -> None:
+    """The catalog never responds to the first."""
+    replica = registered()
+    replica.ask(purchase(quantity=9), "first")
+    replica.ask(purchase(), "second", within_ms=10)
+    replica.context.now += 10
+    replica.service.tick(replica.context)
+    assert isinstance(replica.said().payload, Unavailable)
 
 
 def test_tables_are_bounded() -> None:
     """One waiter and one in_flight too many are refused, definitely."""
     replica = registered()
-    for correlation_id in range(WAITERS_LIMIT + 1):
-        replica.ask(purchase(), correlation_id)
-    assert isinstance(replica.said().payload, Overloaded)
+    for quantity in (1, 2):
+        for correlation_id in range(WAITERS_LIMIT + 1):
+            replica.ask(purchase(quantity=quantity), correlation_id)
+        assert isinstance(replica.said().payload, Overloaded)
     for number in range(IN_FLIGHT_LIMIT):
         replica.ask(purchase(request_id=f"more-{number}"), number)
     assert isinstance(replica.said().payload, Overloaded)
