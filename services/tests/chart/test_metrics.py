@@ -21,6 +21,7 @@ from emporium.order.service import OrderService
 from emporium.order.state_machine import OrderState
 from tests.support import chart, promql
 from tests.support.catalog_data import DATA
+from tests.support.waiting import eventually
 
 HOST = "127.0.0.1"
 IGNORED_LABELS = ("namespace", "pod", "store", "status")  # added by Kubernetes, or by a failure
@@ -32,16 +33,34 @@ def samples(text):
     return [each for family in text_string_to_metric_families(text) for each in family.samples]
 
 
+def scrape(cluster):
+    """The samples of all processes."""
+    urls = (f"http://{e.host}:{e.health_port}/metrics" for e in cluster.launcher.plan.endpoints)
+    return [each for url in urls for each in samples(requests.get(url, timeout=10).text)]
+
+
+def scrape_until(cluster, name):
+    """The samples of a metric that exists only during a fault."""
+    return eventually(
+        lambda: [each for each in scrape(cluster) if each.name == name], name, every_s=0.25
+    )
+
+
 def test_every_query_matches_a_series_of_a_running_store():
-    """One purchase is enough to populate all alerts and panels."""
-    found = []
-    with LocalCluster.fresh({"catalog": 1, "order": 1, "frontend": 1}) as cluster:
+    """One purchase and three lasting faults populate all alerts and panels."""
+    with LocalCluster.fresh({"catalog": 1, "order": 1, "frontend": 1}, faults=True) as cluster:
         with closing(Store(cluster.frontends())) as store:
             store.lookup("4")
             store.buy("4")
-        for endpoint in cluster.launcher.plan.endpoints:
-            url = f"http://{endpoint.host}:{endpoint.health_port}/metrics"
-            found += samples(requests.get(url, timeout=10).text)
+            found = scrape(cluster)
+            cluster.slow_disk("catalog-0", 200.0)
+            for _ in range(3):
+                store.buy("4")
+        found += scrape_until(cluster, "emporium_slow_disk_seconds")
+        cluster.delay("order-0", "catalog-0", 600.0)
+        found += scrape_until(cluster, "emporium_slow_link_seconds")
+        cluster.cut("order-0", "catalog-0")
+        found += scrape_until(cluster, "emporium_link_down")
     rules = [rule["expr"] for rule in chart.rules(chart.example("everything"))]
     for expression in (*promql.of_the_dashboard(), *rules):
         for name, matchers in promql.selectors(expression):

@@ -26,7 +26,7 @@
 {{- $noLeader := printf "sum by (namespace, role) (emporium_leading{%s,%s}) == 0 or absent(emporium_leading{%s,role=\"catalog\"}) or absent(emporium_leading{%s,role=\"order\"})" $ns $groups $ns $ns }}
 {{- $mismatch := printf "emporium_ledger_mismatch{%s,role=\"order\"} == 1" $ns }}
 {{- /* The frontends' reports of slow disks, with the role and id of the disk's owner. */ -}}
-{{- $slowDisks := printf "max by (namespace, role, id) (label_replace(label_replace(max by (namespace, member) (emporium_slow_disk_seconds{%s}), \"role\", \"$1\", \"member\", \"(.+)-.+\"), \"id\", \"$1\", \"member\", \".+-(.+)\"))" $ns }}
+{{- $slowDisks := printf "max by (namespace, role, id) (label_replace(label_replace(max by (namespace, member) (emporium_slow_disk_seconds{%s,role=\"frontend\"}), \"role\", \"$1\", \"member\", \"(.+)-.+\"), \"id\", \"$1\", \"member\", \".+-(.+)\"))" $ns }}
 {{- $rules := list
   (dict "name" "EmporiumNoLeader" "for" "30s" "severity" "critical"
     "expr" $noLeader
@@ -59,13 +59,13 @@
     "expr" (printf "histogram_quantile(0.99, sum by (namespace, role, id, le) (rate(emporium_journal_sync_seconds_bucket{%s}[5m]))) > %v or %s > %v" $ns $own.slowDiskSeconds $slowDisks $own.slowDiskSeconds)
     "summary" "The disk of {{ $labels.role }}-{{ $labels.id }} takes {{ $value | humanizeDuration }} to sync")
   (dict "name" "EmporiumCannotSell" "for" "30s" "severity" "critical"
-    "expr" (printf "(max by (namespace) (emporium_selling{%s}) == 0 or absent(emporium_up{%s,role=\"frontend\"})) unless on (namespace) (%s or %s)" $ns $ns $noLeader $mismatch)
+    "expr" (printf "(max by (namespace) (emporium_selling{%s,role=\"frontend\"}) == 0 or absent(emporium_up{%s,role=\"frontend\"})) unless on (namespace) (%s or %s)" $ns $ns $noLeader $mismatch)
     "summary" "No frontend can sell, although both groups have a leader")
   (dict "name" "EmporiumLinkDown" "for" "30s" "severity" "warning"
-    "expr" (printf "max by (namespace, member, peer) (emporium_link_down{%s}) == 1" $ns)
+    "expr" (printf "max by (namespace, member, peer) (emporium_link_down{%s,role=\"frontend\"}) == 1" $ns)
     "summary" "The link between {{ $labels.member }} and {{ $labels.peer }} is down")
   (dict "name" "EmporiumSlowLink" "for" "5m" "severity" "warning"
-    "expr" (printf "max by (namespace, member, peer) (emporium_slow_link_seconds{%s})" $ns)
+    "expr" (printf "max by (namespace, member, peer) (emporium_slow_link_seconds{%s,role=\"frontend\"})" $ns)
     "summary" "A round trip between {{ $labels.member }} and {{ $labels.peer }} takes {{ $value | humanizeDuration }}")
   (dict "name" "EmporiumClockAhead" "for" "1m" "severity" "warning"
     "expr" (printf "emporium_clock_ahead{%s} == 1" $ns)
