@@ -57,6 +57,7 @@ def test_every_query_matches_a_series_of_a_running_store():
             for _ in range(3):
                 store.buy("4")
         found += scrape_until(cluster, "emporium_slow_disk_seconds")
+        cluster.heal()  # the links of a slow disk are not reported as slow
         cluster.delay("order-0", "catalog-0", 600.0)
         found += scrape_until(cluster, "emporium_slow_link_seconds")
         cluster.cut("order-0", "catalog-0")
