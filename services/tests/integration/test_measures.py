@@ -192,6 +192,7 @@ def test_bench_measures_the_gap_that_a_kill_leaves() -> None:
 
 
 @pytest.mark.acceptance
+@pytest.mark.timeout(900)  # 90 s of CPU-bound work, beside other load tests
 @pytest.mark.usefixtures("_small")
 def test_bench_measures_a_store_that_has_sold_a_lot(
     console: Console, tmp_path: Path, monkeypatch
