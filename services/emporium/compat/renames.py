@@ -102,9 +102,9 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "frontend.routing.reading": {"Read": "ReadResult", "Reading": "Reader"},
     "frontend.routing.view": {"ReignSeen": "ObservedLeader", "Change": "ClusterChange"},
     "http.serve": {
-        "REQUEST_LINE_BYTES": "http.request_buffer:REQUEST_LINE_BYTES",
-        "HEADER_FIELDS": "http.request_buffer:HEADER_FIELDS",
-        "HEADER_BYTES": "http.request_buffer:HEADER_BYTES",
+        "REQUEST_LINE_BYTES": "http.request_limits:REQUEST_LINE_BYTES",
+        "HEADER_FIELDS": "http.request_limits:HEADER_FIELDS",
+        "HEADER_BYTES": "http.request_limits:HEADER_BYTES",
     },
     "http.web": {
         "PROBLEM_TYPE": "http.documents:PROBLEM_TYPE",
@@ -118,7 +118,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "encode": "http.documents:encode",
         "problem": "http.application:problem",
     },
-    "http.worker": {"LINGER_MS": "DRAIN_MS"},
+    "compat.threaded_worker": {"LINGER_MS": "DRAIN_MS"},
     "lab.bench.cost_by_tier": {"Tell": "lab.bench.throughput:Progress", "Life": "CopyLifetime"},
     "lab.bench.failover": {
         "Tell": "Progress",
@@ -272,7 +272,7 @@ MEMBERS: Final[dict[str, dict[str, dict[str, str]]]] = {
     "frontend.routing.view": {
         "ClusterView": {"heard": "observe", "reign": "leader", "reigns": "leaders"}
     },
-    "http.worker": {"EmporiumWorker": {"linger_ms": "drain_ms"}},
+    "compat.threaded_worker": {"EmporiumWorker": {"linger_ms": "drain_ms"}},
     "lab.bench.cost_by_tier": {"Evaluation": {"lives": "lifetimes", "life": "lifetime"}},
     "lab.bench.failover": {
         "FailoverResult": {"drill": "fault", "blows": "injections"},

@@ -15,21 +15,18 @@ from emporium.frontend.api import (
     routes_upgrade,
 )
 from emporium.frontend.api.answer_headers import NO_STORE
-from emporium.frontend.api.plain_purchases import PlainPurchases
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.ui import routes_page
 from emporium.http import documents, forwarded_prefix, web
 from emporium.http.application import make_app
 from emporium.http.edition_routes import add_edition
+from emporium.http.loop_routes import LOOP_ROUTES, LoopRoutes
 
 
 def create_app(dependencies: FrontendDependencies) -> Flask:
     """Return the app over built dependencies."""
-    known, purchases = dependencies.response_cache, PlainPurchases(dependencies)
-    app = make_app(
-        *(__name__, dependencies.limits, dependencies.metrics),
-        lambda environ: known(environ) or purchases(environ),
-    )
+    known = dependencies.response_cache
+    app = make_app(__name__, dependencies.limits, dependencies.metrics, known)
     for part in (routes_items, routes_orders, routes_cluster, routes_controls, routes_books):
         app.register_blueprint(part.blueprint(dependencies))
     app.register_blueprint(routes_events.blueprint(dependencies))
@@ -49,4 +46,5 @@ def create_app(dependencies: FrontendDependencies) -> Flask:
             return web.answer({**description, "servers": [{"url": prefix}]}, 200, NO_STORE)
         return web.raw_answer(document)
 
+    app.extensions[LOOP_ROUTES] = LoopRoutes(app, dependencies.limits, known)
     return app

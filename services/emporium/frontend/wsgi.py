@@ -54,6 +54,8 @@ from emporium.ops.telemetry.problem_metrics import ProblemCollector
 from emporium.replication.policies import policy_of
 
 GROUPS = ("catalog", "order")
+LOOP_PERMITS = 256
+"""Requests on the event loop that may wait for replicas at once. It also bounds a batch."""
 
 Status = Callable[[], dict[str, object]]
 
@@ -69,13 +71,14 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         _cache_client(settings, connections, edition) if settings.cache_mode == "frontend" else None
     )
     permits = RequestPermits(settings.waiters, settings.patience_ms, settings.waiting_requests)
+    loop_permits = RequestPermits(LOOP_PERMITS, settings.patience_ms, settings.waiting_requests)
     timeout_ms = float(settings.request_timeout_ms)
     metrics = FrontendMetrics(settings.replica, deprecated=settings.deprecated_metrics)
     feed = Feed(descriptors.shares().viewers)
     meter = SalesMeter(count=metrics.purchase)
     reader = Reader(
         *(cluster, _copies(settings, cluster, cache_client), permits.line()),
-        *(timeout_ms, float(settings.failure_timeout_ms)),
+        *(timeout_ms, float(settings.failure_timeout_ms), loop_permits.line()),
     )
 
     def versions() -> dict[str, int]:
@@ -104,7 +107,10 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         modes=settings.modes,
         cluster=cluster,
         reader=reader,
-        writer=Writer(cluster, permits.line(), timeout_ms, observer.meter, checks.acknowledged),
+        writer=Writer(
+            *(cluster, permits.line(), timeout_ms),
+            *(observer.meter, checks.acknowledged, loop_permits.line()),
+        ),
         feed=feed,
         observer=observer,
         faults=faults,

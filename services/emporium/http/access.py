@@ -10,8 +10,7 @@ import hmac
 from enum import IntEnum
 from typing import Final
 
-from flask import request
-
+from emporium.http.current import header
 from emporium.http.limits import Limits
 from emporium.ops import errors
 
@@ -50,7 +49,7 @@ def scope_of(limits: Limits, authorization: str | None) -> Scope:
 
 def has(limits: Limits, scope: Scope) -> bool:
     """Whether the current request has `scope`."""
-    return scope_of(limits, request.headers.get("Authorization")) >= scope
+    return scope_of(limits, header("Authorization")) >= scope
 
 
 def require(limits: Limits, scope: Scope) -> None:

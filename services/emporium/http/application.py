@@ -1,9 +1,7 @@
 """The Flask app of every role: trace ids, counts, ready answers, and errors in one form.
 
-Errors are problem documents (RFC 9457) with a stable `type`, `definite` (did this request surely do
-nothing?), its `scope`, and the members of the error. Every answer has an `X-Request-Id`: that of
-the request, when it has the allowed form, or a new one. It is the trace id in the logs and has
-nothing to do with the request id of a purchase.
+Every answer has an `X-Request-Id`: that of the request, when it has the allowed form, or a new one.
+It is the trace id in the logs and has nothing to do with the request id of a purchase.
 """
 
 from __future__ import annotations
@@ -19,13 +17,13 @@ from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, Final
 
 from flask import Flask, Response, current_app, request
-from werkzeug.exceptions import HTTPException, MethodNotAllowed
+from werkzeug.exceptions import NotFound
 from werkzeug.routing import BaseConverter
-from werkzeug.wsgi import ClosingIterator
 
-from emporium.http import cross_site, documents, logged_keys
+from emporium.http import cross_site, logged_keys, problems
+from emporium.http.current import current_request
 from emporium.http.request_spans import ROUTE, TRACEPARENT, RequestSpans
-from emporium.http.web import CHANGES, KEY_HEADER, LONGEST_ID, Counted, Limits, refuse_foreign_pages
+from emporium.http.web import KEY_HEADER, LONGEST_ID, Counted, Limits, refuse_foreign_pages
 from emporium.ops import errors
 from emporium.ops.clock import SYSTEM
 from emporium.ops.telemetry import logs, tracing
@@ -35,6 +33,8 @@ if TYPE_CHECKING:
 
 TRACE_HEADER: Final = "X-Request-Id"
 TRACE_FORM: Final = re.compile(r"[A-Za-z0-9._:-]{1,128}")
+TRACED: Final = "emporium.traced"
+"""The key of an app's `Traced` in its extensions."""
 _log = logs.logger("web")
 
 
@@ -75,7 +75,8 @@ def make_app(
     def ready(environ: WSGIEnvironment) -> ReadyAnswer | None:
         return None if cross_site.foreign_host(environ, limits.hosts) else ready_answers(environ)
 
-    app.wsgi_app = Traced(app.wsgi_app, metrics, ready)  # type: ignore[method-assign]
+    app.extensions[TRACED] = traced = Traced(app.wsgi_app, metrics, ready)
+    app.wsgi_app = traced  # type: ignore[method-assign]
     if (tracer := tracing.tracer()) is not None:
         app.wsgi_app = RequestSpans(app.wsgi_app, tracer)  # type: ignore[method-assign]
     return app
@@ -88,15 +89,16 @@ def _name_route(_endpoint: str | None, _values: dict[str, Any] | None) -> None:
 
 def _refuse_foreign(hosts: frozenset[str] | None) -> None:
     """Raises Forbidden for another host name, and for a request of another site's page."""
-    if cross_site.foreign_host(request.environ, hosts):
+    environ = current_request().environ
+    if cross_site.foreign_host(environ, hosts):
         raise errors.Forbidden(cross_site.FOREIGN_HOST)
-    if request.method not in cross_site.SAFE_METHODS:
+    if environ["REQUEST_METHOD"] not in cross_site.SAFE_METHODS:
         refuse_foreign_pages()
 
 
 def _raise_failed() -> None:
     """Raise the error of a request that has failed already."""
-    error = request.environ.get(_FAILED)
+    error = current_request().environ.get(_FAILED)
     if error is not None:
         raise error
 
@@ -125,12 +127,12 @@ class Traced:
         """Answer one request."""
         trace_id, context = self.identify(environ)
         started = SYSTEM.now_ms()
-        status, purchase = 0, environ.get("HTTP_IDEMPOTENCY_KEY", "")[:LONGEST_ID]
+        status, key = 0, ""
 
         def start(line: str, headers: list[tuple[str, str]], *rest: Any) -> Any:
-            nonlocal status, purchase
+            nonlocal status, key
             status = int(line[:3])
-            purchase = next((v for name, v in headers if name == KEY_HEADER), purchase)
+            key = next((value for name, value in headers if name == KEY_HEADER), "")
             headers.append((TRACE_HEADER, trace_id))
             return start_response(line, headers, *rest)
 
@@ -143,17 +145,23 @@ class Traced:
                 given = [("Content-Type", "application/json"), ("Content-Length", length)]
                 start(ready.status, [*given, *ready.headers.items()])
                 answer = (ready.body,)
-        self._count(environ.get(ROUTE, "other"), status, started)
+            self.record(environ, status, started, key)
+        return answer
+
+    def record(self, environ: WSGIEnvironment, status: int, started: float, key: str = "") -> None:
+        """Count a response, and log it. Successful reads are logged only at level debug. `key` is
+        the response's idempotency key, if it has one."""
+        route, took_ms = environ.get(ROUTE, "other"), SYSTEM.now_ms() - started
+        if self._metrics is not None:
+            self._metrics.request(route, status, took_ms / 1000)
         method = environ.get("REQUEST_METHOD", "")
-        matters = status >= HTTPStatus.INTERNAL_SERVER_ERROR or purchase or method != "GET"
+        key = key or environ.get("HTTP_IDEMPOTENCY_KEY", "")[:LONGEST_ID]
+        matters = status >= HTTPStatus.INTERNAL_SERVER_ERROR or key or method != "GET"
         level = logging.INFO if matters else logging.DEBUG
-        if not _log.isEnabledFor(level):
-            return answer
-        took = round(SYSTEM.now_ms() - started, 1)
-        told = {"method": method, "route": environ.get(ROUTE, "other"), "status": status}
-        purchase = logged_keys.loggable(environ, purchase, status)
-        line = partial(self._log, context, level, **told, ms=took, purchase=purchase)
-        return ClosingIterator(answer, line)  # the client needn't wait for it
+        if _log.isEnabledFor(level):
+            told = {"method": method, "route": route, "status": status, "ms": round(took_ms, 1)}
+            purchase = logged_keys.loggable(environ, key, status)
+            _log.log(level, "answered", extra=logs.fields(**told, purchase=purchase))
 
     def identify(self, environ: WSGIEnvironment) -> tuple[str, str]:
         """The trace id of a request, and the context of what is done for it: its `traceparent`, or
@@ -171,50 +179,19 @@ class Traced:
             environ[_FAILED] = error
             return None
 
-    @staticmethod
-    def _log(context: str, level: int, **told: object) -> None:
-        """Log each write and each failure; reads only at level debug."""
-        with logs.traced(context):
-            _log.log(level, "answered", extra=logs.fields(**told))
-
-    def _count(self, route: str, status: int, started: float) -> None:
-        if self._metrics is not None:
-            self._metrics.request(route, status, (SYSTEM.now_ms() - started) / 1000)
-
 
 # --- errors ---
 
 
 def problem(error: errors.EmporiumError) -> Response:
     """The error as a problem document."""
-    told = (error.status, error.slug, error.title, error.detail)
-    definite = error.definite or _only_looks()
-    document = documents.problem_document(*told, definite=definite) | error.members()
-    reply = Response(
-        documents.encode(document), error.status, content_type="application/problem+json"
-    )
-    retry_after_ms = getattr(error, "retry_after_ms", 0)
-    if retry_after_ms:
-        reply.headers["Retry-After"] = documents.retry_after(retry_after_ms)
-    if isinstance(error, errors.Unauthorized):
-        reply.headers["WWW-Authenticate"] = 'Bearer realm="emporium"'
-    return reply
-
-
-def _only_looks() -> bool:
-    """Whether this request can't have changed anything, with any outcome."""
-    return request.method in cross_site.SAFE_METHODS and CHANGES not in request.environ
+    return problems.problem_reply(error).to_flask()
 
 
 def _answer_error(error: Exception) -> Response:
-    if isinstance(error, errors.EmporiumError):
-        if error.status == HTTPStatus.INTERNAL_SERVER_ERROR:
-            _log.error("a request failed", exc_info=error)
-        return problem(error)
-    if isinstance(error, HTTPException):
-        return _http_problem(error)
-    _log.error("a request failed", exc_info=error)
-    return problem(errors.EmporiumError("an internal error occurred; see the server log"))
+    if isinstance(error, NotFound) and request.url_rule is None:
+        error = NotFound(_paths())
+    return problems.reply_to(error).to_flask()
 
 
 def _paths() -> str:
@@ -222,18 +199,3 @@ def _paths() -> str:
     first = {rule.rule.split("/")[1] for rule in current_app.url_map.iter_rules()}
     known = sorted(f"/{each}" for each in first if each and "<" not in each)
     return f"no such path; available paths: {', '.join(known)}"
-
-
-def _http_problem(error: HTTPException) -> Response:
-    """The problem document of an error that Flask has raised."""
-    status = error.code or HTTPStatus.INTERNAL_SERVER_ERROR
-    detail = _paths() if request.url_rule is None and status == HTTPStatus.NOT_FOUND else ""
-    detail = detail or error.description or error.name
-    told = (status, documents.slug_of(status), error.name, detail)
-    document = documents.problem_document(
-        *told, definite=status < HTTPStatus.INTERNAL_SERVER_ERROR or _only_looks()
-    )
-    reply = Response(documents.encode(document), status, content_type="application/problem+json")
-    if isinstance(error, MethodNotAllowed) and error.valid_methods:
-        reply.headers["Allow"] = ", ".join(sorted(error.valid_methods))
-    return reply

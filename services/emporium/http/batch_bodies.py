@@ -18,7 +18,7 @@ def limit(max_body_bytes: int) -> int:
 
 class Budget:
     """The bytes that all connections together may buffer beyond the usual body limit. Only the
-    worker's polling thread uses it."""
+    worker's event loop uses it."""
 
     def __init__(self, size: int = BUFFERED_BYTES) -> None:
         self.free = size

@@ -6,8 +6,8 @@ viewer gets the facts that it hasn't had, as far as they are kept, and the newes
 more only when it has taken all that was sent before: so a slow viewer misses states in between, and
 the memory that it needs is bounded.
 
-The request's thread answers with the head and the first events; then the worker's polling thread
-continues (`Follows`), and writes when there are new events. No viewer has a thread of its own.
+The worker's event loop sends the events (`asgi.py`), so no viewer holds a thread. Under Flask, the
+response raises `Follows` after its first events, for a server that can continue it.
 """
 
 from __future__ import annotations

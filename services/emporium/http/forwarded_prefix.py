@@ -35,10 +35,14 @@ class PrefixedLinks:
             return self._app(environ, start_response)
 
         def start(status: str, headers: list[tuple[str, str]], *rest: Any) -> Any:
-            changed = [(name, _prefixed(name, value, prefix)) for name, value in headers]
-            return start_response(status, changed, *rest)
+            return start_response(status, with_prefix(headers, prefix), *rest)
 
         return self._app(environ, start)
+
+
+def with_prefix(headers: Iterable[tuple[str, str]], prefix: str) -> list[tuple[str, str]]:
+    """The headers with the sub-path in their links."""
+    return [(name, _prefixed(name, value, prefix)) for name, value in headers]
 
 
 def _prefixed(name: str, value: str, prefix: str) -> str:

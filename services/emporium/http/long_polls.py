@@ -1,21 +1,17 @@
-"""Requests that wait for a result without holding a thread.
-
-A route calls `LongPoll.wait`, which unwinds the request (`Parked`). When the poll ends, the worker
-runs the route again from the start, and the route finds its poll with `resumed`.
-"""
+"""Requests that wait for a result. On the event loop, they hold no thread."""
 
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from typing import Final
 
+from emporium.http.current import LOOP_REQUEST
 from emporium.ops.clock import SYSTEM
+from emporium.ops.coroutines import Wakeup, on_loop
 
-READ_THREADS: Final = 2
-"""A frontend's additional request threads, for the reads that precede long polls."""
-_thread = threading.local()
+ON_INTERRUPT: Final = "emporium.on_interrupt"
+"""In a WSGI environment: registers a callback for when the client leaves or sends more."""
 
 
 class LongPoll:
@@ -45,33 +41,17 @@ class LongPoll:
         for callback in callbacks:
             callback(self)
 
-    def wait(self) -> None:
-        """Raises Parked under Emporium's worker. Other servers block until the poll ends."""
-        if hasattr(_thread, "poll"):
-            raise Parked(self)
-        self._ended.wait((self.until - SYSTEM.now_ms()) / 1000)
-        self.end()
-
-
-class Parked(BaseException):
-    """The request waits for `poll`. It is not an Exception, so that no error handler catches it."""
-
-    def __init__(self, poll: LongPoll) -> None:
-        """The worker takes over `poll`."""
-        super().__init__()
-        self.poll = poll
-
-
-@contextmanager
-def parking(ended: LongPoll | None) -> Iterator[None]:
-    """Allow this thread's request to be parked. `ended` is the poll that it has waited for."""
-    _thread.poll = ended
-    try:
-        yield
-    finally:
-        del _thread.poll
-
-
-def resumed() -> LongPoll | None:
-    """The poll that this thread's request has already waited for."""
-    return getattr(_thread, "poll", None)
+    async def wait(self) -> None:
+        """Wait until the poll ends. On the event loop, an interrupted request ends it too."""
+        timeout_ms = self.until - SYSTEM.now_ms()
+        try:
+            if on_loop():
+                ended = Wakeup()
+                self.on_end(ended.set)
+                if request := LOOP_REQUEST.get():
+                    request.environ[ON_INTERRUPT](self.end)
+                await ended.wait(timeout_ms)
+            else:
+                self._ended.wait(timeout_ms / 1000)
+        finally:
+            self.end()

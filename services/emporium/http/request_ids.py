@@ -5,9 +5,8 @@ from __future__ import annotations
 import hmac
 from collections.abc import Mapping
 
-from flask import request
-
 from emporium.http import access, logged_keys, web
+from emporium.http.current import current_request, header
 from emporium.http.web import KEY_HEADER
 from emporium.ops import errors
 from emporium.ops.random_ids import new_request_id
@@ -15,7 +14,7 @@ from emporium.ops.random_ids import new_request_id
 
 def given(fields: Mapping[str, object]) -> str:
     """The caller's request id; empty without one. Raises BadRequest, also for two that differ."""
-    key, field = request.headers.get(KEY_HEADER), fields.get("request_id")
+    key, field = header(KEY_HEADER), fields.get("request_id")
     if key is not None and field is not None and key != field:
         raise errors.BadRequest("request_id", f"request_id and {KEY_HEADER} must be equal")
     if key is not None:
@@ -26,7 +25,7 @@ def given(fields: Mapping[str, object]) -> str:
 def of_purchase(fields: Mapping[str, object], limits: web.Limits) -> str:
     """The request id of a purchase, the caller's or a new one. Raises BadRequest, TooMany,
     Unauthorized."""
-    access.require_to_order(limits, request.headers.get("Authorization"))
+    access.require_to_order(limits, header("Authorization"))
     request_id = of_change(fields, limits)
     web.allow_purchase(limits, request_id)
     return request_id
@@ -34,7 +33,7 @@ def of_purchase(fields: Mapping[str, object], limits: web.Limits) -> str:
 
 def of_change(fields: Mapping[str, object], limits: web.Limits) -> str:
     """The caller's key or a new key, for a write whose key is not secret. Raises BadRequest."""
-    logged_keys.mark_public(request.environ, limits)
+    logged_keys.mark_public(current_request().environ, limits)
     return given(fields) or new_request_id()
 
 

@@ -4,7 +4,7 @@ Some request threads must stay free to answer what needs no other process (PROTO
 request takes a permit before it calls another process. When all permits are taken, it is queued. It
 holds no thread meanwhile: it has done nothing yet, so its work is broken off (`Queued`), and the
 worker restarts it when it has a permit. A request that can't be restarted (in tests, under other
-servers) is refused.
+servers) is refused. On the event loop, a request simply awaits its permit.
 
 There are lines for different kinds of requests, and they take turns: a read doesn't wait for all
 the purchases that came before it. A line is bounded in number and in time. A request that would
@@ -22,7 +22,9 @@ from contextlib import contextmanager
 from types import TracebackType
 from typing import Final
 
+from emporium.contracts.failures import RETRY_AFTER_MS
 from emporium.ops.clock import SYSTEM, Clock
+from emporium.ops.coroutines import Wakeup, on_loop
 from emporium.ops.errors import Overloaded
 from emporium.ops.telemetry.request_load import REQUEST_LOAD
 
@@ -62,6 +64,13 @@ class QueuedRequest:
     def expire(self, now: float) -> bool:
         """Whether it has waited too long. It has then left the queue, and will be refused."""
         return self.line is not None and now > self.until and self.line.withdraw(self)
+
+    async def await_permit(self, granted: Wakeup) -> bool:
+        """Whether the permit came in time. The request's `wake` must set `granted`."""
+        line = self.line
+        if line is None:
+            return False
+        return await granted.wait(self.until - line.now_ms()) or not line.withdraw(self)
 
     def end(self) -> None:
         """The request is over: a permit that it didn't use is given back."""
@@ -177,6 +186,32 @@ class Line:
     ) -> None:
         """Give the permit back."""
         self._permits.release()
+
+    async def __aenter__(self) -> float:
+        """Take a permit. On the event loop, wait for it instead of raising Queued."""
+        if not on_loop():
+            return self.__enter__()
+        permits = self._permits
+        with permits.lock:
+            if permits.free > 0:
+                permits.free -= 1
+                return 0.0
+            granted = Wakeup()
+            request = QueuedRequest(granted.set)
+            if not (reason := self._refusal()):
+                self._enqueue(request)
+        if await request.await_permit(granted):
+            return self.now_ms() - request.since
+        REQUEST_LOAD.refuse(reason or "long-wait")
+        raise Overloaded(max(round(self.wait_ms), RETRY_AFTER_MS), "the request queue is full")
+
+    async def __aexit__(self, *_: object) -> None:
+        """Give the permit back."""
+        self._permits.release()
+
+    def now_ms(self) -> float:
+        """The time on the permits' clock."""
+        return self._permits.clock.now_ms()
 
     def join(self, request: QueuedRequest) -> str | None:
         """Queue a request that no thread has begun, if others wait. Returns why it is refused,

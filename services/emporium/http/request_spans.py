@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from http import HTTPMethod, HTTPStatus
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote
@@ -30,27 +31,35 @@ class RequestSpans:
 
     def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         """Answer one request."""
-        method = environ.get("REQUEST_METHOD", "")
-        known = method in HTTPMethod.__members__
-        name = method if known else "HTTP"
+        with request_span(self._tracer, environ) as responded:
 
-        def start(line: str, headers: list[tuple[str, str]], *rest: Any) -> Any:
-            status = int(line[:3])
-            span.set_attribute("http.response.status_code", status)
-            if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
-                self._tracer.fail(span, str(status))
-            return start_response(line, headers, *rest)
+            def start(line: str, headers: list[tuple[str, str]], *rest: Any) -> Any:
+                responded(int(line[:3]))
+                return start_response(line, headers, *rest)
 
-        with self._tracer.span(name, "server", environ.get(TRACEPARENT, "")) as span:
-            span.set_attribute("http.request.method", method if known else "_OTHER")
-            if not known:
-                span.set_attribute("http.request.method_original", method)
-            span.set_attribute("url.scheme", environ["wsgi.url_scheme"])
-            path = quote(environ["PATH_INFO"], _IN_A_PATH, encoding="latin-1")
-            span.set_attribute("url.path", path)
-            environ[TRACEPARENT] = context_of(span)
-            answer = self._app(environ, start)
-            if (route := environ.get(ROUTE)) is not None:
-                span.update_name(f"{name} {route}")
-                span.set_attribute("http.route", route)
-            return answer
+            return self._app(environ, start)
+
+
+@contextmanager
+def request_span(tracer: Tracer, environ: WSGIEnvironment) -> Iterator[Callable[[int], None]]:
+    """The span of a request. Yields a function that records the response's status."""
+    method = environ.get("REQUEST_METHOD", "")
+    known = method in HTTPMethod.__members__
+    name = method if known else "HTTP"
+
+    def responded(status: int) -> None:
+        span.set_attribute("http.response.status_code", status)
+        if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+            tracer.fail(span, str(status))
+
+    with tracer.span(name, "server", environ.get(TRACEPARENT, "")) as span:
+        span.set_attribute("http.request.method", method if known else "_OTHER")
+        if not known:
+            span.set_attribute("http.request.method_original", method)
+        span.set_attribute("url.scheme", environ["wsgi.url_scheme"])
+        span.set_attribute("url.path", quote(environ["PATH_INFO"], _IN_A_PATH, encoding="latin-1"))
+        environ[TRACEPARENT] = context_of(span)
+        yield responded
+        if (route := environ.get(ROUTE)) is not None:
+            span.update_name(f"{name} {route}")
+            span.set_attribute("http.route", route)

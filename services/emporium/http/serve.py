@@ -25,8 +25,8 @@ from gunicorn.arbiter import Arbiter
 from gunicorn.errors import HaltServer
 from gunicorn.glogging import Logger
 
-from emporium.http import request_buffer
-from emporium.http.worker import EmporiumWorker, FrontendWorker
+from emporium.http import request_limits
+from emporium.http.asgi_worker import AsgiWorker, FrontendAsgiWorker
 from emporium.ops import descriptors
 from emporium.ops.config import settings
 from emporium.ops.errors import EmporiumError, FatalError, SettingsError
@@ -128,7 +128,7 @@ class RoleServer(BaseApplication):  # type: ignore[misc]
 
 def options(found: settings.Settings) -> dict[str, Any]:
     """gunicorn's settings for a role."""
-    worker = FrontendWorker if found.role == "frontend" else EmporiumWorker
+    worker = FrontendAsgiWorker if found.role == "frontend" else AsgiWorker
     return {
         "bind": [str(settings.Address(found.host, found.port))],
         "proc_name": found.name,
@@ -142,9 +142,10 @@ def options(found: settings.Settings) -> dict[str, Any]:
         # held up, and the health port watches the driver better than it can.
         "timeout": 0,
         "graceful_timeout": GRACE_S,
-        "limit_request_line": request_buffer.REQUEST_LINE_BYTES,
-        "limit_request_fields": request_buffer.HEADER_FIELDS,
-        "limit_request_field_size": request_buffer.HEADER_BYTES,
+        # The rest of the HTTP settings are for gunicorn's own workers, as in `bench/bare_app.py`.
+        "limit_request_line": request_limits.REQUEST_LINE_BYTES,
+        "limit_request_fields": request_limits.HEADER_FIELDS,
+        "limit_request_field_size": request_limits.HEADER_BYTES,
         # No header changes a request's address or path, not even one that comes from loopback.
         "forwarded_allow_ips": "",
         "forwarder_headers": "",

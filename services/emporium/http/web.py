@@ -27,6 +27,7 @@ from werkzeug.exceptions import (
 from emporium.contracts.edition import SHOP
 from emporium.contracts.text import RULE, is_text
 from emporium.http import access, cross_site, documents, request_queue
+from emporium.http.current import current_request, header
 from emporium.http.limits import Limits as Limits  # noqa: PLC0414 (a public name of this module)
 from emporium.http.rates import ADDRESS, PurchaseRate
 from emporium.ops import errors
@@ -101,7 +102,7 @@ def allow_purchase(limits: Limits, request_id: str) -> None:
         )
     ):
         return
-    wait_ms = limits.purchases.charge(request.remote_addr or "", request_id)
+    wait_ms = limits.purchases.charge(current_request().remote_addr or "", request_id)
     if wait_ms:
         most = limits.purchases.per_minute
         raise errors.TooMany(
@@ -129,7 +130,7 @@ def raw_answer(
 def parameters(*known: str) -> dict[str, str]:
     """The query's parameters; others than `known` and repeated ones are refused. Raises
     BadRequest, TooLarge."""
-    return form_fields(request.query_string, *known)
+    return form_fields(current_request().query_string, *known)
 
 
 def form_fields(query: bytes, *known: str) -> dict[str, str]:
@@ -187,11 +188,17 @@ def json_body(*known: str) -> dict[str, Any]:
     return json_fields(body(JSON), *known)
 
 
+def has_type(*kinds: str) -> bool:
+    """Whether the body's media type is one of `kinds`."""
+    current = current_request()
+    return current.environ.get("CONTENT_TYPE") in kinds or current.mimetype in kinds
+
+
 def body(*kinds: str) -> bytes:
     """The body, whose type is one of `kinds`. Raises the errors for 413 and 415."""
-    if request.mimetype not in kinds:
+    if not has_type(*kinds):
         raise UnsupportedMediaType(f"Content-Type must be {' or '.join(filter(None, kinds))}")
-    if request.headers.get("Content-Encoding", "identity").lower() != "identity":
+    if (encoding := header("Content-Encoding")) is not None and encoding.lower() != "identity":
         raise UnsupportedMediaType("the body must not be compressed")
     return _body()
 
@@ -224,10 +231,11 @@ def reject_unknown_fields(
 def _body() -> bytes:
     """The whole body. Raises the error for 413 also when no length was announced: Flask would cut
     such a body without an error."""
-    limit = request.max_content_length
-    if request.content_length is not None or limit is None:
-        return request.get_data(cache=False)
-    body: bytes = request.environ["wsgi.input"].read(limit + 1)
+    current = current_request()
+    limit = current.max_content_length
+    if current.content_length is not None or limit is None:
+        return current.get_data(cache=False)
+    body: bytes = current.environ["wsgi.input"].read(limit + 1)
     if len(body) > limit:
         raise RequestEntityTooLarge(f"the body exceeds {limit} bytes")
     return body
@@ -235,7 +243,7 @@ def _body() -> bytes:
 
 def refuse_head() -> None:
     """Flask lets HEAD through to GET; some routes must refuse it. Raises MethodNotAllowed."""
-    if request.method == "HEAD":
+    if current_request().method == "HEAD":  # always served by Flask
         rule = request.url_rule
         methods = set() if rule is None else set(rule.methods or ())
         raise MethodNotAllowed(valid_methods=sorted(methods - {"HEAD"}))
@@ -243,8 +251,8 @@ def refuse_head() -> None:
 
 def refuse_foreign_pages() -> None:
     """Raises Forbidden for a request that another site's page has sent."""
-    if header := cross_site.foreign_page(request.environ):
-        raise errors.Forbidden(f"cross-site writes are not allowed (see the {header} header)")
+    if name := cross_site.foreign_page(current_request().environ):
+        raise errors.Forbidden(f"cross-site writes are not allowed (see the {name} header)")
 
 
 def changes_something() -> None:
@@ -258,7 +266,7 @@ def changes_something() -> None:
 
 def has_body() -> bool:
     """Whether the request has one, counted or chunked."""
-    return bool(request.content_length or request.headers.get("Transfer-Encoding"))
+    return bool(current_request().content_length or header("Transfer-Encoding"))
 
 
 def no_body() -> None:

@@ -2,11 +2,13 @@
 
 `python -m tests.support.stub_role ROLE` serves it as `emporium.http.serve` would serve the real
 one. STUB_FAILS names an error with which it can't be built; STUB_DRAIN_MS, STUB_ARRIVAL_MS,
-STUB_TAKING_MS and STUB_CLOSING_MS change what takes seconds.
+STUB_TAKING_MS and STUB_CLOSING_MS change what takes seconds. STUB_THREADED selects the deprecated
+worker.
 """
 
 from __future__ import annotations
 
+import importlib
 import os
 import sys
 import threading
@@ -16,7 +18,8 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
 
-from emporium.http import connections, serve, worker
+from emporium.http import asgi_worker, serve
+from emporium.http.connection_table import Timeouts
 from emporium.http.request_queue import RequestPermits
 from emporium.ops import errors
 from emporium.ops.lifecycle import PROCESS, leave_at_once
@@ -96,10 +99,14 @@ def main() -> int:
     module: Any = types.ModuleType(serve.STARTER)
     module.build = build
     sys.modules[module.__name__] = module
-    worker.FrontendWorker.drain_ms = float(os.environ.get("STUB_DRAIN_MS", "3000"))
-    connections.ClientSocket.taking_ms = float(os.environ.get("STUB_TAKING_MS", "15000"))
-    worker.ARRIVAL_MS = float(os.environ.get("STUB_ARRIVAL_MS", "10000"))
-    worker.CLOSING_MS = float(os.environ.get("STUB_CLOSING_MS", "2000"))
+    asgi_worker.FrontendAsgiWorker.drain_ms = float(os.environ.get("STUB_DRAIN_MS", "3000"))
+    asgi_worker.AsgiWorker.timeouts = Timeouts(
+        request_ms=float(os.environ.get("STUB_ARRIVAL_MS", "10000")),
+        response_ms=float(os.environ.get("STUB_TAKING_MS", "15000")),
+        closing_ms=float(os.environ.get("STUB_CLOSING_MS", "2000")),
+    )
+    if os.environ.get("STUB_THREADED"):
+        serve.AsgiWorker = importlib.import_module("emporium.http.worker").EmporiumWorker
     return serve.main(sys.argv[1:], dict(os.environ))
 
 

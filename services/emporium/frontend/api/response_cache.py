@@ -8,7 +8,7 @@ each time whether a copy may be used.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
@@ -18,6 +18,7 @@ from emporium.frontend.routing.reading import ReadResult
 from emporium.http.application import ReadyAnswer
 from emporium.http.request_spans import ROUTE
 from emporium.ops.clock import SYSTEM
+from emporium.ops.coroutines import run_blocking
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIEnvironment
@@ -35,6 +36,7 @@ class KnownRead:
     form: str
     encode: Encoder
     again: Callable[[], ReadResult]
+    again_async: Callable[[], Awaitable[ReadResult]] | None = None
 
 
 def _sent(environ: WSGIEnvironment) -> tuple[str, str]:
@@ -43,8 +45,8 @@ def _sent(environ: WSGIEnvironment) -> tuple[str, str]:
 
 
 class ResponseCache:
-    """A `ReadyAnswers`. `get` returns a copy that may be used now, or None; without it there are
-    never copies. `on_read` is called for each response."""
+    """A `ReadyAnswers` and `KnownReads`. `get` returns a copy that may be used now, or None;
+    without it there are never copies. `on_read` is called for each response."""
 
     def __init__(
         self,
@@ -64,20 +66,29 @@ class ResponseCache:
         if len(self._known) >= REMEMBERED:
             self._known.clear()  # strangers can't fill the memory, and the others come again
         route = environ.get(ROUTE, "other")
-        self._known[uri] = KnownRead(read.key, route, form, encode, read.again)
+        self._known[uri] = KnownRead(read.key, route, form, encode, read.again, read.again_async)
+
+    def knows(self, environ: WSGIEnvironment) -> bool:
+        """Whether this request is remembered, and can be repeated on the event loop."""
+        known = self._known.get(_sent(environ)) if environ["REQUEST_METHOD"] == "GET" else None
+        return known is not None and known.again_async is not None
 
     def __call__(self, environ: WSGIEnvironment) -> ReadyAnswer | None:
+        """`respond` for threads."""
+        return run_blocking(self.respond(environ))
+
+    async def respond(self, environ: WSGIEnvironment) -> ReadyAnswer | None:
         """Return the answer to a remembered request; None without one."""
         uri = _sent(environ)
         known = self._known.get(uri)
         if known is None or environ["REQUEST_METHOD"] != "GET":
             return None
-        started = SYSTEM.now_ms()
+        environ[ROUTE], started = known.route, SYSTEM.now_ms()
         copy = self._get(known.key) if self._get and known.key else None
         if isinstance(copy, CachedAnswer):
             read = ReadResult(copy, known.key, hit=True)
         else:
-            read = known.again()
+            read = await known.again_async() if known.again_async else known.again()
         if read.answer is None or read.answer.next:
             # There is no such item any more, or the list has grown. The route reads it once more;
             # from the next request on it reads alone.

@@ -6,6 +6,7 @@ from dataclasses import asdict
 
 from flask import Blueprint, Response, request
 
+from emporium.contracts.catalog_requests import Sale
 from emporium.frontend.api import fields, responses
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.api.order_access import Viewer
@@ -14,12 +15,18 @@ from emporium.frontend.monitor.audit import Audit
 from emporium.frontend.routing.order_reader import OrderReader
 from emporium.frontend.routing.permits import single_permit
 from emporium.http import access, web
+from emporium.ops.coroutines import blocking
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     """The routes."""
     routes = Blueprint("books", __name__)
     reader = OrderReader(dependencies.cluster, dependencies.reader)
+
+    @blocking
+    async def newest(before: int, limit: int) -> tuple[tuple[Sale, ...], int | None]:
+        async with single_permit():
+            return await reader.newest(before, limit)
 
     @routes.before_request
     def protect_private_orders() -> None:
@@ -30,8 +37,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     def show_ledger() -> Response:
         query = web.parameters("before", "limit")
         limit, before = fields.ORDER_LIMIT.read(query), fields.BEFORE_ORDER.read(query)
-        with single_permit():
-            found, rest = reader.newest(before, limit)
+        found, rest = newest(before, limit)
         viewer = Viewer.of(dependencies.limits, request.headers.get("Authorization"))
         orders = [viewer.view(sale) for sale in found]
         return web.answer(responses.LedgerPage(orders, rest), 200, NO_STORE)

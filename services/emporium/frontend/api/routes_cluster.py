@@ -3,20 +3,24 @@ its history."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
-from flask import Blueprint, Response, request
+from flask import Blueprint, Response
 
 from emporium.frontend.api import cluster_document
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.http import web
-from emporium.http.feeds import Viewer
+from emporium.http.current import header
+from emporium.http.loop_routes import async_route
+from emporium.http.replies import Reply
 from emporium.ops.deprecated_names import cluster_with_aliases
 
 RETRY_MS = 1_000
 NEWEST_EVENT = 2**53
-STREAM_HEADERS = {**NO_STORE, "X-Accel-Buffering": "no"}  # nginx would hold events back
+STREAM_HEADERS = {
+    "Content-Type": "text/event-stream",
+    **NO_STORE,
+    "X-Accel-Buffering": "no",  # nginx would hold events back
+}
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
@@ -35,24 +39,18 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         return web.answer(cluster_document.history(dependencies), 200, NO_STORE)
 
     @routes.get("/v1/cluster/events")
-    def watch() -> Response:
+    @async_route
+    async def watch() -> Reply:
         web.refuse_head()  # without a body there is no stream to follow
         web.parameters()
         viewer = dependencies.feed.enter(_last_event())
-        answer = Response(_begin(viewer), content_type="text/event-stream", headers=STREAM_HEADERS)
-        answer.call_on_close(viewer.answer_closed)
-        return answer
+        first = f"retry: {RETRY_MS}\n\n".encode() + viewer.new_events()
+        return Reply(200, list(STREAM_HEADERS.items()), first, viewer)
 
     return routes
 
 
 def _last_event() -> int | None:
     """The number of the viewer's last change; None: it has none."""
-    text = request.headers.get("Last-Event-ID")
+    text = header("Last-Event-ID")
     return web.whole_number("Last-Event-ID", text, 0, NEWEST_EVENT) if text else None
-
-
-def _begin(viewer: Viewer) -> Iterator[bytes]:
-    """The first bytes of the stream. Raises Follows, upon which the worker sends the rest."""
-    yield f"retry: {RETRY_MS}\n\n".encode() + viewer.new_events()
-    raise viewer.follow()

@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Annotated, Final
 
-from flask import Blueprint, Response
+from flask import Blueprint
 from msgspec import Meta
 
 from emporium.frontend.api.answer_headers import NO_STORE
@@ -15,6 +15,8 @@ from emporium.frontend.events import cursors
 from emporium.frontend.events.feed import EventFeed
 from emporium.frontend.events.source import FeedSource
 from emporium.http import access, web
+from emporium.http.loop_routes import async_route
+from emporium.http.replies import Reply, encoded_reply
 from emporium.http.validation import Parameter, string
 from emporium.ops import errors
 
@@ -42,10 +44,11 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     feed = dependencies.events or _feed_without_polls(dependencies)
 
     @routes.get("/v1/events")
-    def read_events() -> Response:
+    @async_route
+    async def read_events() -> Reply:
         access.require(dependencies.limits, access.READ)
         cursor, wait_ms = parse_query(web.parameters(AFTER.name, WAIT.name))
-        return web.raw_answer(feed.respond(cursor, wait_ms), 200, NO_STORE)
+        return encoded_reply(await feed.respond(cursor, wait_ms), NO_STORE)
 
     return routes
 

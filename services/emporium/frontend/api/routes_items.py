@@ -27,9 +27,11 @@ from emporium.contracts.shop_requests import (
 from emporium.frontend.api import fields, rejections, responses, write_requests
 from emporium.frontend.api.answer_headers import write_headers
 from emporium.frontend.api.representations import item_of
-from emporium.frontend.api.routes_answers import read_answer
+from emporium.frontend.api.routes_answers import read_reply
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.http import documents, logged_keys, validation, web
+from emporium.http.loop_routes import async_route
+from emporium.http.replies import Reply
 from emporium.http.web import KEY_HEADER
 from emporium.ops import errors
 from emporium.ops.random_ids import new_request_id
@@ -57,27 +59,29 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     clock, limits = dependencies.clock, dependencies.limits
 
     @routes.get("/v1/items")
-    def list_items() -> Response:
+    @async_route
+    async def list_items() -> Reply:
         started = clock.now_ms()
         query = web.parameters("topic", "read", "after", "limit", "q")
         topic, level = fields.TOPIC.read(query), fields.READ.read(query)
         after, limit = fields.AFTER_ITEM.read(query), fields.ITEM_LIMIT.read(query)
         if text := fields.SEARCH.read(query).strip():
-            read = dependencies.reader.search(SearchItems(text, topic, level, after, limit))
+            read = await dependencies.reader.search(SearchItems(text, topic, level, after, limit))
         else:
-            read = dependencies.reader.topic(topic, level, after=after, limit=limit)
+            read = await dependencies.reader.topic_async(topic, level, after=after, limit=limit)
         again = {name: value for name, value in query.items() if name != "after"}
-        return read_answer(dependencies, read, encoded, FORM, started, again)
+        return read_reply(dependencies, read, encoded, FORM, started, again)
 
     @routes.get("/v1/items/<item>")
-    def get_item(item: str) -> Response:
+    @async_route
+    async def get_item(item: str) -> Reply:
         started = clock.now_ms()
         level = fields.READ.read(web.parameters("read"))
         wanted = fields.ITEM.parse(item)
-        read = dependencies.reader.item(wanted, level)
+        read = await dependencies.reader.item_async(wanted, level)
         if read.answer is None:
             raise errors.NotFound(f"there is no item {wanted}")
-        return read_answer(dependencies, read, encoded, FORM, started)
+        return read_reply(dependencies, read, encoded, FORM, started)
 
     @routes.post("/v1/items")
     def create_items() -> Response:

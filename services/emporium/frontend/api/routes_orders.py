@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from flask import Blueprint, Response, request
+from flask import Blueprint
 from msgspec import UNSET, to_builtins
 
 from emporium.contracts.catalog_requests import REASONS, SELL, UNKNOWN_ITEM, Sale
@@ -29,8 +29,12 @@ from emporium.frontend.routing.order_reader import OrderReader, confirmed
 from emporium.frontend.routing.permits import single_permit
 from emporium.frontend.routing.purchasing import PurchaseOutcome
 from emporium.http import access, logged_keys, request_ids, validation, web
+from emporium.http.current import current_request, header
+from emporium.http.loop_routes import async_route
+from emporium.http.replies import Reply, json_reply
 from emporium.http.web import KEY_HEADER
 from emporium.ops import errors
+from emporium.ops.coroutines import blocking
 from emporium.ops.random_ids import new_request_id
 
 ORDER = "order"
@@ -68,100 +72,109 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     limits, orders = dependencies.limits, OrderReader(dependencies.cluster, dependencies.reader)
 
     @routes.post(ROUTE)
-    def place_order() -> Response:
+    @async_route
+    async def place_order() -> Reply:
         started = dependencies.clock.now_ms()
-        access.require_to_order(limits, request.headers.get("Authorization"))
+        access.require_to_order(limits, header("Authorization"))
         web.parameters()
-        request_id = id_of(request.headers.get(KEY_HEADER))
+        request_id = id_of(header(KEY_HEADER))
         body = write_requests.batch_document(limits, "lines", *FIELDS)
         purchase = purchase_of(request_id, body, dependencies.edition.sides)
         if isinstance(purchase, Purchase):
-            logged_keys.mark_public(request.environ, limits)
+            logged_keys.mark_public(current_request().environ, limits)
         web.allow_purchase(limits, purchase.request_id)
-        document, repeated, headers = place(dependencies, purchase, started)
-        return web.answer(document, PLACED[repeated], headers)
+        document, repeated, headers = await place_async(dependencies, purchase, started)
+        return json_reply(document, 200 if repeated else 201, headers)
 
     @routes.post("/v1/orders/<number>/confirm")
-    def confirm_order(number: str) -> Response:
-        return _settle_route(dependencies, number, CONFIRMED)
+    @async_route
+    async def confirm_order(number: str) -> Reply:
+        return await _settle_route(dependencies, number, CONFIRMED)
 
     @routes.post("/v1/orders/<number>/cancel")
-    def cancel_order(number: str) -> Response:
-        return _settle_route(dependencies, number, CANCELLED)
+    @async_route
+    async def cancel_order(number: str) -> Reply:
+        return await _settle_route(dependencies, number, CANCELLED)
 
     @routes.get("/v1/orders/<number>")
-    def get_order(number: str) -> Response:
+    @async_route
+    async def get_order(number: str) -> Reply:
         query = web.parameters("request_id", "read")
         wanted = fields.ORDER_NUMBER.parse(number)
         level = fields.READ.read(query)
         key = request_ids.given(query)
-        with single_permit():
-            sale = orders.find(wanted, level)
+        async with single_permit():
+            sale = await orders.find(wanted, level)
             if sale is None or not request_ids.may_read(limits, key, sale.request_id):
                 detail = f"order {wanted} does not exist or requires its idempotency key"
                 raise errors.NotFound(detail)
-            sale = orders.current(sale, level)
-        viewer = Viewer.of(limits, request.headers.get("Authorization"), key)
-        return web.answer(viewer.view(sale), 200, NO_STORE)
+            sale = await orders.current(sale, level)
+        viewer = Viewer.of(limits, header("Authorization"), key)
+        return json_reply(viewer.view(sale), 200, NO_STORE)
 
     @routes.get("/v1/orders")
-    def list_orders() -> Response:
+    @async_route
+    async def list_orders() -> Reply:
         access.require(limits, access.READ)
         query = web.parameters("after", "read", "limit", "customer")
         after, level = fields.AFTER_ORDER.read(query), fields.READ.read(query)
         limit, customer = fields.ORDER_LIST_LIMIT.read(query), fields.CUSTOMER.read(query)
-        with single_permit():
-            page = orders.page(after, limit, level, customer)
-        viewer = Viewer.of(limits, request.headers.get("Authorization"))
+        async with single_permit():
+            page = await orders.page(after, limit, level, customer)
+        viewer = Viewer.of(limits, header("Authorization"))
         listed = [viewer.view(sale) for sale in page.orders]
         rest = listed[-1].number if page.more else None
-        return web.answer(responses.OrderPage(listed, page.watermark, rest), 200, NO_STORE)
+        return json_reply(responses.OrderPage(listed, page.watermark, rest), 200, NO_STORE)
 
     @routes.get("/v1/purchases/<request_id>")
-    def find_purchase(request_id: str) -> Response:
+    @async_route
+    async def find_purchase(request_id: str) -> Reply:
         web.parameters()
         wanted = fields.KEY_IN_PATH.parse(request_id)
-        found = dependencies.reader.ask(ORDER, FindPurchase(wanted), LINEARIZABLE)
+        found = await dependencies.reader.ask_async(ORDER, FindPurchase(wanted), LINEARIZABLE)
         if not isinstance(found, PurchaseFound):
             raise errors.NotServing("unexpected response from the order replica")
         state = responses.PurchaseState(
             wanted, found.state, found.number or UNSET, found.reason or UNSET
         )
-        return web.answer(state, 200, NO_STORE)
+        return json_reply(state, 200, NO_STORE)
 
     return routes
 
 
-def place(
+async def place_async(
     dependencies: FrontendDependencies, purchase: Purchase | PlaceOrder, started: float
 ) -> tuple[dict[str, object], bool, dict[str, str]]:
     """Buy: the order as it is shown, whether it existed before, and the headers of the answer.
     Raises as `Writer.purchase` and `recorded` do."""
     if isinstance(purchase, PlaceOrder):
-        order, repeated, timings = _place_cart(dependencies, purchase)
+        order, repeated, timings = await _place_cart(dependencies, purchase)
     else:
-        order, repeated, timings = _place_purchase(dependencies, purchase)
+        order, repeated, timings = await _place_purchase(dependencies, purchase)
     headers = write_headers(timings, dependencies.clock.now_ms() - started)
     headers["Location"] = f"{ROUTE}/{order.number}"
     return shown(order), repeated, headers
 
 
-def _place_purchase(
+place = blocking(place_async)
+
+
+async def _place_purchase(
     dependencies: FrontendDependencies, purchase: Purchase
 ) -> tuple[Sale, bool, dict[str, float]]:
-    with single_permit():
-        outcome, timings = dependencies.writer.purchase(purchase)
+    async with single_permit():
+        outcome, timings = await dependencies.writer.purchase_async(purchase)
         order = recorded(outcome, purchase)
         if not order.repeated:
             return confirmed(order.sale), False, timings
         orders = OrderReader(dependencies.cluster, dependencies.reader)
-        return orders.current(order.sale), True, timings
+        return await orders.current(order.sale), True, timings
 
 
-def _place_cart(
+async def _place_cart(
     dependencies: FrontendDependencies, cart: PlaceOrder
 ) -> tuple[Sale, bool, dict[str, float]]:
-    outcome, timings = dependencies.writer.place(cart)
+    outcome, timings = await dependencies.writer.place(cart)
     if isinstance(outcome, Rejection):
         raise rejections.error_of(outcome, cart.request_id, [line.item for line in cart.lines])
     if isinstance(outcome, PurchaseConflict):
@@ -169,36 +182,36 @@ def _place_cart(
     return outcome.order, outcome.repeated, timings
 
 
-def _settle_route(
+async def _settle_route(
     dependencies: FrontendDependencies, number: str, state: Literal["confirmed", "cancelled"]
-) -> Response:
+) -> Reply:
     started = dependencies.clock.now_ms()
     proof = fields.KEY_IN_QUERY.read(web.parameters("request_id"))
     key = request_ids.given({})
     change = SettleOrder(key or proof or new_request_id(), fields.ORDER_NUMBER.parse(number), state)
     if web.has_body() and (content := web.body(web.JSON, "")):
         web.json_fields(content)
-    viewer = Viewer.of(dependencies.limits, request.headers.get("Authorization"), key, proof)
-    order, timings = _settle(dependencies, viewer, change)
+    viewer = Viewer.of(dependencies.limits, header("Authorization"), key, proof)
+    order, timings = await _settle(dependencies, viewer, change)
     headers = write_headers(timings, dependencies.clock.now_ms() - started)
-    return web.answer(viewer.view(order), 200, headers)
+    return json_reply(viewer.view(order), 200, headers)
 
 
-def _settle(
+async def _settle(
     dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder
 ) -> tuple[Sale, dict[str, float]]:
     """Confirm or cancel an order, if the caller may."""
-    with single_permit():
+    async with single_permit():
         if viewer.scope < access.SELL:
             orders = OrderReader(dependencies.cluster, dependencies.reader)
-            sale = orders.find(change.number) if viewer.keys else None
+            sale = await orders.find(change.number) if viewer.keys else None
             if sale is None or not viewer.owns(sale):
                 raise errors.OrderKeyRequired(
                     "this route requires the sell or operator token, or the idempotency key of"
                     " an order whose key is not public"
                 )
         try:
-            outcome, timings = dependencies.writer.submit(
+            outcome, timings = await dependencies.writer.submit_async(
                 ORDER, change, change.request_id, in_turn=False
             )
         except errors.OutcomeUnknown:

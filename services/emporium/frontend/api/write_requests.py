@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Any, Final, TypeVar
 
-from flask import request as http_request
 from msgspec import UNSET, structs
 from werkzeug.exceptions import RequestEntityTooLarge
 
@@ -21,6 +20,7 @@ from emporium.contracts.shop_requests import (
 )
 from emporium.frontend.api import fields
 from emporium.http import batch_bodies, validation, web
+from emporium.http.current import current_request
 from emporium.ops import errors
 
 Document = dict[str, Any]
@@ -32,8 +32,9 @@ CART_FIELDS: Final = ("lines", "customer", "hold_seconds")
 def batch_document(limits: web.Limits, batch: str, *known: str) -> Document:
     """The request's JSON body, which may exceed the usual size limit if it has the field `batch`.
     Also raises the errors for 413 and 415."""
+    http_request = current_request()
     limit = http_request.max_content_length = batch_bodies.limit(limits.max_body_bytes)
-    if http_request.mimetype == web.JSON and (http_request.content_length or 0) > limit:
+    if (http_request.content_length or 0) > limit and web.has_type(web.JSON):
         raise RequestEntityTooLarge(f"the body exceeds {limit} bytes")
     content = web.body(web.JSON)
     if len(content) > limits.max_body_bytes and f'"{batch}"'.encode() not in content:

@@ -27,11 +27,11 @@ class FeedSource:
             cluster, NoCopies(), contextlib.nullcontext(0.0), timeout_ms, failure_timeout_ms
         )
 
-    def read(self, cursor: Cursor) -> FeedPage:
+    async def read(self, cursor: Cursor) -> FeedPage:
         """The page after `cursor`, which has events unless the feed ends there. Raises CursorGone,
         FeatureNotEnabled, NotServing."""
         while True:
-            page = self._reader.ask("order", ReadFeed(*cursor), LINEARIZABLE)
+            page = await self._reader.ask_async("order", ReadFeed(*cursor), LINEARIZABLE)
             if isinstance(page, CursorInvalid):
                 raise CursorGone(cursor)
             if not isinstance(page, FeedPage):

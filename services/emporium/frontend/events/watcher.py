@@ -16,6 +16,7 @@ from emporium.frontend.events.source import FeedSource
 from emporium.http.long_polls import LongPoll
 from emporium.ops import errors
 from emporium.ops.clock import SYSTEM
+from emporium.ops.coroutines import run_blocking
 from emporium.ops.ticker import Ticker
 
 AWAIT_MS: Final = 500
@@ -81,7 +82,7 @@ class FeedWatcher:
         """Give the polls the current page, and return whether they ended. They all arrived before
         this read, so even an empty page is linearizable for them."""
         try:
-            page = self._source.read(cursor)
+            page = run_blocking(self._source.read(cursor))
         except errors.ServiceError:
             return False
         except errors.EmporiumError:

@@ -17,6 +17,7 @@ from emporium.frontend.routing.picker import Picker
 from emporium.frontend.routing.view import ClusterChange, ClusterView, ObservedLeader
 from emporium.ops import errors
 from emporium.ops.clock import SYSTEM, Clock
+from emporium.ops.coroutines import Wakeup, on_loop, run_blocking
 from emporium.ops.telemetry import logs
 from emporium.ops.ticker import Ticker
 from emporium.replication.messages import Heartbeat
@@ -42,8 +43,15 @@ class PendingCall(Protocol):
 class Caller(Protocol):
     """What the client needs of the connection manager."""
 
-    def call(self, role: str, replica: int, payload: object, timeout_ms: float) -> PendingCall:
-        """Call a replica."""
+    def call(
+        self,
+        role: str,
+        replica: int,
+        payload: object,
+        timeout_ms: float,
+        done: Callable[..., None] | None = None,
+    ) -> PendingCall:
+        """Call a replica. `done` is called when the call ends; only the event loop passes it."""
 
     def connected(self, role: str, replica: int) -> bool:
         """Whether there is a stream."""
@@ -84,6 +92,8 @@ class ClusterClient:
         self._clock = clock
         self._changed = threading.Condition()
         self._in_flight: dict[PendingCall, _InFlightCall] = {}
+        self._wakeups: set[Wakeup] = set()  # of the tasks that wait for a change
+        self._notified = 0  # the last change that woke them
         self._closed = False
         self.ticker = Ticker("cluster-view", self._tick, clock)
         caller.on_heartbeat(self._observe)
@@ -98,7 +108,7 @@ class ClusterClient:
         self._closed = True
         self.ticker.stop()
         with self._changed:
-            self._changed.notify_all()
+            self._notify()
 
     def now_ms(self) -> float:
         """Return the time, on the clock of all deadlines here."""
@@ -125,6 +135,20 @@ class ClusterClient:
         *,
         within_leadership: bool = False,
     ) -> tuple[object, dict[str, float]]:
+        """`call_async` for threads."""
+        return run_blocking(
+            self.call_async(role, replica, payload, deadline, within_leadership=within_leadership)
+        )
+
+    async def call_async(
+        self,
+        role: str,
+        replica: int,
+        payload: object,
+        deadline: float,
+        *,
+        within_leadership: bool = False,
+    ) -> tuple[object, dict[str, float]]:
         """Return the answer of one replica, and the ms that it and each tier behind it took.
 
         Raises CallError (Abandoned when the view shows that no answer comes), Overloaded, and the
@@ -136,11 +160,18 @@ class ClusterClient:
         leader = self._view.leader(role) if within_leadership else None
         if self._bypassed(role, replica, leader):
             raise errors.Unreachable(f"{role}-{replica} is unreachable", sent=False)
-        pending = self._caller.call(role, replica, payload, timeout_ms)
+        ended = Wakeup() if on_loop() else None
+        if ended is None:
+            pending = self._caller.call(role, replica, payload, timeout_ms)
+        else:
+            pending = self._caller.call(role, replica, payload, timeout_ms, ended.set)
         self._in_flight[pending] = _InFlightCall(role, replica, leader)
         try:
             if self._replaced(role, leader) or self._bypassed(role, replica, leader):
                 pending.abandon()  # the route changed before this call was registered
+            if ended is not None and not await ended.wait(timeout_ms):
+                pending.abandon()
+                raise errors.TimedOut(f"No response within {timeout_ms:.0f} ms.")
             payload, timings = pending.wait(timeout_ms)
         finally:
             self._in_flight.pop(pending, None)
@@ -199,6 +230,28 @@ class ClusterClient:
                 max(0.0, timeout_ms) / 1000,
             )
             return self._view.last_change
+
+    async def await_change(self, after: int, timeout_ms: float) -> None:
+        """`wait_for_change` for coroutines."""
+        if not on_loop():
+            self.wait_for_change(after, timeout_ms)
+            return
+        changed = Wakeup()
+        with self._changed:
+            if self._view.last_change > after or self._closed:
+                return
+            self._wakeups.add(changed)
+        await changed.wait(timeout_ms)
+        with self._changed:
+            self._wakeups.discard(changed)
+
+    def _notify(self) -> None:
+        """Within the lock: wake all that wait for a change."""
+        self._changed.notify_all()
+        if self._view.last_change > self._notified or self._closed:
+            self._notified = self._view.last_change
+            while self._wakeups:
+                self._wakeups.pop().set()
 
     @property
     def closed(self) -> bool:
@@ -272,7 +325,7 @@ class ClusterClient:
         for role, nomination in () if self._picker is None else self._picker.look(self.now_ms()):
             for replica in range(len(self._view.addresses[role])):
                 self._caller.send(role, replica, nomination)
-            self._changed.notify_all()
+            self._notify()
 
     def _tick(self) -> float:
         with self._changed:
@@ -296,7 +349,7 @@ class ClusterClient:
                 _log.info(change.what, extra=logs.fields(of=name, epoch=change.epoch))
             for pending in self._without_answer(change):
                 pending.abandon()
-        self._changed.notify_all()
+        self._notify()
 
     def _without_answer(self, change: ClusterChange) -> list[PendingCall]:
         return [

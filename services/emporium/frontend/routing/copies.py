@@ -22,6 +22,7 @@ from emporium.contracts.cache_requests import (
 from emporium.contracts.catalog_requests import ItemFound, ItemList
 from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.ops import errors
+from emporium.ops.coroutines import blocking
 
 CACHE = "cache"
 ASK_MS = 250.0
@@ -145,19 +146,22 @@ class CacheServer:
         self._cluster = cluster
         self._avoid_until = [0.0] * caches
 
-    def find(self, key: str, question: LookupCache | SearchCache) -> FoundCopy:
+    async def find_async(self, key: str, question: LookupCache | SearchCache) -> FoundCopy:
         """Ask the cache. An error is a miss without a session."""
-        answer = self._ask(key, question)
+        answer = await self._ask(key, question)
         if isinstance(answer, CacheHit) and isinstance(answer.value, ItemFound | ItemList):
             return FoundCopy(CachedAnswer(answer.value))
         if isinstance(answer, CacheMiss) and answer.lease:
             return FoundCopy(None, answer.session)
         return FoundCopy(None)
 
-    def fill(self, key: str, answer: CachedAnswer, session: str) -> None:
+    async def fill_async(self, key: str, answer: CachedAnswer, session: str) -> None:
         """Store it in the cache. Returns when that has answered, so that the next reader finds the
         copy."""
-        self._ask(key, PutCache(key, answer.value, session))
+        await self._ask(key, PutCache(key, answer.value, session))
+
+    find = blocking(find_async)
+    fill = blocking(fill_async)
 
     def drop(self, item: str) -> bool:
         """Drop them in every cache. Raises EmporiumError when one doesn't answer."""
@@ -166,13 +170,13 @@ class CacheServer:
         answers = [self._cluster.call(CACHE, each, DropCopies(item), until)[0] for each in caches]
         return any(isinstance(each, CopiesDropped) and each.keys for each in answers)
 
-    def _ask(self, key: str, question: object) -> object:
+    async def _ask(self, key: str, question: object) -> object:
         cache = zlib.crc32(key.encode()) % len(self._avoid_until)
         now = self._cluster.now_ms()
         if now < self._avoid_until[cache]:
             return None
         try:
-            answer, _ = self._cluster.call(CACHE, cache, question, now + ASK_MS)
+            answer, _ = await self._cluster.call_async(CACHE, cache, question, now + ASK_MS)
         except errors.Unreachable:
             return None  # without a stream the next attempt costs nothing
         except errors.EmporiumError:

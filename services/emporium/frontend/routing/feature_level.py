@@ -26,24 +26,28 @@ def known_enabled(cluster: ClusterClient) -> bool:
     )
 
 
-def confirmed_disabled(cluster: ClusterClient, deadline: float) -> bool:
+async def confirmed_disabled(cluster: ClusterClient, deadline: float) -> bool:
     """Whether the catalog confirms that the store was below the level when this call began."""
     leader = cluster.leader("catalog")
     if leader is None or known_enabled(cluster):
         return False
     try:
         # After a linearizable read, the replica has applied every earlier change of the level.
-        cluster.call("catalog", leader.route, AskLedgerLength(), deadline)
-        cluster.call("catalog", leader.route, SearchItems("", "", LOCAL, limit=1), deadline)
+        await cluster.call_async("catalog", leader.route, AskLedgerLength(), deadline)
+        await cluster.call_async(
+            "catalog", leader.route, SearchItems("", "", LOCAL, limit=1), deadline
+        )
     except errors.EmporiumError as error:
         return isinstance(error, errors.FeatureNotEnabled)
     return False
 
 
-def verified(
+async def verified(
     error: errors.EmporiumError, cluster: ClusterClient, deadline: float
 ) -> errors.EmporiumError:
     """`error`, except that an unconfirmed FeatureNotEnabled becomes a reason to retry."""
-    if isinstance(error, errors.FeatureNotEnabled) and not confirmed_disabled(cluster, deadline):
+    if isinstance(error, errors.FeatureNotEnabled) and not await confirmed_disabled(
+        cluster, deadline
+    ):
         return errors.NotServing("the replica has not applied the required feature level")
     return error

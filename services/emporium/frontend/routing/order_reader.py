@@ -53,71 +53,73 @@ class OrderReader:
     cluster: ClusterClient
     reader: Reader
 
-    def find(self, number: int, level: str = LINEARIZABLE) -> Sale | None:
+    async def find(self, number: int, level: str = LINEARIZABLE) -> Sale | None:
         """An order, to check access to it. Its state may be stale: pass it to `current`."""
-        found = self.reader.ask("order", ReadOrder(number, level), level)
+        found = await self.reader.ask_async("order", ReadOrder(number, level), level)
         if not isinstance(found, OrderFound | OrderMissing):
             raise errors.NotServing("unexpected response from the order replica")
         return found.sale if isinstance(found, OrderFound) else None
 
-    def current(self, sale: Sale, level: str = LINEARIZABLE) -> Sale:
+    async def current(self, sale: Sale, level: str = LINEARIZABLE) -> Sale:
         """The order in its current state. If that is unavailable, a cart raises an error and a
         plain sale is returned unchanged."""
         if isinstance(sale, Order):
-            return sale if level == LOCAL else self._reread(sale, level, inf)
+            return sale if level == LOCAL else await self._reread(sale, level, inf)
         deadline = self.cluster.now_ms() + STATE_TIMEOUT_MS
-        if self._none_cancelled(level, deadline):
+        if await self._none_cancelled(level, deadline):
             return confirmed(sale)
         try:
-            return self._reread(sale, level, deadline - self.cluster.now_ms())
+            return await self._reread(sale, level, deadline - self.cluster.now_ms())
         except (errors.ServiceError, errors.FeatureNotEnabled):
             return sale
 
-    def page(self, after: int, limit: int, level: str, customer: str = "") -> Page:
+    async def page(self, after: int, limit: int, level: str, customer: str = "") -> Page:
         """Up to `limit` orders with numbers above `after`. Large orders shorten the page."""
         if not customer and not feature_level.known_enabled(self.cluster):
-            found = self.reader.orders_since(after, level)
+            found = await self.reader.orders_since_async(after, level)
             sales = found.orders[:limit]
             more = bool(sales) and sales[-1].number < found.watermark
-            if not sales or self._none_cancelled(level, self.cluster.now_ms() + STATE_TIMEOUT_MS):
+            if not sales or await self._none_cancelled(
+                level, self.cluster.now_ms() + STATE_TIMEOUT_MS
+            ):
                 return Page(tuple(map(confirmed, sales)), more, found.watermark)
             has_carts = any(isinstance(sale, Order) for sale in sales)
             if not has_carts and not feature_level.known_enabled(self.cluster):
                 return Page(sales, more, found.watermark)
-        return self._list(ListOrders(after, limit, level, customer), inf)
+        return await self._list(ListOrders(after, limit, level, customer), inf)
 
-    def newest(self, before: int, limit: int) -> tuple[tuple[Sale, ...], int | None]:
+    async def newest(self, before: int, limit: int) -> tuple[tuple[Sale, ...], int | None]:
         """Up to `limit` orders below the number `before` (0: no bound), newest first, and the
         `before` of the next page."""
-        before = before or self.page(LAST_NUMBER, 1, LINEARIZABLE).watermark + 1
+        before = before or (await self.page(LAST_NUMBER, 1, LINEARIZABLE)).watermark + 1
         first = max(1, before - limit)
         while first < before:
-            page = self.page(first - 1, before - first, LINEARIZABLE)
+            page = await self.page(first - 1, before - first, LINEARIZABLE)
             if not page.more or page.orders[-1].number >= before - 1:
                 return page.orders[::-1], first if first > 1 else None
             # A short page lacks the newest orders of the range, so at least halve the range.
             first = max(page.orders[-1].number + 1, (first + before) // 2)
         return (), None
 
-    def _none_cancelled(self, level: str, deadline: float) -> bool:
+    async def _none_cancelled(self, level: str, deadline: float) -> bool:
         """Whether the store is confirmed to be below the feature level that can cancel orders."""
         cluster = self.cluster
         while not feature_level.known_enabled(cluster):
-            if level == LOCAL or feature_level.confirmed_disabled(cluster, deadline):
+            if level == LOCAL or await feature_level.confirmed_disabled(cluster, deadline):
                 return True
             if cluster.now_ms() >= deadline or cluster.closed:
                 break
-            cluster.wait_for_change(cluster.last_change, POLL_MS)
+            await cluster.await_change(cluster.last_change, POLL_MS)
         return False
 
-    def _reread(self, sale: Sale, level: str, timeout_ms: float) -> Sale:
-        orders = self._list(ListOrders(sale.number - 1, 1, level), timeout_ms).orders
+    async def _reread(self, sale: Sale, level: str, timeout_ms: float) -> Sale:
+        orders = (await self._list(ListOrders(sale.number - 1, 1, level), timeout_ms)).orders
         if not orders or orders[0].request_id != sale.request_id:
             raise errors.NotServing(f"the state of order {sale.number} is unavailable")
         return orders[0]
 
-    def _list(self, query: ListOrders, timeout_ms: float) -> Page:
-        found = self.reader.ask("order", query, query.read, timeout_ms)
+    async def _list(self, query: ListOrders, timeout_ms: float) -> Page:
+        found = await self.reader.ask_async("order", query, query.read, timeout_ms)
         if not isinstance(found, OrderList):
             raise errors.NotServing("unexpected response from the order replica")
         return Page(found.orders, found.more, found.watermark)

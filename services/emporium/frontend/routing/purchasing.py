@@ -10,7 +10,7 @@ try may have done the write, and else an error that says that nothing happened.
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import AbstractContextManager
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from typing import cast
 
 from emporium.contracts.catalog_requests import Sale
@@ -28,6 +28,7 @@ from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.frontend.routing.permits import SharedGate
 from emporium.frontend.routing.tries import MOST_TRIES, Tries
 from emporium.ops import errors
+from emporium.ops.coroutines import blocking
 
 PurchaseOutcome = OrderRecorded | PurchaseRefused | PurchaseConflict
 CartOutcome = OrderResult | Rejection | PurchaseConflict
@@ -44,31 +45,35 @@ class Writer:
         timeout_ms: float,
         meter: SalesMeter,
         on_order: Callable[[Sale], object] = lambda _: None,
+        loop_gate: AbstractAsyncContextManager[float] | None = None,
     ) -> None:
-        """`on_order` gets each order of which a customer is told."""
+        """`on_order` gets each order of which a customer is told. `loop_gate` replaces `gate` on
+        the event loop."""
         self._cluster = cluster
-        self._gate = SharedGate(gate, cluster.now_ms)
+        self._gate = SharedGate(gate, cluster.now_ms, loop_gate)
         self._timeout_ms = timeout_ms
         self._meter, self._on_order = meter, on_order
 
-    def purchase(
+    async def purchase_async(
         self, purchase: Purchase, *, in_turn: bool = False
     ) -> tuple[PurchaseOutcome, dict[str, float]]:
         """Return the outcome of a purchase and the ms by tier. Raises OutcomeUnknown, Overloaded,
         NotServing, BadRequest."""
-        outcome, timings = self._order(purchase, in_turn=in_turn)
+        outcome, timings = await self._order(purchase, in_turn=in_turn)
         return cast("PurchaseOutcome", outcome), timings
 
-    def place(self, cart: PlaceOrder) -> tuple[CartOutcome, dict[str, float]]:
+    async def place(self, cart: PlaceOrder) -> tuple[CartOutcome, dict[str, float]]:
         """Like `purchase`, for a cart. Also raises FeatureNotEnabled."""
-        outcome, timings = self._order(cart, in_turn=False)
+        outcome, timings = await self._order(cart, in_turn=False)
         return cast("CartOutcome", outcome), timings
 
-    def _order(
+    async def _order(
         self, order: Purchase | PlaceOrder, *, in_turn: bool
     ) -> tuple[object, dict[str, float]]:
         with self._meter.purchase() as timer:
-            answer, timings = self.submit("order", order, order.request_id, in_turn=in_turn)
+            answer, timings = await self.submit_async(
+                "order", order, order.request_id, in_turn=in_turn
+            )
             match order, answer:
                 case (Purchase(), OrderRecorded(sale, repeated)) | (
                     PlaceOrder(),
@@ -85,15 +90,18 @@ class Writer:
                     raise errors.OutcomeUnknown(order.request_id, detail)
             return answer, timings
 
-    def submit(
+    async def submit_async(
         self, role: str, payload: object, request_id: str, *, in_turn: bool
     ) -> tuple[object, dict[str, float]]:
         """Return the group's answer to a write, and the ms by tier. Raises as `purchase`."""
-        with self._gate as waited_ms:
+        async with self._gate as waited_ms:
             left_ms = self._timeout_ms - waited_ms
-            return self._submit(role, payload, request_id, left_ms, in_turn=in_turn)
+            return await self._submit(role, payload, request_id, left_ms, in_turn=in_turn)
 
-    def _submit(
+    purchase = blocking(purchase_async)
+    submit = blocking(submit_async)
+
+    async def _submit(
         self,
         role: str,
         payload: object,
@@ -111,16 +119,16 @@ class Writer:
             deadline = usual_deadline + cluster.extra_time_ms
             if target != NO_REPLICA:
                 try:
-                    answer, timings = cluster.call(
+                    answer, timings = await cluster.call_async(
                         role, target, payload, deadline, within_leadership=True
                     )
                 except errors.EmporiumError as error:
-                    tries.failed(target, feature_level.verified(error, cluster, deadline))
+                    tries.failed(target, await feature_level.verified(error, cluster, deadline))
                 else:
                     timings[role] = cluster.now_ms() - started
                     return answer, timings
             left_ms = deadline - cluster.now_ms()
             if left_ms <= 0 or cluster.closed:
                 break
-            cluster.wait_for_change(seen, min(tries.pause_ms(), left_ms))
+            await cluster.await_change(seen, min(tries.pause_ms(), left_ms))
         raise tries.given_up(request_id)

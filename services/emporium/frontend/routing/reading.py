@@ -6,8 +6,8 @@ all, it tries them again, until the deadline.
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import AbstractContextManager
+from collections.abc import Awaitable, Callable
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass, field
 from functools import partial
 from math import inf
@@ -26,9 +26,10 @@ from emporium.contracts.order_requests import OrderPage, OrdersSince
 from emporium.contracts.shop_requests import SearchItems
 from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.cluster_client import ClusterClient
-from emporium.frontend.routing.copies import CachedAnswer, Copies
+from emporium.frontend.routing.copies import CachedAnswer, CacheServer, Copies
 from emporium.frontend.routing.permits import SharedGate
 from emporium.ops import errors
+from emporium.ops.coroutines import blocking
 
 FIRST_PAUSE_MS, LONGEST_PAUSE_MS = 5.0, 80.0
 MOST_TRIES = 200
@@ -39,13 +40,14 @@ CATALOG = "catalog"
 class ReadResult:
     """The `answer` of the catalog, None without such an item. `hit`: it is from a copy. `key` is
     that of the copy; empty where no copy will do. `timings` in ms by tier. `again` reads the same
-    once more; None for the later pages of a list."""
+    once more, and `again_async` does so in a coroutine; None for the later pages of a list."""
 
     answer: CachedAnswer | None
     key: str = ""
     hit: bool = False
     timings: dict[str, float] = field(default_factory=dict)
     again: Callable[[], ReadResult] | None = None
+    again_async: Callable[[], Awaitable[ReadResult]] | None = None
 
 
 class Reader:
@@ -58,23 +60,26 @@ class Reader:
         gate: AbstractContextManager[float],
         timeout_ms: float,
         failure_timeout_ms: float,
+        loop_gate: AbstractAsyncContextManager[float] | None = None,
     ) -> None:
         """`timeout_ms` is the time of a read, `failure_timeout_ms` that of one replica. `gate`
-        bounds how many threads wait for replicas at the same time."""
+        bounds how many threads wait for replicas at the same time, and `loop_gate` how many
+        requests on the event loop."""
         self._cluster = cluster
         self._copies = copies
-        self._gate = SharedGate(gate, cluster.now_ms)
+        self._gate = SharedGate(gate, cluster.now_ms, loop_gate)
         self._timeout_ms = timeout_ms
         self._try_ms = failure_timeout_ms
 
-    def item(self, item: str, level: str = LINEARIZABLE) -> ReadResult:
+    async def item_async(self, item: str, level: str = LINEARIZABLE) -> ReadResult:
         """Read one item. Raises NotServing, Overloaded, BadRequest."""
         key = item_key(item)
-        read = self._read(key, LookupCache(item), QueryItem(item, level), level)
+        read = await self._read(key, LookupCache(item), QueryItem(item, level), level)
         read.again = partial(self.item, item, level)
+        read.again_async = partial(self.item_async, item, level)
         return read
 
-    def topic(
+    async def topic_async(
         self,
         topic: str,
         level: str = LINEARIZABLE,
@@ -86,21 +91,22 @@ class Reader:
         copies of first pages of full length alone. Raises as `item`."""
         key = "" if after or limit else topic_key(topic)
         query = QueryTopic(topic, level, after, limit)
-        read = self._read(key, SearchCache(topic), query, level)
+        read = await self._read(key, SearchCache(topic), query, level)
         if key:
             read.again = partial(self.topic, topic, level)
+            read.again_async = partial(self.topic_async, topic, level)
         return read
 
-    def search(self, query: SearchItems) -> ReadResult:
+    async def search(self, query: SearchItems) -> ReadResult:
         """Read a page of search results, which are never cached. Raises as `item`."""
-        return self._read("", SearchCache(query.topic), query, query.read)
+        return await self._read("", SearchCache(query.topic), query, query.read)
 
     def drop_copies(self, item: str) -> bool:
         """Drop the copies that this frontend reads first; a later read makes new ones. Returns
         whether there were any. Raises CallError."""
         return self._copies.drop(item)
 
-    def _read(
+    async def _read(
         self,
         key: str,
         question: LookupCache | SearchCache,
@@ -111,44 +117,60 @@ class Reader:
         session = ""
         if key and level == LINEARIZABLE and self._copies.keeps:
             read.key = key
-            session = self._from_copy(key, question, read)
+            session = await self._from_copy(key, question, read)
             if read.hit:
                 return read
         started = self._cluster.now_ms()
-        value = self.ask(CATALOG, query, level)
+        value = await self.ask_async(CATALOG, query, level)
         read.timings[CATALOG] = self._cluster.now_ms() - started
         if isinstance(value, ItemMissing):
             return read
         if not isinstance(value, ItemFound | ItemList):
             raise errors.NotServing(f"unexpected {type(value).__name__} from the catalog replica")
         read.answer = CachedAnswer(value)
-        if session:
+        if session and isinstance(self._copies, CacheServer):
+            await self._copies.fill_async(key, read.answer, session)
+        elif session:
             self._copies.fill(key, read.answer, session)
         return read
 
-    def _from_copy(self, key: str, question: LookupCache | SearchCache, read: ReadResult) -> str:
+    async def _from_copy(
+        self, key: str, question: LookupCache | SearchCache, read: ReadResult
+    ) -> str:
         """Put a copy into `read`. Return the session for a fill after a miss."""
         started = self._cluster.now_ms() if self._copies.tier else 0.0
-        found = self._copies.find(key, question)
+        if isinstance(self._copies, CacheServer):
+            found = await self._copies.find_async(key, question)
+        else:
+            found = self._copies.find(key, question)
         if self._copies.tier:
             read.timings[self._copies.tier] = self._cluster.now_ms() - started
         read.answer, read.hit = found.answer, found.answer is not None
         return found.session
 
-    def ask(self, role: str, query: object, level: str, timeout_ms: float = inf) -> object:
+    async def ask_async(
+        self, role: str, query: object, level: str, timeout_ms: float = inf
+    ) -> object:
         """Return the answer of a replica of the group. `timeout_ms` shortens the read's timeout.
         Raises NotServing, Overloaded, BadRequest, FeatureNotEnabled."""
-        with self._gate as waited_ms:
-            return self._ask(role, query, level, min(timeout_ms, self._timeout_ms - waited_ms))
+        async with self._gate as waited_ms:
+            return await self._ask(
+                role, query, level, min(timeout_ms, self._timeout_ms - waited_ms)
+            )
 
-    def orders_since(self, after: int, level: str) -> OrderPage:
+    async def orders_since_async(self, after: int, level: str) -> OrderPage:
         """Return the orders that follow the number `after`, at most 256. Raises as `ask` does."""
-        page = self.ask("order", OrdersSince(after, level), level)
+        page = await self.ask_async("order", OrdersSince(after, level), level)
         if not isinstance(page, OrderPage):
             raise errors.NotServing("unexpected response from the order replica")
         return page
 
-    def _ask(self, role: str, query: object, level: str, timeout_ms: float) -> object:
+    item = blocking(item_async)
+    topic = blocking(topic_async)
+    ask = blocking(ask_async)
+    orders_since = blocking(orders_since_async)
+
+    async def _ask(self, role: str, query: object, level: str, timeout_ms: float) -> object:
         usual_deadline = self._cluster.now_ms() + timeout_ms
         tried: frozenset[int] = frozenset()
         pause_ms = FIRST_PAUSE_MS
@@ -161,9 +183,9 @@ class Reader:
                 try_ms = self._try_ms + self._cluster.store_delay_ms
                 until = min(deadline, self._cluster.now_ms() + try_ms)
                 try:
-                    return self._cluster.call(role, target, query, until)[0]
+                    return (await self._cluster.call_async(role, target, query, until))[0]
                 except errors.EmporiumError as error:
-                    cause = feature_level.verified(error, self._cluster, until)
+                    cause = await feature_level.verified(error, self._cluster, until)
                     if not isinstance(cause, errors.ServiceError | errors.Misdirected):
                         raise
                     reason = cause.detail
@@ -173,7 +195,7 @@ class Reader:
             left_ms = deadline - self._cluster.now_ms()
             if left_ms <= 0 or self._cluster.closed:
                 break
-            self._cluster.wait_for_change(seen, min(pause_ms, left_ms))
+            await self._cluster.await_change(seen, min(pause_ms, left_ms))
             pause_ms = min(2 * pause_ms, LONGEST_PAUSE_MS)
             tried = frozenset()
         if role == "order" and level != LOCAL and self._cluster.leader("catalog") is None:

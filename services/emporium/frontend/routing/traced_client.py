@@ -17,7 +17,7 @@ class TracedClusterClient(ClusterClient):
         super().__init__(*parts, **more)
         self._tracer = tracer
 
-    def call(
+    async def call_async(
         self,
         role: str,
         replica: int,
@@ -26,10 +26,10 @@ class TracedClusterClient(ClusterClient):
         *,
         within_leadership: bool = False,
     ) -> tuple[object, dict[str, float]]:
-        """See `ClusterClient.call`."""
+        """See `ClusterClient.call_async`."""
         context, rest = logs.trace_id(), {"within_leadership": within_leadership}
         if not sampled(context):
-            return super().call(role, replica, payload, deadline, **rest)
+            return await super().call_async(role, replica, payload, deadline, **rest)
         name = f"{role}/{type(payload).__name__}"
         with self._tracer.span(name, "client", context, target=f"{role}-{replica}"):
-            return super().call(role, replica, payload, deadline, **rest)
+            return await super().call_async(role, replica, payload, deadline, **rest)

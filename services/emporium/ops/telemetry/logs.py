@@ -66,6 +66,11 @@ def traced(trace_id: str) -> Iterator[None]:
         _trace_id.reset(token)
 
 
+def bind_trace(trace_id: str) -> None:
+    """Like `traced`, for the rest of the current task."""
+    _trace_id.set(trace_id)
+
+
 def trace_id() -> str:
     """The trace id that is bound to this thread; empty when there is none."""
     return _trace_id.get()

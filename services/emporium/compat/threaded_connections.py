@@ -1,4 +1,4 @@
-"""A client's connection, written to without waiting.
+"""A client's connection in the deprecated threaded worker, written to without waiting.
 
 A thread that waits until a client takes its answer is a thread that an unknown client can hold. So
 the bytes that a client doesn't take at once are kept here, and the worker's polling thread sends
@@ -17,9 +17,8 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any, ClassVar, Final
 
+from emporium.compat.request_buffer import Parse, RequestBuffer
 from emporium.http.feeds import Viewer
-from emporium.http.long_polls import LongPoll
-from emporium.http.request_buffer import Parse, RequestBuffer
 from emporium.http.request_queue import QueuedRequest
 from emporium.ops.clock import SYSTEM
 
@@ -163,7 +162,6 @@ class Connection:
         self.polled: tuple[int, Callable[[Connection], None]] | None = None  # events, callback
         self.handed_over = 0.0  # ms
         self.request: QueuedRequest | None = None
-        self.long_poll: LongPoll | None = None  # of the current request
         self.drained = 0  # bytes read and ignored, of a viewer or while closing
         self.viewer: Viewer | None = None
         self._chunked = False  # the viewer's answer
@@ -196,8 +194,6 @@ class Connection:
     def close(self) -> None:
         """Close at once."""
         self.end_viewer()
-        if self.long_poll is not None:
-            self.long_poll.end()
         self.buffered.discard()
         self.sock.close()
 

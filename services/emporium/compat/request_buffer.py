@@ -1,4 +1,4 @@
-"""Request buffering: a request is received without a thread, and refused as early as possible.
+"""Request buffering of the deprecated threaded worker.
 
 Only one parser reads heads: gunicorn's, which gets a head as soon as it is complete, and nothing
 else. This module reads the body's length from the parsed head, and accepts only the plain forms:
@@ -14,20 +14,20 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from enum import Enum
-from http import HTTPStatus
 from typing import Final, Protocol
 
 from emporium.http import batch_bodies
+from emporium.http.malformed import RequestRefused
+from emporium.http.request_limits import (
+    HEAD_BYTES,
+    HEADER_BYTES,
+    HEADER_FIELDS,
+    MOST_FRAMING,
+    REQUEST_LINE_BYTES,
+)
 
-REQUEST_LINE_BYTES: Final = 4_094
-HEADER_FIELDS: Final = 50
-HEADER_BYTES: Final = 4_096
-HEAD_BYTES: Final = 64 * 1024
-"""All lines of a head together."""
 SIZE_LINE_BYTES: Final = 256
 TRAILER_BYTES: Final = 4_096
-MOST_FRAMING: Final = 8
-"""A chunked body may have so many times its limit on the wire: chunks of one byte have six."""
 _CRLF: Final = b"\r\n"
 _DIGITS: Final = re.compile(r"[0-9]{1,32}", re.ASCII)
 _TOKEN: Final = rb"[!#$%&'*+\-.^_`|~0-9A-Za-z]+"
@@ -47,16 +47,6 @@ class BufferState(Enum):
     PART = "part"  # more has to come
     ASKS = "asks"  # the head is there, and the client waits for 100 Continue
     WHOLE = "whole"
-
-
-class RequestRefused(Exception):
-    """A request that is refused before its end. `status` and `detail` are for the answer."""
-
-    def __init__(self, status: int, detail: str) -> None:
-        """`detail` says what is wrong."""
-        super().__init__(detail)
-        self.status = HTTPStatus(status)
-        self.detail = detail
 
 
 class Head(Protocol):

@@ -1,4 +1,4 @@
-"""The gunicorn worker of every role: one process, many threads, a graceful shutdown.
+"""The threaded gunicorn worker of release b93e8d8. Deprecated: roles use `http.asgi_worker`.
 
 gunicorn closes its listener first when it stops; a replica has to transfer its leadership while it
 still answers, and a frontend stays open for a drain period, unready and answering, until the load
@@ -10,8 +10,7 @@ waits in it for the request, for the client to take the answer, and for the clie
 worker's one polling thread does all of that without waiting: it buffers a request, gives it to a
 thread when it is complete, and sends the part of the answer that the client didn't take at once;
 only then does the next request of the same connection begin. It also writes the answers to viewers
-of events (`feeds.py`) and keeps parked long polls (`long_polls.py`). Connections that take too long
-are closed.
+of events (`feeds.py`). Connections that take too long are closed.
 """
 
 from __future__ import annotations
@@ -23,7 +22,6 @@ import selectors
 import signal
 import socket
 import threading
-from collections import deque
 from collections.abc import Callable
 from functools import partial
 from http import HTTPStatus
@@ -31,13 +29,13 @@ from typing import Any, ClassVar
 
 from gunicorn.workers.gthread import ThreadWorker
 
-from emporium.http.connections import READ_BYTES, Connection
+from emporium.compat.malformed import parse_head, write_problem
+from emporium.compat.request_buffer import BufferState
+from emporium.compat.threaded_connections import READ_BYTES, Connection
 from emporium.http.documents import ERROR_FORM
 from emporium.http.feeds import Follows
-from emporium.http.long_polls import READ_THREADS, LongPoll, Parked, parking
-from emporium.http.malformed import parse_head, write_problem
+from emporium.http.malformed import RequestRefused
 from emporium.http.parent_death import die_with_parent
-from emporium.http.request_buffer import BufferState, RequestRefused
 from emporium.http.request_queue import Line, Queued, QueuedRequest, serving
 from emporium.http.request_threads import RequestThreads
 from emporium.ops import descriptors
@@ -60,9 +58,6 @@ LOOK_MS = 250.0
 LONGEST_POLL_S = 0.25
 MOST_KNOWN = 256
 """Request lines that are known to need a permit."""
-MAX_RESUMED = READ_THREADS + 1
-"""Ended long polls that threads serve at a time. One event can end hundreds, and purchases would
-otherwise queue behind them."""
 _CONTINUE = b"HTTP/1.1 100 Continue\r\n\r\n"
 DRAIN_MS = 3_000.0
 """How long a frontend stays open after SIGTERM (PROTOCOL 5.3)."""
@@ -74,7 +69,6 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
     """gunicorn's threaded worker with a graceful shutdown and time limits."""
 
     drain_ms: ClassVar[float] = 0.0
-    extra_threads: ClassVar[int] = 0
 
     def __init__(self, *arguments: Any, **named: Any) -> None:
         """Made by the master, before the fork."""
@@ -87,9 +81,6 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
         self._going: dict[Connection, None] = {}  # sending an answer, or closing
         self._queued: dict[Connection, None] = {}  # a whole request waits for a permit
         self._viewers: dict[Connection, None] = {}  # viewers of events; no `until`
-        self._parked: dict[Connection, LongPoll] = {}
-        self._unparked: deque[Connection] = deque()  # ended long polls that await a thread
-        self._resumed: set[Connection] = set()  # ended long polls in a thread
         self._lines: dict[str, Line] = {}  # where requests waited, by their request line
         self._resting_until = 0.0  # no connection is accepted before (ms)
         self._looked = 0.0
@@ -121,7 +112,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
     def get_thread_pool(self) -> Any:
         """Start the threads that answer requests."""
         try:
-            return RequestThreads(self.cfg.threads + self.extra_threads, self._work)
+            return RequestThreads(self.cfg.threads, self._work)
         except RuntimeError as error:
             leave_at_once(f"cannot start {self.cfg.threads} threads: {error}", FatalError.exit_code)
 
@@ -227,7 +218,6 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
             return
         if state is BufferState.WHOLE:
             self._forget(conn)
-            conn.long_poll = None
             if not self._joins(conn, self._new_request(conn)):
                 self._submit(conn)
             return
@@ -288,18 +278,13 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
     def _work(self, conn: Connection) -> None:
         """Answer one request, in a thread of the pool; the polling thread continues."""
         conn.sock.begin_answer()
-        try:
-            keep = self.handle(conn)
-        except Parked as parked:
-            conn.sock.end_answer()
-            self.method_queue.defer(self._safely, partial(self._park, parked.poll), conn)
-            return
+        keep = self.handle(conn)
         keep = keep if conn.sock.end_answer() else False
         self.method_queue.defer(self._safely, partial(self._finish, keep), conn)
 
     def handle(self, conn: Any) -> Any:
         """One request, in a thread of the pool: whether the connection may be kept; None when the
-        request waits for a permit. Raises Parked."""
+        request waits for a permit."""
         REQUEST_LOAD.begun()
         if SYSTEM.now_ms() - conn.handed_over > self._patience_ms:
             REQUEST_LOAD.refuse("no-thread")
@@ -311,7 +296,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
         request.body = io.BytesIO(conn.buffered.body)
         request._expected_100_continue = False  # noqa: SLF001 - the client was told, if it asked
         try:
-            with serving(conn.request), parking(conn.long_poll):
+            with serving(conn.request):
                 return bool(self.handle_request(request, conn))
         except Queued:
             return None
@@ -336,15 +321,11 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
 
     def _finish(self, keep: bool | None, conn: Connection) -> None:  # noqa: FBT001 (a result)
         """A thread has answered the request, or has left it until it has a permit."""
-        if conn in self._resumed:
-            self._resumed.remove(conn)
-            self._resume_unparked()
         request = conn.request
         if request is None:
             return
         if keep is not None:
             request.end()
-            conn.long_poll = None
             conn.buffered.next()
             if conn.viewer is None:
                 self._answered(conn, keep=keep)
@@ -363,48 +344,6 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
         if conn in self._queued and conn.request is request:
             self._forget(conn)
             self._submit(conn)
-
-    # --- long polls ---
-
-    def _park(self, poll: LongPoll, conn: Connection) -> None:
-        """Keep a request, without a thread or a permit, until its poll ends."""
-        if conn.request is not None:
-            conn.request.end()
-        self._parked[conn] = conn.long_poll = poll
-        self._poll(conn, selectors.EVENT_READ, self._receive_parked)
-        poll.on_end(lambda _: self.method_queue.defer(self._unpark, conn))
-
-    def _receive_parked(self, conn: Connection) -> None:
-        """Notice a client that has left. A pipelined request ends the wait."""
-        try:
-            data = conn.sock.recv(READ_BYTES)
-        except BlockingIOError:
-            return
-        except OSError:
-            data = b""
-        if data:
-            conn.buffered.data += data
-            self._parked[conn].end()
-        else:
-            self._drop(conn)
-
-    def _unpark(self, conn: Connection) -> None:
-        if conn in self._parked:
-            self._forget(conn)
-            self._unparked.append(conn)
-            self._resume_unparked()
-
-    def _resume_unparked(self) -> None:
-        if self._unparked and len(self._resumed) < MAX_RESUMED:
-            conn = self._unparked.popleft()
-            self._resumed.add(conn)
-            self._new_request(conn)
-            self._submit(conn)
-
-    def _expire_polls(self, now: float) -> None:
-        for poll in self._parked.values():
-            if now >= poll.until or not self.alive:
-                poll.end()
 
     # --- sending ---
 
@@ -515,7 +454,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
 
     def _forget(self, conn: Connection) -> None:
         """Remove the connection from its state and from the poller."""
-        for table in (self._coming, self._going, self._queued, self._viewers, self._parked):
+        for table in (self._coming, self._going, self._queued, self._viewers):
             table.pop(conn, None)
         if conn.polled is not None:
             conn.polled = None
@@ -537,7 +476,6 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
         self._looked = now
         if not self.alive and not self._stop_by:
             self._stop_by = now + STOPPING_MS
-        self._expire_polls(now)
         for conn in tuple(self._queued):
             if conn.request is not None and conn.request.expire(now):
                 self._refuse(conn, "long-wait")
@@ -565,4 +503,3 @@ class FrontendWorker(EmporiumWorker):
     """A frontend stays open for a while after SIGTERM."""
 
     drain_ms = DRAIN_MS
-    extra_threads = READ_THREADS

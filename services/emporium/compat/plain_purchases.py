@@ -1,9 +1,5 @@
-"""Answers purchases at `/v1/orders` without Flask, whose request context, routing and answer take
-longer than all else that a frontend does for one.
-
-Only a request without peculiarities is taken. Any other, and one with a mistake, goes to Flask's
-route, which says what is wrong.
-"""
+"""Release b93e8d8's shortcut around Flask for simple purchases. Deprecated: the worker now runs the
+route itself on its event loop."""
 
 from __future__ import annotations
 

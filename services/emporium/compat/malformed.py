@@ -1,0 +1,59 @@
+"""Request parsing and error responses of the deprecated threaded worker."""
+
+from __future__ import annotations
+
+import contextlib
+from http import HTTPStatus
+from typing import Any, Final, Protocol
+
+from gunicorn.http import errors
+from gunicorn.http.message import Request
+from gunicorn.http.unreader import IterUnreader
+
+from emporium.compat.request_buffer import Head
+from emporium.contracts.failures import RETRY_AFTER_MS
+from emporium.http.malformed import Form, RequestRefused, problem_parts, raw_response
+
+_STATUS: Final = (
+    (errors.LimitRequestLine, HTTPStatus.REQUEST_URI_TOO_LONG),
+    (errors.LimitRequestHeaders, HTTPStatus.REQUEST_HEADER_FIELDS_TOO_LARGE),
+    (errors.ExpectationFailed, HTTPStatus.EXPECTATION_FAILED),
+)
+
+
+class Sink(Protocol):
+    """A client's socket."""
+
+    def sendall(self, data: bytes) -> None:
+        """Send without waiting. Raises OSError."""
+
+
+def parse_head(cfg: Any, client: Any, head: bytes) -> Head:
+    """Parse a whole head. Raises RequestRefused, also for bytes after it."""
+    unreader = IterUnreader([head])
+    try:
+        request: Head = Request(cfg, unreader, client)
+    except (errors.ParseException, errors.NoMoreData, ValueError) as error:
+        status = next((s for kind, s in _STATUS if isinstance(error, kind)), HTTPStatus.BAD_REQUEST)
+        raise RequestRefused(status, str(error) or type(error).__name__) from error
+    if unreader.take_buffered():
+        raise RequestRefused(HTTPStatus.BAD_REQUEST, "unexpected data after the request headers")
+    return request
+
+
+def write_problem(
+    sock: Sink,
+    status: HTTPStatus,
+    detail: str,
+    *,
+    definite: bool = True,
+    close: bool = True,
+    retry_after_ms: float = RETRY_AFTER_MS,
+    form: Form | None = None,
+) -> None:
+    """Send a problem document, or what `form` makes of it. A closed connection is ignored."""
+    parts = problem_parts(
+        status, detail, definite=definite, retry_after_ms=retry_after_ms, form=form
+    )
+    with contextlib.suppress(OSError):
+        sock.sendall(raw_response(*parts, close=close))

@@ -1,0 +1,155 @@
+"""The gunicorn worker of every role: uvicorn's, with limits and a graceful shutdown.
+
+uvicorn closes its listener at SIGTERM. A replica must first transfer its leadership, and a frontend
+must stay open until the load balancer has seen it unready (PROTOCOL 5.3). So SIGTERM starts that
+work in a thread, which then stops uvicorn.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import os
+import signal
+import socket
+import threading
+from functools import partial
+from typing import Any, ClassVar, Final
+
+import uvloop
+from gunicorn.workers.base import Worker
+from uvicorn import Server
+from uvicorn_worker import UvicornWorker
+
+from emporium.http.asgi import Application
+from emporium.http.connection_table import ConnectionTable, Timeouts
+from emporium.http.listener import Listener
+from emporium.http.parent_death import die_with_parent
+from emporium.http.protocol import GuardedProtocol
+from emporium.ops import coroutines
+from emporium.ops.clock import SYSTEM
+from emporium.ops.errors import FatalError
+from emporium.ops.lifecycle import PROCESS, leave_at_once
+from emporium.ops.telemetry import logs
+
+DRAIN_MS: Final = 3_000.0
+"""How long a frontend stays open after SIGTERM."""
+TICK_S: Final = 0.25
+
+_log = logs.logger("worker")
+
+
+class _Server(Server):
+    """uvicorn's server, without its own listener and signal handlers."""
+
+    def __init__(self, worker: AsgiWorker, application: Application) -> None:
+        worker.config.app = application
+        super().__init__(worker.config)
+        self._worker, self._application = worker, application
+        self._table = ConnectionTable(worker.timeouts)
+
+    def capture_signals(self) -> Any:
+        return contextlib.nullcontext()
+
+    async def main_loop(self) -> None:
+        worker = self._worker
+        coroutines.use_loop(asyncio.get_running_loop())
+        protocol = partial(
+            GuardedProtocol,
+            *(self._table, worker.app.found.max_body_bytes, self._application.problem),
+            config=self.config,
+            server_state=self.server_state,
+            app_state={},
+        )
+        limit = worker.cfg.worker_connections
+        listeners = [Listener(each.sock, self._table, limit, protocol) for each in worker.sockets]
+        while worker.alive and worker.ppid == os.getppid():
+            await self._tick()
+        for listener in listeners:
+            listener.close()
+
+    async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:  # noqa: ARG002
+        """Finish the open requests. The master ends this after `graceful_timeout`."""
+        self._table.stop()
+        give_up = SYSTEM.now_ms() + 1000 * self._worker.cfg.graceful_timeout
+        while len(self._table) and not self._worker.quitting and SYSTEM.now_ms() < give_up:
+            await self._tick()
+
+    async def _tick(self) -> None:
+        await self.on_tick(0)  # renews the Date header
+        self._table.expire()
+        await asyncio.sleep(TICK_S)
+
+
+class AsgiWorker(UvicornWorker):  # type: ignore[misc]
+    """Serves a role's WSGI application and its routes for the event loop."""
+
+    CONFIG_KWARGS: ClassVar[dict[str, Any]] = {
+        "http": "httptools",
+        "ws": "none",
+        "interface": "asgi3",
+        "lifespan": "off",
+        "access_log": False,
+        "proxy_headers": False,
+        "server_header": False,
+        "callback_notify": None,
+        "limit_max_requests": None,
+        "reset_contextvars": True,  # a pipelined request starts within its predecessor's task
+    }
+    drain_ms: ClassVar[float] = 0.0
+    timeouts: ClassVar[Timeouts] = Timeouts()
+    quitting = False
+    _leaving = _serving = False
+
+    def init_process(self) -> None:
+        """In the new process: die with the master, then load the role and serve."""
+        die_with_parent()
+        super().init_process()
+
+    def init_signals(self) -> None:
+        """Use gunicorn's handlers, and keep SIGHUP ignored under `nohup`."""
+        if self.app.nohup:
+            self.SIGNALS = [number for number in Worker.SIGNALS if number != signal.SIGHUP]
+            signal.signal(signal.SIGHUP, signal.SIG_IGN)
+        Worker.init_signals(self)
+
+    def run(self) -> None:
+        """Serve until stopped, then close everything."""
+        try:
+            application = Application(self.wsgi, self.cfg.threads, self.app.found.patience_ms)
+        except RuntimeError as error:
+            leave_at_once(f"cannot start {self.cfg.threads} threads: {error}", FatalError.exit_code)
+        self._serving = True
+        try:
+            uvloop.run(_Server(self, application).serve(sockets=[]))
+        finally:
+            coroutines.use_loop(None)
+            PROCESS.stop()
+
+    def handle_exit(self, sig: int, frame: Any) -> None:  # noqa: ARG002
+        """SIGTERM: shut down gracefully while still serving."""
+        if not self._leaving:
+            self._leaving = True
+            try:
+                threading.Thread(target=self._leave, name="leave", daemon=True).start()
+            except RuntimeError:  # no thread is available
+                self.alive = False
+
+    def handle_quit(self, sig: int, frame: Any) -> None:
+        """SIGINT or SIGQUIT: stop without waiting for requests."""
+        self.alive, self.quitting = False, True
+        if not self._serving:  # uvicorn would catch SystemExit inside a request
+            super().handle_quit(sig, frame)
+
+    def _leave(self) -> None:
+        started = SYSTEM.now_ms()
+        _log.info("shutting down")
+        PROCESS.leave()
+        SYSTEM.sleep_ms(self.drain_ms - (SYSTEM.now_ms() - started))
+        self.alive = False
+
+
+class FrontendAsgiWorker(AsgiWorker):
+    """A frontend stays open for a while after SIGTERM."""
+
+    drain_ms = DRAIN_MS

@@ -1,0 +1,107 @@
+"""A client's transport as uvicorn sees it."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import socket
+from collections.abc import Callable
+from functools import lru_cache
+from typing import Any, Final
+
+SEND_BUFFER_BYTES: Final = 128 * 1024
+"""In the kernel, per connection. The default grows to megabytes for a client that does not read."""
+STREAM_BUFFER_BYTES: Final = 32 * 1024
+"""For an event stream, so that a slow client gets the newest state rather than buffered states."""
+_CONTINUE: Final = b"HTTP/1.1 100 "
+_CHUNKED: Final = b"\r\ntransfer-encoding: chunked"
+_SPELLINGS: Final = {b"etag": b"ETag", b"www-authenticate": b"WWW-Authenticate"}
+
+
+class ClientTransport(asyncio.Transport):
+    """Adjusts uvicorn's output:
+
+    - Headers and body leave in one system call.
+    - Header names are capitalized, as clients of earlier releases may expect.
+    - An HTTP/1.0 client gets no chunked encoding.
+    - `on_close` decides when the socket closes, and later writes are discarded.
+    """
+
+    def __init__(self, transport: asyncio.Transport, on_close: Callable[[], None]) -> None:
+        super().__init__()
+        self._transport, self._on_close = transport, on_close
+        self._head: bytes | None = None  # empty until the headers are written; None once sent
+        self._chunks_allowed = True
+        self._unchunk = self._closed = False
+        transport.set_write_buffer_limits(0)  # any unsent byte pauses the protocol
+        self._set_buffer(SEND_BUFFER_BYTES)
+
+    def begin_response(self, *, chunks_allowed: bool) -> None:
+        """Expect the headers of a response."""
+        self._head, self._chunks_allowed, self._unchunk = b"", chunks_allowed, False
+
+    def end_response(self) -> None:
+        """Send headers that no body has followed."""
+        if self._head:
+            self.write(b"")
+
+    def shrink_buffer(self) -> None:
+        """Prepare for an event stream."""
+        self._set_buffer(STREAM_BUFFER_BYTES)
+
+    def write(self, data: Any) -> None:
+        """Send the data, or keep it if it is the headers."""
+        if self._head == b"":
+            if data.startswith(_CONTINUE):
+                self.send(data)
+                return
+            if not self._chunks_allowed and _CHUNKED in data:
+                data, self._unchunk = data.replace(_CHUNKED, b""), True
+            self._head = _capitalized(data)
+            return
+        if self._unchunk:
+            data = data.partition(b"\r\n")[2][:-2]
+        head, self._head = self._head, None
+        self.send(head + data if head else data)
+
+    def send(self, data: bytes) -> None:
+        """Send the data unchanged."""
+        if data and not self.is_closing():
+            self._transport.write(data)
+
+    def close(self) -> None:
+        """End the connection after what has been written."""
+        if not self.is_closing():
+            self.end_response()
+            self._closed = True
+            self._on_close()
+
+    def is_closing(self) -> bool:
+        """Whether nothing more will be sent."""
+        return self._closed or self._transport.is_closing()
+
+    def get_extra_info(self, name: str, default: Any = None) -> Any:
+        """That of the underlying transport."""
+        return self._transport.get_extra_info(name, default)
+
+    def pause_reading(self) -> None:
+        """Do nothing, because `GuardedProtocol` bounds the input."""
+
+    def resume_reading(self) -> None:
+        """See `pause_reading`."""
+
+    def _set_buffer(self, size: int) -> None:
+        if not self._transport.is_closing():
+            with contextlib.suppress(OSError):
+                self.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, size)
+
+
+def _capitalized(head: bytes) -> bytes:
+    status, *lines = head[:-4].split(b"\r\n")
+    return b"\r\n".join([status, *map(_capitalized_line, lines), b"\r\n"])
+
+
+@lru_cache(64)  # most lines recur
+def _capitalized_line(line: bytes) -> bytes:
+    name, colon, value = line.partition(b":")
+    return (_SPELLINGS.get(name) or name.title()) + colon + value

@@ -1,0 +1,147 @@
+"""Routes that run on the event loop, without Flask's request context and without a thread.
+
+Such a route is an ordinary entry in Flask's URL map, decorated with `async_route`. The worker calls
+its coroutine directly. Under any other WSGI server, Flask runs the same coroutine in its thread.
+"""
+
+from __future__ import annotations
+
+import functools
+import json
+from collections.abc import Awaitable, Callable, Coroutine, Mapping
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
+
+from flask import Flask, Response
+from werkzeug.exceptions import HTTPException
+
+from emporium.http import cross_site, documents, forwarded_prefix, problems, request_spans
+from emporium.http.application import TRACE_HEADER, TRACED, ReadyAnswer, Traced
+from emporium.http.current import LOOP_REQUEST, LoopRequest
+from emporium.http.limits import Limits
+from emporium.http.replies import Reply, encoded_reply
+from emporium.http.request_spans import ROUTE
+from emporium.ops.clock import SYSTEM
+from emporium.ops.coroutines import run_blocking
+from emporium.ops.telemetry import logs, tracing
+
+if TYPE_CHECKING:
+    from _typeshed.wsgi import WSGIEnvironment
+
+LOOP_ROUTES: Final = "emporium.loop_routes"
+"""The key of an app's `LoopRoutes` in its extensions."""
+REMEMBERED_PATHS: Final = 4_096
+
+Handler = Callable[..., Coroutine[Any, Any, Reply]]
+Respond = Callable[["WSGIEnvironment"], Awaitable[Reply | None]]
+
+
+def async_route(handler: Handler) -> Callable[..., Response]:
+    """Make a coroutine function a Flask view. It reads its request with `current_request`. Of
+    Flask's hooks, only the app's `before_request` functions apply on the event loop."""
+
+    def view(**arguments: str) -> Response:
+        return run_blocking(handler(**arguments)).to_flask()
+
+    view.__name__ = handler.__name__
+    vars(view)["handler"] = handler
+    return view
+
+
+class KnownReads(Protocol):
+    """Repeats reads that have passed their route's checks before."""
+
+    def knows(self, environ: WSGIEnvironment) -> bool:
+        """Whether this is such a read."""
+
+    async def respond(self, environ: WSGIEnvironment) -> ReadyAnswer | None:
+        """The response, or None if the route has to make it."""
+
+
+class _Match(NamedTuple):
+    rule: str
+    handler: Handler
+    arguments: Mapping[str, Any]
+
+
+class LoopRoutes:
+    """Serves the `async_route`s of an app from `make_app`."""
+
+    def __init__(self, app: Flask, limits: Limits, known: KnownReads) -> None:
+        """Create it after all routes and hooks are registered."""
+        self._app, self._limits, self._known = app, limits, known
+        self._traced: Traced = app.extensions[TRACED]
+        self._checks = tuple(app.before_request_funcs[None])
+        self._urls = app.url_map.bind("")
+        self._match = functools.lru_cache(REMEMBERED_PATHS)(self._find)
+        self._tracer = tracing.tracer()
+
+    async def respond(self, environ: WSGIEnvironment) -> Reply | None:
+        """The response, or None if the request is for Flask."""
+        respond: Respond
+        if self._known.knows(environ) and not cross_site.foreign_host(environ, self._limits.hosts):
+            respond = self._repeat_read
+        elif match := self._match(environ["REQUEST_METHOD"], environ["PATH_INFO"]):
+            respond = functools.partial(self._run, match)
+        else:
+            return None
+        if self._tracer is None:
+            return await self._observed(respond, environ)
+        with request_spans.request_span(self._tracer, environ) as responded:
+            if reply := await self._observed(respond, environ):
+                responded(reply.status)
+            return reply
+
+    def _find(self, method: str, path: str) -> _Match | None:
+        try:
+            decoded = path.encode("latin-1").decode(errors="replace")
+            rule, arguments = self._urls.match(decoded, method, return_rule=True)
+        except HTTPException:
+            return None
+        handler = getattr(self._app.view_functions[rule.endpoint], "handler", None)
+        return (
+            None if handler is None or method == "HEAD" else _Match(rule.rule, handler, arguments)
+        )
+
+    async def _observed(self, respond: Respond, environ: WSGIEnvironment) -> Reply | None:
+        """Identify, count and log the request."""
+        trace_id, context = self._traced.identify(environ)
+        started = SYSTEM.now_ms()
+        logs.bind_trace(context)  # each request is a task with its own context
+        reply = await respond(environ)
+        if reply is not None:
+            if prefix := forwarded_prefix.prefix_of(environ):
+                reply.headers = forwarded_prefix.with_prefix(reply.headers, prefix)
+            reply.headers.append((TRACE_HEADER, trace_id))
+            self._traced.record(environ, reply.status, started)
+        return reply
+
+    async def _run(self, match: _Match, environ: WSGIEnvironment) -> Reply:
+        environ[ROUTE] = match.rule
+        self._enter(environ)
+        try:
+            for check in self._checks:
+                check()
+            return await match.handler(**match.arguments)
+        except Exception as error:  # noqa: BLE001 (becomes the response)
+            return problems.reply_to(error)
+
+    async def _repeat_read(self, environ: WSGIEnvironment) -> Reply | None:
+        try:
+            ready = await self._known.respond(environ)
+        except Exception as error:  # noqa: BLE001 (becomes the response)
+            self._enter(environ)
+            return self._in_edition_form(environ["PATH_INFO"], problems.reply_to(error))
+        return None if ready is None else encoded_reply(ready.body, ready.headers)
+
+    def _enter(self, environ: WSGIEnvironment) -> None:
+        request = LoopRequest(environ, populate_request=False)
+        request.max_content_length = self._limits.max_body_bytes
+        LOOP_REQUEST.set(request)
+
+    def _in_edition_form(self, path: str, reply: Reply) -> Reply:
+        problem = json.loads(reply.body)
+        status, value = self._app.extensions[documents.ERROR_FORM](path, problem)
+        if value is problem:
+            return reply
+        headers = {name: text for name, text in reply.headers if name != "Content-Type"}
+        return encoded_reply(documents.encode(value), headers, status)

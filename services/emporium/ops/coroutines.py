@@ -1,0 +1,111 @@
+"""Runs the same coroutine on the worker's event loop or in a thread.
+
+Code that waits for another process is written once, as a coroutine. Only its innermost waits check
+`on_loop`: on the event loop they suspend, and in any other thread they block. There, the coroutine
+never suspends, and `run_blocking` drives it without a loop.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import threading
+from collections import deque
+from collections.abc import Callable, Coroutine
+from typing import Any, ParamSpec, TypeVar
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+class _Dispatcher:
+    """Resolves futures for other threads, and wakes the loop once for all that are ready."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self.loop = loop
+        self._ready: deque[asyncio.Future[bool]] = deque()
+        self._scheduled = False
+
+    def resolve(self, future: asyncio.Future[bool]) -> None:
+        self._ready.append(future)
+        if not self._scheduled:
+            self._scheduled = True
+            try:
+                self.loop.call_soon_threadsafe(self._drain)
+            except RuntimeError:  # the loop has closed, so nothing waits
+                self._ready.clear()
+
+    def _drain(self) -> None:
+        self._scheduled = False  # first, so that a later future schedules another drain
+        while self._ready:
+            _resolve(self._ready.popleft(), result=True)
+
+
+class _Thread(threading.local):
+    dispatcher: _Dispatcher | None = None
+
+
+_thread = _Thread()
+
+
+def use_loop(loop: asyncio.AbstractEventLoop | None) -> None:
+    """Make the waits of this thread suspend on `loop`, or block again if it is None."""
+    _thread.dispatcher = None if loop is None else _Dispatcher(loop)
+
+
+def on_loop() -> bool:
+    """Whether this thread runs the worker's event loop, and so must not block."""
+    return _thread.dispatcher is not None
+
+
+class Wakeup:
+    """A signal for one wait on the event loop. Any thread may set it."""
+
+    __slots__ = ("_dispatcher", "_future")
+
+    def __init__(self) -> None:
+        """Raises RuntimeError unless `on_loop`."""
+        if _thread.dispatcher is None:
+            raise RuntimeError("this thread has no event loop")
+        self._dispatcher = _thread.dispatcher
+        self._future: asyncio.Future[bool] = self._dispatcher.loop.create_future()
+
+    def set(self, *_: object) -> None:
+        """End the wait. The arguments of a callback are ignored."""
+        self._dispatcher.resolve(self._future)
+
+    async def wait(self, timeout_ms: float | None = None) -> bool:
+        """Whether the signal came in time."""
+        if timeout_ms is None:
+            return await self._future
+        timer = self._dispatcher.loop.call_later(max(timeout_ms, 0) / 1000, _resolve, self._future)
+        try:
+            return await self._future
+        finally:
+            timer.cancel()
+
+
+def _resolve(future: asyncio.Future[bool], *, result: bool = False) -> None:
+    if not future.done():
+        future.set_result(result)
+
+
+def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
+    """The coroutine's result. Raises RuntimeError if it would block the event loop."""
+    try:
+        coroutine.send(None)
+    except StopIteration as end:
+        result: T = end.value
+        return result
+    coroutine.close()
+    raise RuntimeError("a blocking call was made on the event loop")
+
+
+def blocking(function: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, T]:
+    """The form of a coroutine function for threads."""
+
+    @functools.wraps(function)
+    def run(*arguments: P.args, **keywords: P.kwargs) -> T:
+        return run_blocking(function(*arguments, **keywords))
+
+    return run
