@@ -19,7 +19,7 @@ from contextlib import ExitStack, contextmanager
 from http import HTTPStatus
 from pathlib import Path
 
-from emporium.lab.bench import systems_under_test, throughput
+from emporium.lab.bench import systems_under_test, throughput, wrk
 from emporium.lab.bench.measuring import Aim
 from emporium.lab.bench.rival_app import CACHE, DATABASE
 from emporium.lab.bench.systems_under_test import SystemUnderTest
@@ -48,15 +48,15 @@ def programs() -> Path:
     found = sorted(Path("/usr/lib/postgresql").glob("*/bin/initdb"), key=_version)
     initdb = found[-1] if found else Path(shutil.which("initdb") or "")
     missing = [] if initdb.name else ["postgresql"]
-    missing += [] if shutil.which("redis-server") else ["redis-server"]
+    missing += [name for name in ("redis-server", wrk.PROGRAM) if not shutil.which(name)]
     if missing:
         raise LocalError(
             f"the comparison requires {' and '.join(missing)}",
             f"on Debian and Ubuntu: apt-get install {' '.join(missing)}",
         )
-    if not all(map(importlib.util.find_spec, ("psycopg2", "redis"))):
+    if not all(map(importlib.util.find_spec, ("asyncpg", "psycopg2", "redis"))):
         raise LocalError(
-            "the comparison requires psycopg2 and redis",
+            "the comparison requires asyncpg, psycopg2 and redis",
             "run `make bench-rivals`, which installs them",
         )
     return initdb.parent
@@ -101,6 +101,10 @@ class Nodes:
         """Stop a node."""
         self.run("pg_ctl", "-D", name, "-m", "immediate", "stop")
 
+    def pid(self, name: str) -> int:
+        """The process id of a running node's postmaster, the parent of all its processes."""
+        return int((self._folder / name / "postmaster.pid").read_text("utf-8").split()[0])
+
     def query(self, port: int, text: str) -> None:
         """Run statements on a node."""
         self.run("psql", "-q", "-v", "ON_ERROR_STOP=1", "-c", text, self.address(port))
@@ -111,7 +115,7 @@ class Nodes:
         return f"host={HOST} port={port} user={user} dbname=postgres"
 
     @contextmanager
-    def group(self, name: str, standbys: tuple[str, ...]) -> Iterator[str]:
+    def group(self, name: str, standbys: tuple[str, ...], schema: str = SCHEMA) -> Iterator[str]:
         """Run a primary with standbys, of which one has to confirm each commit. Yields the
         connection string."""
         base = free_base(HOST, tuple(range(1 + len(standbys))))
@@ -119,7 +123,7 @@ class Nodes:
             self.run("initdb", "-A", "trust", "-U", self._user or "postgres", "-D", name)
             self.start(name, base)
             stack.callback(self.stop, name)
-            self.query(base, SCHEMA)
+            self.query(base, schema)
             for port, standby in enumerate(standbys, base + 1):
                 source = f"{self.address(base)} application_name={standby}"
                 self.run("pg_basebackup", "-D", standby, "-R", "-X", "stream", "-d", source)
@@ -133,8 +137,8 @@ class Nodes:
 
 
 @contextmanager
-def _process(*command: str, **settings: str) -> Iterator[None]:
-    """Run a process of the comparison."""
+def background(*command: str, **settings: str) -> Iterator[int]:
+    """Run a process with `settings` added to its environment. Yields its process id."""
     environment = systems_under_test.environment() | settings
     process = subprocess.Popen(
         command,
@@ -144,10 +148,19 @@ def _process(*command: str, **settings: str) -> Iterator[None]:
         start_new_session=True,  # gunicorn acts on a hangup even under nohup
     )
     try:
-        yield
+        yield process.pid
     finally:
         process.terminate()
         process.wait()
+
+
+def wait_until_serving(port: int) -> None:
+    """Wait until a baseline's app returns an item. Raises LocalError."""
+    deadline = time.monotonic() + START_S
+    while get_json(HOST, port, "/v1/items/1")[0] != HTTPStatus.OK:
+        if time.monotonic() > deadline:
+            raise LocalError(f"the PostgreSQL baseline did not start within {START_S:g} s")
+        time.sleep(POLL_S)
 
 
 @contextmanager
@@ -156,12 +169,8 @@ def _shop(database: str, cache: int) -> Iterator[str]:
     port = free_base(HOST, (0,))
     served = {"EMPORIUM_ROLE": "client", "EMPORIUM_HOST": HOST, "EMPORIUM_PORT": str(port)}
     command = (sys.executable, "-m", "emporium.lab.bench.rival_app")
-    with _process(*command, **served, **{DATABASE: database, CACHE: str(cache)}):
-        deadline = time.monotonic() + START_S
-        while get_json(HOST, port, "/v1/items/1")[0] != HTTPStatus.OK:
-            if time.monotonic() > deadline:
-                raise LocalError(f"the PostgreSQL baseline did not start within {START_S:g} s")
-            time.sleep(POLL_S)
+    with background(*command, **served, **{DATABASE: database, CACHE: str(cache)}):
+        wait_until_serving(port)
         yield f"{HOST}:{port}"
 
 
@@ -174,7 +183,7 @@ def compare(effort: Effort, progress: Callable[[str], None]) -> Iterator[Figure]
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="rivals-")))
         nodes = Nodes(folder, bin_dir)
-        stack.enter_context(_process(*redis))
+        stack.enter_context(background(*redis))
         single = stack.enter_context(nodes.group("single", ()))
         group = stack.enter_context(nodes.group("primary", STANDBYS))
         systems = [

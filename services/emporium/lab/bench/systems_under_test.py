@@ -200,12 +200,12 @@ def _stop(process: subprocess.Popen[bytes]) -> None:
 
 @contextmanager
 def store(
-    replicas: int, cache_mode: str, frontends: int = 1, **settings: str
+    replicas: int, cache_mode: str, frontends: int = 1, *, items: str = ITEMS, **settings: str
 ) -> Iterator[LocalCluster]:
     """Run a fresh store with `replicas` replicas of catalog and order. Raises LocalError."""
     counts = {"frontend": frontends, "catalog": replicas, "order": replicas}
     with LocalCluster.fresh(
-        counts, items=ITEMS, cache_mode=cache_mode, faults=False, settings=tuple(settings.items())
+        counts, items=items, cache_mode=cache_mode, faults=False, settings=tuple(settings.items())
     ) as cluster:
         yield cluster
 

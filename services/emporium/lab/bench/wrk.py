@@ -1,0 +1,109 @@
+"""Run wrk and parse its result.
+
+wrk needs far less CPU time per request than the Python generator, which matters when the load and
+the measured system share a machine.
+"""
+
+from __future__ import annotations
+
+import json
+import secrets
+import shutil
+import subprocess
+import tempfile
+import time
+from dataclasses import dataclass
+
+from emporium.lab.bench.wrk_workloads import Workload
+from emporium.local.errors import LocalError
+
+PROGRAM = "wrk"
+TIMEOUT_S = 30
+"""wrk omits slower responses from its percentiles, so its default of 2 s would understate p99."""
+_MARKER = "totals: "
+
+# A workload that needs several requests per operation counts operations in the global `completed`.
+_PRELUDE = """
+local key_prefix, key_count, worker = "", 0, nil
+
+function setup(thread) worker = thread end
+function init(arguments) key_prefix = arguments[1] end
+
+local function next_key()
+  key_count = key_count + 1
+  return string.format("%s-%08d", key_prefix, key_count)
+end
+
+function done(summary, latency)
+  local errors = summary.errors
+  print(string.format(
+    'totals: {"duration_us": %d, "responses": %d, "error_responses": %d, "socket_errors": %d,'
+      .. ' "p99_us": %d, "completed": %s}',
+    summary.duration, summary.requests, errors.status,
+    errors.connect + errors.read + errors.write + errors.timeout,
+    latency:percentile(99), tostring(worker:get("completed") or "null")))
+end
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class WrkResult:
+    """One run. `completed` counts successful operations, `failed` error responses and socket
+    errors. `p99_ms` covers all responses."""
+
+    seconds: float
+    completed: int
+    failed: int
+    p99_ms: float
+
+    @property
+    def rate(self) -> float:
+        """Successful operations per second."""
+        return self.completed / self.seconds
+
+
+def require() -> None:
+    """Raise LocalError if wrk is not installed."""
+    if not shutil.which(PROGRAM):
+        raise LocalError(
+            f"generating load requires {PROGRAM}",
+            f"on Debian and Ubuntu: apt-get install {PROGRAM}",
+        )
+
+
+def run(address: str, workload: Workload, clients: int, seconds: int) -> WrkResult:
+    """Load `address` from one thread with `clients` connections. Raises LocalError."""
+    # Keys ascend within and across runs, which is the best case for a B-tree index.
+    key_prefix = f"k{time.time_ns()}{secrets.token_hex(5)}"
+    options = ("-t1", f"-c{clients}", f"-d{seconds}s", f"--timeout={TIMEOUT_S}s")
+    url = f"http://{address}{workload.path}"
+    with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=".lua") as script:
+        script.write(_PRELUDE + workload.script)
+        script.flush()
+        try:
+            done = subprocess.run(
+                [PROGRAM, *options, "-s", script.name, url, "--", key_prefix],
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                text=True,
+                timeout=seconds + TIMEOUT_S,
+                check=False,
+            )
+        except subprocess.TimeoutExpired as error:
+            raise LocalError(f"wrk did not finish within {error.timeout:g} s") from None
+    return parse(done.stdout + done.stderr)
+
+
+def parse(output: str) -> WrkResult:
+    """The result in wrk's output. Raises LocalError if there is none."""
+    line = next((each for each in output.splitlines() if each.startswith(_MARKER)), None)
+    if line is None:
+        raise LocalError(f"wrk failed: {output.strip()[-400:]}")
+    totals = json.loads(line.removeprefix(_MARKER))
+    successes = totals["responses"] - totals["error_responses"]
+    return WrkResult(
+        seconds=totals["duration_us"] / 1e6,
+        completed=successes if totals["completed"] is None else totals["completed"],
+        failed=totals["error_responses"] + totals["socket_errors"],
+        p99_ms=totals["p99_us"] / 1000,
+    )

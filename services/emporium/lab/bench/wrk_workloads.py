@@ -1,0 +1,87 @@
+"""The requests that wrk sends, as Lua scripts, and the items that they order.
+
+`wrk.run` defines `next_key()` for the scripts. All systems receive the same requests.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+ITEM_COUNT = 100
+STOCK = 9_000_000
+"""Units per item. Even the hot item lasts for a full run at 500,000 orders per second."""
+ITEMS_FILE = "".join(f"init,{item},{STOCK},10,books,a book\n" for item in range(1, ITEM_COUNT + 1))
+CART_LINES = 10
+
+
+@dataclass(frozen=True, slots=True)
+class Workload:
+    """A Lua script for wrk. Without a `request` function, wrk repeats a GET of `path`."""
+
+    script: str
+    path: str = "/"
+
+
+_ORDERING = f"""
+local item_count, cart_lines, position = {ITEM_COUNT}, {CART_LINES}, 0
+
+-- The stride is coprime to the item count, so concurrent orders rarely share an item.
+local function next_item()
+  position = (position + 37) % item_count
+  return position + 1
+end
+
+local function post(path, key, body)
+  local headers = {{["Content-Type"] = "application/json", ["Idempotency-Key"] = key}}
+  return wrk.format("POST", path, headers, body)
+end
+
+local function purchase(item)
+  local body = string.format('{{"item":"%d","quantity":1,"side":"buy"}}', item)
+  return post("/v1/orders", next_key(), body)
+end
+"""
+
+_CART = """
+local items = {}
+for item = 1, item_count do items[item] = item end
+math.randomseed(1)
+
+-- A partial Fisher-Yates shuffle draws distinct items in random order.
+function request()
+  local lines = {}
+  for line = 1, cart_lines do
+    local drawn = math.random(line, item_count)
+    items[line], items[drawn] = items[drawn], items[line]
+    lines[line] = string.format('{"item":"%d","quantity":1}', items[line])
+  end
+  return post("/v1/orders", next_key(), '{"lines":[' .. table.concat(lines, ",") .. "]}")
+end
+"""
+
+# wrk has no state per connection, so the next free connection confirms each hold.
+_HOLD = """
+local confirmations = {}
+completed = 0
+
+function request()
+  if #confirmations > 0 then return table.remove(confirmations, 1) end
+  local body = '{"lines":[{"item":"%d","quantity":1}],"hold_seconds":3600}'
+  return post("/v1/orders", next_key(), body:format(next_item()))
+end
+
+function response(status, headers, body)
+  if status == 201 then
+    local path = "/v1/orders/" .. body:match('"number": ?(%d+)') .. "/confirm"
+    table.insert(confirmations, post(path, body:match('"request_id": ?"([^"]+)"'), "{}"))
+  elseif status == 200 and body:match('"state": ?"confirmed"') then
+    completed = completed + 1
+  end
+end
+"""
+
+ORDER = Workload(_ORDERING + "function request() return purchase(next_item()) end")
+HOT_ORDER = Workload(_ORDERING + "function request() return purchase(1) end")
+CART = Workload(_ORDERING + _CART)
+HOLD_AND_CONFIRM = Workload(_ORDERING + _HOLD)
+READ = Workload("", "/v1/items/3")
