@@ -27,6 +27,7 @@ from emporium.lab.bench import (
     scale,
     systems_under_test,
     throughput,
+    tuned_comparison,
     viewers,
 )
 from emporium.lab.bench.failover import FailoverResult
@@ -36,7 +37,8 @@ from emporium.lab.bench.process_costs import ProcessCost
 from emporium.lab.bench.scale import ScaleFigure
 from emporium.lab.bench.sold_store import write_sold_store
 from emporium.lab.bench.throughput import Figure
-from emporium.lab.report import writer
+from emporium.lab.bench.tuned_results import Comparison
+from emporium.lab.report import tuned_tables, writer
 from emporium.local.errors import CommandLineError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.ops.config.arguments import whole_number, whole_numbers
@@ -44,7 +46,7 @@ from emporium.ops.config.arguments import whole_number, whole_numbers
 RATES = dict(zip(("cached", "uncached", "buy"), throughput.COMPARISONS, strict=True))
 PARTS = ("failover", *RATES, "request", "cost", "overload", "viewers", "scale", "items")
 LASTING = {"faults": lasting_faults.measure, "busy": lasting_faults.measure_busy}  # on request
-RIVALS = "rivals"  # only on request: it needs PostgreSQL and Redis
+RIVALS = "rivals"  # only on request: it needs PostgreSQL, Redis and wrk
 COST_BUYS, QUICK_COST_BUYS = 3_000, 500
 
 
@@ -64,8 +66,8 @@ def register(commands: Commands) -> None:
         " throughput), buy (purchase throughput), request (telemetry overhead), cost (CPU time per"
         " purchase), overload (1 to 512 clients), viewers (event streams), scale (large stores),"
         " items (100,000 items and holds), faults (lasting faults), busy (elections on a busy"
-        " machine), rivals (comparison with PostgreSQL and Redis) (default: all except the last"
-        " three)",
+        " machine), rivals (comparison with PostgreSQL behind Flask and Redis, and behind"
+        " asyncpg and uvicorn) (default: all except the last three)",
     )
     parser.add_argument("--quick", action="store_true", help="run fewer and shorter rounds")
     parser.add_argument(
@@ -123,6 +125,10 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
                 figures = list(comparison(effort, progress))
                 show_rates(console, figures)
                 found["rates"] += figures
+        if RIVALS in parts:
+            tuned_effort = tuned_comparison.QUICK if arguments.quick else tuned_comparison.FULL
+            found["tuned"] = list(tuned_comparison.run(tuned_effort, progress))
+            show_tuned(console, found["tuned"])
         if "request" in parts:
             found["request"] += one_request.measure()
             show_values(console, "telemetry overhead", found["request"])
@@ -198,6 +204,21 @@ def show_rates(console: Console, figures: Sequence[Figure]) -> None:
     ]
     console.table(head, rows)
     console.line()
+
+
+def show_tuned(console: Console, comparisons: Sequence[Comparison]) -> None:
+    """Print the comparison with the tuned baseline, and the store's CPU time by role."""
+    console.line()
+    console.table(*tuned_tables.throughput(comparisons))
+    console.line()
+    for text in tuned_tables.LEGEND:
+        console.line(f"  {text}", "dim")
+    for cache_mode in tuned_comparison.CACHE_MODES:
+        console.line()
+        console.table(*tuned_tables.cpu_by_role(comparisons, cache_mode))
+    console.line()
+    for text in tuned_tables.warnings(comparisons):
+        console.line(text)
 
 
 def show_failover(console: Console, results: Sequence[FailoverResult]) -> None:
