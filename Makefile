@@ -76,7 +76,7 @@ bench: $(READY) ## Measure failover and throughput; plots go to output/
 	@$(RUN) -m emporium bench --plots output $(ARGS)
 
 .PHONY: bench-rivals
-bench-rivals: $(READY) build/rivals/installed ## Compare throughput with PostgreSQL and Redis, if installed
+bench-rivals: $(READY) build/rivals/installed ## Compare throughput with PostgreSQL (needs postgresql, redis-server, wrk)
 	@PYTHONPATH=build/rivals $(RUN) -m emporium bench rivals $(ARGS)
 
 build/rivals/installed: requirements/rivals.txt $(READY)
@@ -86,7 +86,7 @@ build/rivals/installed: requirements/rivals.txt $(READY)
 	@touch $@
 
 .PHONY: profile
-profile: $(READY) build/profile/installed ## Flame graphs of order, catalog and frontend (ARGS="--clients 9")
+profile: $(READY) build/profile/installed ## Record flame graphs under wrk load (ARGS="--clients 32 --cache server")
 	@PATH="$(CURDIR)/build/profile/bin:$$PATH" $(RUN) -m emporium.lab.bench.flame_graphs $(ARGS)
 
 build/profile/installed: requirements/profile.txt $(READY)
