@@ -113,6 +113,11 @@ class Ordering:
         result = self.current(placed)
         return None if self._can_change(result, request) else result
 
+    def line_count(self, number: int) -> int:
+        """The number of lines of an order; 1 if there is no such order."""
+        placed = self.book.placement(number)
+        return 1 if placed is None else len(order_change_of(placed).lines)
+
     def _can_change(self, result: OrderResult, request: SettleOrder) -> bool:
         return result.order.state not in (request.state, *RELEASED) and result.order.side != SELL
 

@@ -10,7 +10,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Generator, Sequence
 from typing import Any
 
 from msgspec import structs
@@ -19,6 +19,7 @@ from emporium.catalog import audit_queries
 from emporium.catalog.expirer import Expirer
 from emporium.catalog.fingerprints import KeyedRequest
 from emporium.catalog.ledger_feed import LedgerFeed
+from emporium.catalog.order_batcher import OrderBatcher
 from emporium.catalog.refusals import COST_BYTES
 from emporium.catalog.restocker import Restocker, RestockPlan
 from emporium.catalog.state_machine import CatalogState
@@ -61,6 +62,7 @@ from emporium.node.pending_requests import (
     CommitCommand,
     Handler,
     HeldReply,
+    Need,
     PendingRequests,
     ReadState,
     Steps,
@@ -97,6 +99,7 @@ class CatalogService:
         self._sides = sides
         self._refusal_bytes = refusal_bytes
         self._pending = PendingRequests(OPEN_LIMIT)
+        self._batcher = OrderBatcher(self._pending, self._propose)
         self._feed = LedgerFeed()
         self._under_way: Counter[str] = Counter()  # pieces in takes that aren't decided, by item
         self._newest_take: dict[tuple[str, int], int] = {}  # its number, by order group and replica
@@ -159,6 +162,7 @@ class CatalogService:
             self._restocker.tick(context)
         self._expirer.tick(context)
         self._pending.tick(context)
+        self._batcher.tick(context)
         if context.leading:
             length = self._visible_length(context)
             self._feed.send(context, self.state.ledger, length, self.state.stamp)
@@ -191,7 +195,7 @@ class CatalogService:
 
     def wake_at(self) -> float:
         """Return the next deadline, or the time of the next restock."""
-        due = min(self._pending.wake_at(), self._expirer.due)
+        due = min(self._pending.wake_at(), self._expirer.due, self._batcher.wake_at())
         return due if self._restocker is None else min(due, self._restocker.due)
 
     # --- takes, changes, registrations ---
@@ -219,8 +223,9 @@ class CatalogService:
         under_way[take.item] += take.quantity
         try:
             together = structs.replace(take, quantity=under_way[take.item])
-            keys = () if self.state.refusal(together) else self.state.copies_of(take.item)
-            return (yield from self._commit(context, command, take.request_id, keys))
+            items = () if self.state.refusal(together) else (take.item,)
+            answer = yield from self._commit_order(command, 1, items)
+            return self._reply(context, answer, take.request_id)
         finally:
             under_way[take.item] -= take.quantity
             if not under_way[take.item]:
@@ -239,14 +244,18 @@ class CatalogService:
                 return HeldReply(outcome, self._repeat_index(context))
         if not context.leading or not self.state.has_events:
             return not_leader(context)
-        keys: tuple[str, ...] = ()
+        items: Sequence[str] = ()
         if isinstance(request, shop.PlaceOrder):
+            lines = len(request.lines)
             if ordering.rejection(request) is None:
-                keys = ordering.keys(line.item for line in request.lines)
+                items = [line.item for line in request.lines]
             elif (wait_ms := self._room_in_ms(context)) > 0:
                 return HeldReply(Overloaded(max(wait_ms, RETRY_AFTER_MS)))
+        else:
+            lines = ordering.line_count(request.number)
         command = shop.OrderCommand(submitted, self._stamp(context))
-        reply = yield from self._commit(context, command, request.request_id, keys)
+        answer = yield from self._commit_order(command, lines, items)
+        reply = self._reply(context, answer, request.request_id)
         match request, reply.payload:
             case shop.SettleOrder(), shop.OrderResult(order=order, repeated=False):
                 self._settled[order.state] += 1
@@ -306,7 +315,7 @@ class CatalogService:
             return HeldReply(problem)
         return self._known(context, change) or self._commit(
             *(context, Change(change, self._stamp(context)), change.request_id),
-            self.state.copies_of(change.item),
+            (change.item,) if self.state.inventory.get(change.item) else (),
         )
 
     def _register(self, context: Context, request: Request) -> HeldReply | Steps:
@@ -323,21 +332,36 @@ class CatalogService:
         return None if known is None else HeldReply(known, self._repeat_index(context))
 
     def _commit(
-        self, context: Context, command: object, request_id: str, keys: tuple[str, ...] = ()
+        self, context: Context, command: object, request_id: str, items: Sequence[str] = ()
     ) -> Steps:
-        """Commit a command and reply with what `apply` decided. `keys`: the copies that go."""
+        """Commit a command and reply with what `apply` decided. `items`: see `_propose`."""
+        return self._reply(context, (yield from self._propose(command, items)), request_id)
+
+    def _commit_order(
+        self, command: Take | shop.OrderCommand, lines: int, items: Sequence[str]
+    ) -> Generator[Need, Any, Answer]:
+        if self.state.level < shop.BATCH_LEVEL:
+            return self._propose(command, items)
+        return self._batcher.commit(command, lines, items)
+
+    def _propose(self, command: object, items: Sequence[str]) -> Generator[Need, Any, Answer]:
+        """Commit a command, and meanwhile invalidate the cache entries of `items`."""
         try:
             text = wire.encode(command)
             self.state.decode(text)  # once committed, an invalid command would stop every replica
         except (ValueError, wire.Unsupported) as error:
-            return HeldReply(Malformed("command", str(error)))
+            return Answer(None, fx.DONE, 0, Malformed("command", str(error)))
         self._proposed = serial = self._proposed + 1
         # Behind an unapplied change of a topic, the keys are known only at apply (PROTOCOL 6.6).
-        early = keys if self._applied >= self._topic_changed else ()
+        early = self.state.ordering.keys(items) if self._applied >= self._topic_changed else ()
         answer: Answer = yield CommitCommand(text, early)
+        if answer.status == fx.DONE:
+            self._applied = serial
+        return answer
+
+    def _reply(self, context: Context, answer: Answer, request_id: str) -> HeldReply:
         match answer.status:
             case fx.DONE:
-                self._applied = serial
                 return self._decided(answer)
             case fx.NOT_LEADER:
                 return not_leader(context)
@@ -383,7 +407,7 @@ class CatalogService:
         # A take that comes too late is decided, too: it is fenced, and told the newest stamp.
         deadline = context.now + max(remaining_ms, LEAST_WAIT_MS)
         reply: HeldReply | Steps
-        if self._pending.full:
+        if self._pending.full or self._batcher.open >= OPEN_LIMIT:
             reply = HeldReply(Overloaded())
         elif isinstance(take, TakeStock):
             reply = self._take(context, take)

@@ -107,6 +107,7 @@ class CatalogState:
             Register: self._apply_register,
             RestockItems: self._apply_restock,
             shop.OrderCommand: self._apply_order,
+            shop.OrderBatch: self._apply_batch,
             shop.ItemCommand: self._apply_items,
             shop.ExpireHolds: self._apply_expiry,
             SetLevel: self._apply_level,
@@ -160,9 +161,11 @@ class CatalogState:
         name = type(record).__name__
         if type(record) not in self._handlers or record.min_level > self.level:
             raise unsupported.unknown("catalog command", name)
-        if problem := _limit_problem(record):
-            value = getattr(getattr(record, "request", record), problem.field, "")
-            raise wire.Unsupported(f"{name} with {problem.field} {value!r:.80}: {problem.reason}")
+        for each in record.commands if isinstance(record, shop.OrderBatch) else (record,):
+            if problem := _limit_problem(each):
+                value = getattr(getattr(each, "request", each), problem.field, "")
+                detail = f"{problem.field} {value!r:.80}: {problem.reason}"
+                raise wire.Unsupported(f"{type(each).__name__} with {detail}")
         return record
 
     def head(self) -> str:
@@ -402,6 +405,14 @@ class CatalogState:
             return Outcome(rejection)
         return self.ordering.place(
             index, self.stamp, request, fingerprint_digest(fingerprint).hex()
+        )
+
+    def _apply_batch(self, index: int, batch: shop.OrderBatch) -> Outcome:
+        outcomes = [self._handlers[type(each)](index, each) for each in batch.commands]
+        return Outcome(
+            tuple([outcome.fact for outcome in outcomes]),
+            tuple(dict.fromkeys([key for outcome in outcomes for key in outcome.keys])),
+            tuple([fact for outcome in outcomes for fact in outcome.activity]),
         )
 
     def _apply_expiry(self, index: int, command: shop.ExpireHolds) -> Outcome:

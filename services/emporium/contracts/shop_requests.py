@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar, Final, Literal
 
-from emporium.contracts.catalog_requests import REASONS, ItemDetails, Order
+from emporium.contracts.catalog_requests import REASONS, ItemDetails, Order, Take
 from emporium.contracts.events import EVENTS_LEVEL, ItemBatch, ItemState, OrderChange, Part
 from emporium.replication.wire import Int64, Record
 
@@ -22,6 +22,8 @@ ALL_REASONS: Final = (
 )
 """Snapshots store a reason by its position here."""
 ANY_PRICE: Final = -1
+BATCH_LEVEL: Final = 4
+"""The feature level of `OrderBatch`."""
 
 
 class ShopRecord(Record, frozen=True):
@@ -218,6 +220,13 @@ class OrderCommand(ShopRecord, frozen=True):
 
     submitted: SubmitOrder
     stamp: Int64
+
+
+class OrderBatch(Record, frozen=True):
+    """Commands that one entry applies in order. Its outcome is a tuple of their outcomes."""
+
+    min_level: ClassVar[int] = BATCH_LEVEL
+    commands: tuple[Take | OrderCommand, ...]
 
 
 class ItemCommand(ShopRecord, frozen=True):

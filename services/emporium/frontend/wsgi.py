@@ -36,10 +36,11 @@ from emporium.frontend.routing.view import ClusterView
 from emporium.http import web
 from emporium.http.feeds import Feed
 from emporium.http.health import Health, HealthServer
+from emporium.http.loop_routes import ON_LOOP_START
 from emporium.http.request_queue import RequestPermits
 from emporium.leases.client import CacheClient
 from emporium.leases.holder import LeaseHolder
-from emporium.net import outgoing
+from emporium.net import gathering, outgoing
 from emporium.net.connection_manager import ConnectionManager, build_connections, supported_levels
 from emporium.net.frames import Peer
 from emporium.ops import descriptors
@@ -128,6 +129,7 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         events=events,
     )
     app = create_app(dependencies)
+    app.extensions[ON_LOOP_START] = lambda loop: gathering.gather_until(loop.call_soon)
     _start(settings, metrics, status, Live(dependencies), connections)
     for ticker in (checks.ticker, divergence.ticker):
         ticker.start()

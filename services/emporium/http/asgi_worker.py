@@ -24,6 +24,7 @@ from uvicorn_worker import UvicornWorker
 from emporium.http.asgi import Application
 from emporium.http.connection_table import ConnectionTable, Timeouts
 from emporium.http.listener import Listener
+from emporium.http.loop_routes import ON_LOOP_START
 from emporium.http.parent_death import die_with_parent
 from emporium.http.protocol import GuardedProtocol
 from emporium.ops import coroutines
@@ -54,6 +55,8 @@ class _Server(Server):
     async def main_loop(self) -> None:
         worker = self._worker
         coroutines.use_loop(asyncio.get_running_loop())
+        if started := getattr(worker.wsgi, "extensions", {}).get(ON_LOOP_START):
+            started(asyncio.get_running_loop())
         protocol = partial(
             GuardedProtocol,
             *(self._table, worker.app.found.max_body_bytes, self._application.problem),

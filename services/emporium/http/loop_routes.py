@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 
 LOOP_ROUTES: Final = "emporium.loop_routes"
 """The key of an app's `LoopRoutes` in its extensions."""
+ON_LOOP_START: Final = "emporium.on_loop_start"
+"""The key of an extension that the worker calls with its event loop, in that loop's thread."""
 REMEMBERED_PATHS: Final = 4_096
 
 Handler = Callable[..., Coroutine[Any, Any, Reply]]

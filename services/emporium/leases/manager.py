@@ -171,14 +171,14 @@ class LeaseManager:
 
     def applied(self, index: int, keys: tuple[str, ...]) -> None:
         """An entry was applied that makes copies of `keys` old: invalidate them at every holder,
-        unless that was done when it was proposed. Raises InvariantError for other keys than those
+        unless that was done when it was proposed. Raises InvariantError for keys beyond those
         of the proposal: their acknowledgement would count for both."""
         early = self._proposed.pop(index, None)
         if not keys or not self.replica.leading:
             return
         if early is None:
             self._invalidate_everywhere(index, keys)
-        elif early != keys:
+        elif early != keys and not set(early).issuperset(keys):
             raise InvariantError(f"entry {index} changes {keys}, and was to change {early}")
         for session in self._sessions.values():
             if index in session.unacknowledged:

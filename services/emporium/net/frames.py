@@ -1,6 +1,6 @@
 """Frames: how records travel between two processes of the store, and how they are authenticated.
 
-A frame is a 4-byte big-endian length, a 32-byte code and a body: one wire record as JSON text. The
+A frame is a 4-byte big-endian length, a 32-byte code and a body: wire records as JSON lines. The
 first three frames of a connection are the handshake and carry no code:
 
     acceptor                                    connector

@@ -19,10 +19,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from emporium.net import frames, outgoing
+from emporium.net import frames, gathering, outgoing
 from emporium.net.certificates import Certificates
 from emporium.net.faults import FaultTable
-from emporium.net.frames import FrameError, Peer
+from emporium.net.frames import Answered, Ask, FrameError, Peer
 from emporium.ops.telemetry import logs
 
 RECEIVE_BYTES = 64 * 1024  # larger ones make the allocator map fresh pages for each call
@@ -69,7 +69,7 @@ def after_records(action: Callable[[], None]) -> bool:
 
 
 def frame_bytes() -> int:
-    """The size of the frame whose record this thread is handling; 0 if there is none."""
+    """The encoded size of the record that this thread is handling; 0 if there is none."""
     return _receiving.frame_bytes
 
 
@@ -174,7 +174,13 @@ class Stream:
             # A frame that a fault has lost counts as sent: the sender can't know.
             self._faults.send(self._name, lambda: self._send(body))
             return not self.closed
+        if isinstance(record, Ask | Answered) and gathering.gather(self._send_all, body):
+            return not self.closed  # if it is lost later, its call ends as unanswered
         return self._send(body)
+
+    def _send_all(self, bodies: Sequence[bytes]) -> None:
+        for body in gathering.joined(bodies) if self.version >= gathering.BATCH_VERSION else bodies:
+            self._send(body)
 
     def _fenced(self) -> bool:
         """Close the stream if the feature level has risen past its version since the handshake."""
@@ -273,8 +279,14 @@ class Stream:
         _receiving.actions = actions
         try:
             while (body := reader.next_body()) is not None and not self._fenced():
-                _receiving.frame_bytes = len(body)
-                on_record(self, frames.unpack(body))
+                if self.version >= gathering.BATCH_VERSION and gathering.SEPARATOR in body:
+                    with gathering.gathered():
+                        for record in body.split(gathering.SEPARATOR):
+                            _receiving.frame_bytes = len(record)
+                            on_record(self, frames.unpack(record))
+                else:
+                    _receiving.frame_bytes = len(body)
+                    on_record(self, frames.unpack(body))
         finally:
             _receiving.actions, _receiving.frame_bytes = None, 0
             for action in actions:

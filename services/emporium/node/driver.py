@@ -35,6 +35,7 @@ from typing import Any, Protocol
 from msgspec import structs
 
 from emporium.net.connection_manager import Done
+from emporium.net.gathering import gathered
 from emporium.net.streams import after_records, frame_bytes
 from emporium.net.transport import Transport, VitalsPublisher
 from emporium.node.large_events import LARGE_BYTES, LargeEvent, LargeEvents
@@ -437,9 +438,11 @@ class Driver:
             self._call(transport, call)
         for (role, replica), messages in effects.pushes.items():
             transport.push(role, replica, tuple(messages))
-        for reply in effects.replies:
-            correlation_id: Any = reply.correlation_id
-            correlation_id.answer(reply.payload, reply.timings)
+        if effects.replies:
+            with gathered():
+                for reply in effects.replies:
+                    correlation_id: Any = reply.correlation_id
+                    correlation_id.answer(reply.payload, reply.timings)
         for report in effects.events:
             self._report(report)
 

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, Final
 from emporium.contracts.carried_trace import CarriedTrace
 from emporium.contracts.catalog_requests import Change, LedgerPart, RequestTake, Take, TakeDecided
 from emporium.contracts.order_requests import RecordSales
-from emporium.contracts.shop_requests import ItemCommand, OrderCommand, SubmitOrder
+from emporium.contracts.shop_requests import ItemCommand, OrderBatch, OrderCommand, SubmitOrder
 from emporium.ledger.records import order_count, places_order
 from emporium.node.node import Node
 from emporium.ops import errors
@@ -217,7 +217,13 @@ def _request_ids(entry: Entry) -> Iterable[str]:
         command = wire.decode(entry.command) if entry.kind == COMMAND else None
     except wire.WireError:  # the state machine reports it if the entry commits
         return ()
+    return _request_ids_of(command)
+
+
+def _request_ids_of(command: object) -> Iterable[str]:
     match command:
+        case OrderBatch(commands=commands):
+            return [key for each in commands for key in _request_ids_of(each)]
         case Take(request=request) | Change(request=request) | ItemCommand(request=request):
             return (request.request_id,)
         case OrderCommand(submitted=submitted):

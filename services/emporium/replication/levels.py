@@ -32,6 +32,7 @@ FORMATS: Final = {
     1: Formats(journal=7, backup=3, messages=3),
     2: Formats(journal=8, backup=4, messages=4),
     3: Formats(journal=9, backup=5, messages=5),
+    4: Formats(journal=10, backup=6, messages=7),
 }
 BASE: Final = min(FORMATS)
 NEWEST: Final = max(FORMATS)

@@ -1,0 +1,73 @@
+"""Lets a thread collect its requests and responses, and send those for one peer as one frame.
+
+A thread opts in with `gathered` or `gather_until`. No record waits for a timer: they leave when the
+thread has finished the work that was ready.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Final
+
+BATCH_VERSION: Final = 7
+"""From this message version on, a frame may have several records, one per line."""
+SEPARATOR: Final = b"\n"  # never occurs in compact JSON
+BATCH_BYTES: Final = 64 * 1024
+
+Send = Callable[[Sequence[bytes]], object]
+
+
+class _Thread(threading.local):
+    bodies: dict[Send, list[bytes]] | None = None
+    schedule: Callable[[Callable[[], None]], object] | None = None
+
+
+_thread = _Thread()
+
+
+def gather(send: Send, body: bytes) -> bool:
+    """Keep an encoded record for `send`. False if this thread does not gather."""
+    bodies = _thread.bodies
+    if bodies is None:
+        return False
+    if not bodies and _thread.schedule is not None:
+        _thread.schedule(_flush)
+    bodies.setdefault(send, []).append(body)
+    return True
+
+
+@contextmanager
+def gathered() -> Iterator[None]:
+    """Gather until the end of the block."""
+    outer, _thread.bodies = _thread.bodies, {}
+    try:
+        yield
+    finally:
+        _flush()
+        _thread.bodies = outer
+
+
+def gather_until(schedule: Callable[[Callable[[], None]], object] | None) -> None:
+    """Gather in an event loop's thread, whose `call_soon` is `schedule`. None ends that."""
+    _flush()
+    _thread.bodies, _thread.schedule = None if schedule is None else {}, schedule
+
+
+def joined(bodies: Sequence[bytes]) -> Iterator[bytes]:
+    """The records in order, in frame bodies of at most `BATCH_BYTES` or of a single record."""
+    first = size = 0
+    for position, body in enumerate(bodies):
+        size += len(body) + 1
+        if size > BATCH_BYTES and position > first:
+            yield SEPARATOR.join(bodies[first:position])
+            first, size = position, len(body) + 1
+    yield SEPARATOR.join(bodies[first:])
+
+
+def _flush() -> None:
+    bodies = _thread.bodies
+    while bodies:
+        send, records = bodies.popitem()
+        send(records)
