@@ -39,6 +39,7 @@ _BYTES_AROUND = 120  # per item in addition to its texts, whose characters may b
 _ITEM_FIELDS = 9  # see `Item.row`
 _DEFAULT_DETAILS = (0, True, 0)  # held, on_sale, limit_per_customer
 _DIGEST_BYTES = 16
+_MAX_UNHASHED = 256
 _MODULUS = 1 << (8 * _DIGEST_BYTES)
 
 
@@ -101,7 +102,8 @@ class Inventory:
     """All items, in the data set's order. `digest` is equal for equal inventories."""
 
     def __init__(self) -> None:
-        self.digest = 0
+        self._digest = 0
+        self._unhashed: dict[int, Item] = {}  # changed since `_digest` was computed, by place
         self.totals_digest = 0  # see `ledger.totals_digest`
         self._items: dict[str, Item] = {}
         self._all: list[Item] = []
@@ -114,6 +116,19 @@ class Inventory:
     def __len__(self) -> int:
         """The number of items."""
         return len(self._items)
+
+    @property
+    def digest(self) -> int:
+        """The sum of the items' hashes. An item that many orders change is hashed once."""
+        self._hash_changed()
+        return self._digest
+
+    def _hash_changed(self) -> None:
+        for item in self._unhashed.values():
+            new = text_hash(dump(item.row()))
+            self._digest = add_hash(self._digest, new - item.hash)
+            item.hash = new
+        self._unhashed.clear()
 
     def load(self, rows: Iterable[list[Any]]) -> None:
         """Load the rows of a snapshot. Raises BrokenInventory for an impossible or repeated
@@ -306,9 +321,9 @@ class Inventory:
             raise BrokenInventory(
                 f"item {item.item}: stock {item.stock}, by its history {expected}"
             )
-        new = text_hash(dump(item.row()))
-        self.digest = add_hash(self.digest, new - item.hash)
-        item.hash = new
+        self._unhashed[item.place] = item
+        if len(self._unhashed) > _MAX_UNHASHED:
+            self._hash_changed()
         self._low[item.place] = self._is_low(item)
 
 

@@ -67,7 +67,7 @@ class Refusals:
 
     def find(self, request_id: str) -> tuple[bytes, str] | None:
         """The digest of the fingerprint, and the reason; None for an id without a refusal."""
-        row = self._rows.get(_key(request_id))
+        row = self._rows.get(_key(request_id)) if self._rows else None
         if row is None:
             return None
         _, fingerprint, reason = _RECORD.unpack_from(row, _KEY_BYTES)

@@ -101,7 +101,8 @@ class CatalogService:
         self._pending = PendingRequests(OPEN_LIMIT)
         self._batcher = OrderBatcher(self._pending, self._propose)
         self._feed = LedgerFeed()
-        self._under_way: Counter[str] = Counter()  # pieces in takes that aren't decided, by item
+        self._push_clock = 0  # the group's time, computed once for all messages of a push
+        self._under_way: dict[str, int] = {}  # pieces in takes that aren't decided, by item
         self._newest_take: dict[tuple[str, int], int] = {}  # its number, by order group and replica
         self._restock = restock
         self._restocker = Restocker(restock, state, self._pending) if restock else None
@@ -147,10 +148,12 @@ class CatalogService:
 
     def pushed(self, context: Context, pushed: Pushed) -> None:
         """Begin to work on what a replica of the orders wants."""
+        self._push_clock = context.clock
         for message in pushed.messages:
             handler = self._push_handlers.get(type(message))
             if handler is not None:
                 handler(context, pushed, message)
+        self._push_clock = 0
 
     def seen(self, context: Context, seen: Seen) -> None:
         """Ignore other groups: the catalog calls none."""
@@ -220,7 +223,7 @@ class CatalogService:
         """Commit a take. Copies go with the proposal only if there is enough for all takes of the
         item that are under way: one that is refused makes no copy old."""
         take, under_way = command.request, self._under_way
-        under_way[take.item] += take.quantity
+        under_way[take.item] = under_way.get(take.item, 0) + take.quantity
         try:
             together = structs.replace(take, quantity=under_way[take.item])
             items = () if self.state.refusal(together) else (take.item,)
@@ -380,7 +383,7 @@ class CatalogService:
 
     def _stamp(self, context: Context) -> int:
         """The stamped time of a command that is proposed now (PROTOCOL 3.3)."""
-        return max(self.state.stamp, context.clock)
+        return max(self.state.stamp, self._push_clock or context.clock)
 
     def _repeat_index(self, context: Context) -> int:
         """What must be visible before a known outcome is sent once more."""

@@ -15,12 +15,11 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Container, Iterator, Sequence
-from typing import Any
+from typing import Any, Literal, cast
 
 from msgspec.structs import replace
 
 from emporium.catalog import snapshots
-from emporium.catalog.cache_keys import cache_keys
 from emporium.catalog.data_sets import DATA_KEYS, data_set, first_row, sells_within_stock_of
 from emporium.catalog.fingerprints import KeyedRequest, fingerprint_of, located, ranked
 from emporium.catalog.holds import Holds
@@ -32,6 +31,7 @@ from emporium.catalog.refusals import Refusals
 from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
 from emporium.contracts.activity import InitialItem, ItemUpdated
+from emporium.contracts.cache_requests import LISTS, item_key, topic_key
 from emporium.contracts.catalog_requests import (
     BUY,
     MOST_STOCK,
@@ -59,12 +59,12 @@ from emporium.contracts.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium.contracts.events import EVENTS_LEVEL
+from emporium.contracts.events import CONFIRMED, EVENTS_LEVEL, Line, OrderChange
 from emporium.contracts.failures import Malformed, Overloaded
 from emporium.contracts.limits import DEADLINE, EPOCH, GROUP
 from emporium.ledger.checkpoints import Checkpoints
 from emporium.ledger.json_text import BadState, dump, load_object
-from emporium.ledger.records import caused_by, change_of, fingerprint_digest
+from emporium.ledger.records import caused_by, fingerprint_digest
 from emporium.ledger.sales import (
     Ledger,
     first_chain,
@@ -351,7 +351,10 @@ class CatalogState:
             stock_change = request.quantity
         sale: LedgerRecord
         if self.has_events:
-            change = change_of(self._unchained_sale(request, item.price))
+            lines = (Line(item.item, request.quantity, item.price),)
+            side = cast("Literal['buy', 'sell']", request.side)
+            number = self.ledger.orders + 1
+            change = OrderChange(number, CONFIRMED, "", side, "", self.stamp, 0, lines)
             sale = self.ledger.add_event(index, self.stamp, change, request.request_id)
         else:
             sale = self._next_sale(request, item.price)
@@ -360,11 +363,7 @@ class CatalogState:
         return Outcome(StockTaken(sale), _keys(item), (updated,))
 
     def _next_sale(self, request: TakeStock, price: int) -> Sale:
-        sale = self._unchained_sale(request, price)
-        return replace(sale, chain=next_chain(self.ledger.chain, sale))
-
-    def _unchained_sale(self, request: TakeStock, price: int) -> Sale:
-        return Sale(
+        sale = Sale(
             number=self.ledger.orders + 1,
             request_id=request.request_id,
             item=request.item,
@@ -374,6 +373,7 @@ class CatalogState:
             stamp=self.stamp,
             chain="",
         )
+        return replace(sale, chain=next_chain(self.ledger.chain, sale))
 
     def _record_refusal(self, request: TakeStock, refused: TakeRefused) -> None:
         stored = (request.request_id, self.stamp, fingerprint_of(request))
@@ -551,4 +551,4 @@ def _limit_problem(command: wire.Record) -> Malformed | None:
 
 def _keys(item: Item) -> tuple[str, ...]:
     """The keys of the copies that show the item (PROTOCOL 4.4)."""
-    return cache_keys([item])
+    return (item_key(item.item), topic_key(item.topic), LISTS)

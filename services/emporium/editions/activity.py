@@ -23,17 +23,17 @@ AS_IT_IS = "na"
 def line_of(fact: object, word: str = "book") -> str:
     """The line; empty for a fact that the designs don't log. `word` is what an item is called."""
     match fact:
+        case ItemUpdated():
+            cost = AS_IT_IS if fact.price is None else cents_as_text(fact.price)
+            return f"update,{fact.item},{cost},{AS_IT_IS if fact.pieces is None else fact.pieces}"
+        case StockChecked() | QueryItem():
+            return f"query_by_item,{fact.item}"
+        case OrderRecorded():
+            return f"{'bought' if fact.sale.side == BUY else 'sold'} {word} {fact.sale.item}"
         case InitialItem():
             return init_line(fact)
-        case ItemUpdated(item=item, price=price, pieces=pieces):
-            cost = AS_IT_IS if price is None else cents_as_text(price)
-            return f"update,{item},{cost},{AS_IT_IS if pieces is None else pieces}"
-        case QueryItem(item=item) | StockChecked(item=item):
-            return f"query_by_item,{item}"
         case QueryTopic(topic=topic):
             return f"query_by_topic,{topic}"
-        case OrderRecorded(sale=sale):
-            return f"{'bought' if sale.side == BUY else 'sold'} {word} {sale.item}"
         case ReplicaResynced(replica=replica):
             return f"resync,{replica}"
         case FaultHookCalled(name=name):

@@ -158,7 +158,7 @@ class Traced:
         key = key or environ.get("HTTP_IDEMPOTENCY_KEY", "")[:LONGEST_ID]
         matters = status >= HTTPStatus.INTERNAL_SERVER_ERROR or key or method != "GET"
         level = logging.INFO if matters else logging.DEBUG
-        if _log.isEnabledFor(level):
+        if logs.wanted(_log, level, "answered"):
             told = {"method": method, "route": route, "status": status, "ms": round(took_ms, 1)}
             purchase = logged_keys.loggable(environ, key, status)
             _log.log(level, "answered", extra=logs.fields(**told, purchase=purchase))

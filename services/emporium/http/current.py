@@ -3,14 +3,30 @@
 from __future__ import annotations
 
 from contextvars import ContextVar
-from typing import Any, Final
+from functools import cache
+from typing import TYPE_CHECKING, Any, Final
 
 import flask
+from werkzeug.datastructures import EnvironHeaders
 from werkzeug.wrappers import Request
+
+if TYPE_CHECKING:
+    from _typeshed.wsgi import WSGIEnvironment
 
 
 class LoopRequest(Request):
     """A request outside Flask. The worker has already buffered its body and checked its size."""
+
+    def __init__(self, environ: WSGIEnvironment, max_content_length: int) -> None:
+        """Sets only the attributes that routes use; werkzeug's constructor takes much longer."""
+        self.environ = environ
+        self.method = environ["REQUEST_METHOD"]
+        self.query_string = environ["QUERY_STRING"].encode("latin-1")
+        self.remote_addr = environ.get("REMOTE_ADDR")
+        self.headers = EnvironHeaders(environ)
+        self.max_content_length = max_content_length
+        length = environ.get("CONTENT_LENGTH")
+        self.content_length = None if length is None else int(length)
 
     def get_data(self, *_: Any, **__: Any) -> Any:
         """The body, as bytes."""
@@ -27,5 +43,10 @@ def current_request() -> Request:
 
 def header(name: str) -> str | None:
     """A header of the current request, other than `Content-Type` and `Content-Length`."""
-    value: str | None = current_request().environ.get(f"HTTP_{name.upper().replace('-', '_')}")
+    value: str | None = current_request().environ.get(_key(name))
     return value
+
+
+@cache
+def _key(name: str) -> str:
+    return f"HTTP_{name.upper().replace('-', '_')}"

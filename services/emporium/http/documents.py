@@ -38,6 +38,11 @@ def encode(value: object) -> bytes:
     return f"{_dump(value)}\n".encode(errors="backslashreplace")
 
 
+def encode_struct(value: msgspec.Struct) -> bytes:
+    """Like `encode`, but faster. The struct must have no floats and only validated text."""
+    return msgspec.json.encode(value) + b"\n"
+
+
 def slug_of(status: int) -> str:
     """The slug of the problem type of a bare HTTP status."""
     return _SLUGS.get(status, "request")

@@ -136,9 +136,7 @@ class LoopRoutes:
         return None if ready is None else encoded_reply(ready.body, ready.headers)
 
     def _enter(self, environ: WSGIEnvironment) -> None:
-        request = LoopRequest(environ, populate_request=False)
-        request.max_content_length = self._limits.max_body_bytes
-        LOOP_REQUEST.set(request)
+        LOOP_REQUEST.set(LoopRequest(environ, self._limits.max_body_bytes))
 
     def _in_edition_form(self, path: str, reply: Reply) -> Reply:
         problem = json.loads(reply.body)

@@ -46,6 +46,9 @@ BACKLOG: Final = 512
 SWITCH_INTERVAL_S: Final = 0.001
 """How long a thread may compute before another that waits gets its turn: a fifth of Python's own,
 so that the driver isn't kept from its heartbeats by busy request threads."""
+GC_ALLOCATIONS: Final = 20_000
+"""Between two young collections. At the default of 700, the objects of a batch in flight would be
+scanned repeatedly, although reference counting frees them all."""
 
 
 class OneWorkerArbiter(Arbiter):  # type: ignore[misc]
@@ -113,6 +116,7 @@ class RoleServer(BaseApplication):  # type: ignore[misc]
             # What is here lives as long as the process. To look for garbage in it would stop all
             # threads for 40 ms, now and then.
             gc.freeze()
+            gc.set_threshold(GC_ALLOCATIONS)
             return application
         except Unsupported as error:
             leave_at_once(unsupported.explain(error), FatalError.exit_code)

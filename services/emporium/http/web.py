@@ -8,6 +8,7 @@ A route takes at most: 3,072 bytes of query, `max_body_bytes` of body, 16 parame
 
 from __future__ import annotations
 
+import codecs
 import json
 import math
 import re
@@ -207,7 +208,7 @@ def json_fields(content: bytes, *known: str) -> dict[str, Any]:
     """The fields of a JSON object; others than `known` and repeated ones are refused. Raises
     BadRequest."""
     try:
-        document = _DECODER.decode(content.decode("utf-8-sig"))
+        document = _DECODER.decode(content.removeprefix(codecs.BOM_UTF8).decode())
     except (ValueError, RecursionError) as error:
         if isinstance(error, _Repeated):
             raise errors.BadRequest(str(error), f"duplicate field {error}") from None

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import hashlib
 import struct
+from functools import lru_cache
 from typing import Final
 
 _MODULUS: Final = 2**127 - 1
@@ -18,6 +19,10 @@ def add_totals(digest: int, item: str, bought: int, sold_back: int, held: int) -
     """The digest after an item's totals have changed by these amounts."""
     if not (bought or sold_back or held):
         return digest
-    hashed = hashlib.blake2b(item.encode("utf-8", "surrogatepass")).digest()
-    weights: tuple[int, ...] = _WEIGHTS.unpack_from(hashed)
+    weights = _weights(item)
     return (digest + weights[0] * bought + weights[1] * sold_back + weights[2] * held) % _MODULUS
+
+
+@lru_cache(1_024)
+def _weights(item: str) -> tuple[int, ...]:
+    return _WEIGHTS.unpack_from(hashlib.blake2b(item.encode("utf-8", "surrogatepass")).digest())

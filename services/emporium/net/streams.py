@@ -174,7 +174,7 @@ class Stream:
             # A frame that a fault has lost counts as sent: the sender can't know.
             self._faults.send(self._name, lambda: self._send(body))
             return not self.closed
-        if isinstance(record, Ask | Answered) and gathering.gather(self._send_all, body):
+        if isinstance(record, (Ask, Answered)) and gathering.gather(self._send_all, body):
             return not self.closed  # if it is lost later, its call ends as unanswered
         return self._send(body)
 

@@ -63,6 +63,7 @@ _log = logs.logger("transport")
 MOST_HOLDERS = 1_024
 MOST_UNLISTED = 8
 GROUPS = ("catalog", "order")
+_OWN_REQUESTS = (ChangeFaults, SlowDisk, CopyRows)  # served by the transport, for some roles
 
 Key = TypeVar("Key", int, str, Peer)
 Deliver = Callable[[object], bool]
@@ -262,6 +263,8 @@ class StreamTransport:
     def _received(self, stream: Stream, record: object) -> None:
         """A record came over a stream that another process has opened."""
         match record:
+            case Ask() if not isinstance(record.payload, _OWN_REQUESTS):
+                self._request(stream, record)
             case Envelope() if stream.peer == Peer(self._role, record.sender):
                 if record.sender not in self._group:
                     self._remember(self._unlisted, record.sender, stream, MOST_UNLISTED)

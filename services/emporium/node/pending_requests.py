@@ -103,7 +103,7 @@ Background: TypeAlias = Generator[Need, Any, None]
 Handler: TypeAlias = Callable[[Context, Request], HeldReply | Steps]
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class _Work:
     """A handler under way. `request` is None for background work."""
 
@@ -187,15 +187,15 @@ class PendingRequests:
         self._waiting[correlation_id] = (work, need)
         self._add_deadline(correlation_id, work.deadline)
         match need:
+            case JoinWaiters():
+                need.waiters.append(correlation_id)
+                self._joined += 1
             case CommitCommand(command=command, keys=keys):
                 context.propose(correlation_id, command, keys)
             case ReadState(level=level):
                 context.read(correlation_id, level)
             case CallReplica(role=role, replica=replica, payload=payload):
                 context.call(role, replica, correlation_id, payload, work.deadline)
-            case JoinWaiters(waiters=waiters):
-                waiters.append(correlation_id)
-                self._joined += 1
 
     def _add_deadline(self, correlation_id: CorrelationId, deadline: float) -> None:
         if deadline != float("inf"):

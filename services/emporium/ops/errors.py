@@ -451,6 +451,8 @@ class Corrupt(JournalError):
 
 def of_failure(answer: object) -> EmporiumError | None:
     """The error of an answer of `contracts.failures`; None for any other answer."""
+    if type(answer).__module__ != failures.__name__:
+        return None
     match answer:
         case failures.NotLeader(leader=leader, epoch=epoch):
             return Misdirected(leader, epoch)

@@ -277,10 +277,11 @@ class OrderService:
         problem = purchase_problem(purchase, self._sides)
         if problem is not None:
             return HeldReply(problem)
-        early = yield from self._await_turn(context, purchase, request.deadline)
-        if early is not None:
-            self._log_order(context, early.payload)
-            return early
+        if not context.leading or purchase.request_id in self._in_flight.by_id:
+            early = yield from self._await_turn(context, purchase, request.deadline)
+            if early is not None:
+                self._log_order(context, early.payload)
+                return early
         order = self._orders.find(purchase.request_id)
         if order is not None:
             return HeldReply(_answer_for(purchase, order, repeated=True))

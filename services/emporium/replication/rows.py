@@ -18,6 +18,7 @@ import hashlib
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import lru_cache
 from itertools import chain, repeat
 from operator import itemgetter
 from typing import Final, NamedTuple, Protocol
@@ -29,9 +30,12 @@ INDEXED: Final = ""
 """The key of a row that the index has already."""
 _ABSENT_KEYS: Final = 10_000
 """So many keys are known to be in no row of the table."""
+_CACHED_HASHES: Final = 1_024
+"""A new key is hashed when it is looked up, and again when its row is written."""
 _hash = hashlib.blake2b(digest_size=8).copy  # several times as fast as a new one
 
 
+@lru_cache(_CACHED_HASHES)
 def key_hash(key: str) -> int:
     """What the index has for a key: 63 bits of a hash, or 42 after 21 of the key's first ten
     hexadecimal digits. So the UUIDs of version 7 that are made within 256 ms are next to each
@@ -231,6 +235,9 @@ class Rows:
         self.appended_characters += len(text)
         self.waiting_characters += len(text)
         self._recent[self.length] = Row(self.length, key, text)
+        if "\n" not in key:
+            self._numbers[key] = self.length
+            return
         primary, *secondary = key.split("\n")
         self._numbers[primary] = self.length
         for each in set(secondary):
@@ -263,7 +270,7 @@ class Rows:
             return
         for number in range(self._on_disk + 1, self._taken + 1):
             key, *secondary = self._recent.pop(number).key.split("\n")
-            for each in set(secondary):
+            for each in set(secondary) if secondary else ():
                 del self._secondary[each][0]
                 if not self._secondary[each]:
                     del self._secondary[each]

@@ -55,15 +55,15 @@ def to_plain(record: object) -> object:
 
 def from_plain(plain: object) -> Record:
     """The record of which `to_plain` made `plain`. Raises WireError."""
-    match plain:
-        case [str(name), *_] if name in _kinds:
-            try:
-                return msgspec.convert(plain, _kinds[name], dec_hook=_any_record)
-            except (msgspec.ValidationError, RecursionError) as error:
-                raise WireError(f"{name}: {error}") from None
-        case [str(name), *_]:
-            raise WireError(f"unknown record {name[:60]!r}")
-    raise WireError(f"expected a record, got {str(plain)[:60]!r}")
+    name = plain[0] if isinstance(plain, (list, tuple)) and plain else None
+    if not isinstance(name, str):
+        raise WireError(f"expected a record, got {str(plain)[:60]!r}")
+    if name not in _kinds:
+        raise WireError(f"unknown record {name[:60]!r}")
+    try:
+        return msgspec.convert(plain, _kinds[name], dec_hook=_any_record)
+    except (msgspec.ValidationError, RecursionError) as error:
+        raise WireError(f"{name}: {error}") from None
 
 
 def _any_record(_: type, plain: object) -> Record | None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import UTC, datetime
+from functools import lru_cache
 
 from msgspec import UNSET
 
@@ -12,6 +13,7 @@ from emporium.contracts.events import EXPIRED, HELD, Line
 from emporium.frontend.api import responses
 
 
+@lru_cache(64)  # the orders of a batch share their time
 def timestamp(stamp_ms: int) -> str:
     """A cluster time in RFC 3339 format."""
     moment = datetime.fromtimestamp(stamp_ms / 1000, UTC)

@@ -28,13 +28,13 @@ from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.routing.order_reader import OrderReader, confirmed
 from emporium.frontend.routing.permits import single_permit
 from emporium.frontend.routing.purchasing import PurchaseOutcome
-from emporium.http import access, logged_keys, request_ids, validation, web
+from emporium.http import access, documents, logged_keys, request_ids, validation, web
 from emporium.http.current import current_request, header
 from emporium.http.loop_routes import async_route
-from emporium.http.replies import Reply, json_reply
+from emporium.http.replies import Reply, encoded_reply, json_reply
 from emporium.http.web import KEY_HEADER
 from emporium.ops import errors
-from emporium.ops.coroutines import blocking
+from emporium.ops.coroutines import run_blocking
 from emporium.ops.random_ids import new_request_id
 
 ORDER = "order"
@@ -83,8 +83,9 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         if isinstance(purchase, Purchase):
             logged_keys.mark_public(current_request().environ, limits)
         web.allow_purchase(limits, purchase.request_id)
-        document, repeated, headers = await place_async(dependencies, purchase, started)
-        return json_reply(document, 200 if repeated else 201, headers)
+        order, repeated, headers = await _place(dependencies, purchase, started)
+        body = documents.encode_struct(order_of(order))
+        return encoded_reply(body, headers, 200 if repeated else 201)
 
     @routes.post("/v1/orders/<number>/confirm")
     @async_route
@@ -142,21 +143,25 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     return routes
 
 
-async def place_async(
+def place(
     dependencies: FrontendDependencies, purchase: Purchase | PlaceOrder, started: float
 ) -> tuple[dict[str, object], bool, dict[str, str]]:
     """Buy: the order as it is shown, whether it existed before, and the headers of the answer.
     Raises as `Writer.purchase` and `recorded` do."""
+    order, repeated, headers = run_blocking(_place(dependencies, purchase, started))
+    return shown(order), repeated, headers
+
+
+async def _place(
+    dependencies: FrontendDependencies, purchase: Purchase | PlaceOrder, started: float
+) -> tuple[Sale, bool, dict[str, str]]:
     if isinstance(purchase, PlaceOrder):
         order, repeated, timings = await _place_cart(dependencies, purchase)
     else:
         order, repeated, timings = await _place_purchase(dependencies, purchase)
     headers = write_headers(timings, dependencies.clock.now_ms() - started)
     headers["Location"] = f"{ROUTE}/{order.number}"
-    return shown(order), repeated, headers
-
-
-place = blocking(place_async)
+    return order, repeated, headers
 
 
 async def _place_purchase(

@@ -11,6 +11,7 @@ from __future__ import annotations
 import contextlib
 import math
 import threading
+from collections import OrderedDict
 from dataclasses import dataclass
 from typing import Final
 
@@ -63,9 +64,11 @@ class Checks:
         self.auditor = auditor
         self._reader, self._clock = reader, clock
         self._lock = threading.Lock()
-        self._acknowledged: dict[str, tuple[int, float]] = {}  # by request id: number, when
+        # By request id: number, when.
+        self._acknowledged: OrderedDict[str, tuple[int, float]] = OrderedDict()
+        self._unverified: set[str] = set()  # those not yet found under their number
         self._last: Sale | None = None  # that was read
-        self._newest: dict[int, str] = {}  # request ids of the newest sales by number
+        self._newest: OrderedDict[int, str] = OrderedDict()  # request ids of sales by number
         self._ids: set[str] = set()  # the same ids
         self._lost: set[str] = set()
         self._double = 0
@@ -80,8 +83,9 @@ class Checks:
         """A customer is told of this order: from now on it must be there."""
         with self._lock:
             self._acknowledged[sale.request_id] = (sale.number, self._clock.now_ms())
+            self._unverified.add(sale.request_id)
             while len(self._acknowledged) > KEPT:
-                del self._acknowledged[next(iter(self._acknowledged))]
+                self._unverified.discard(self._acknowledged.popitem(last=False)[0])
 
     def _tick(self) -> float:
         with contextlib.suppress(EmporiumError):  # no answer now: the old verdict keeps its time
@@ -165,6 +169,8 @@ class Checks:
         self._newest.clear()
         self._ids.clear()
         self._double = 0
+        with self._lock:
+            self._unverified.update(self._acknowledged)
 
     def _take(self, sale: Sale) -> None:
         if sale.request_id in self._ids:
@@ -173,7 +179,7 @@ class Checks:
         self._newest[sale.number] = sale.request_id
         self._ids.add(sale.request_id)
         if len(self._newest) > KEPT:
-            self._ids.discard(self._newest.pop(next(iter(self._newest))))
+            self._ids.discard(self._newest.popitem(last=False)[1])
 
     def _compare(self) -> None:
         """Look for each acknowledged purchase under its number. One after the last order is lost if
@@ -181,7 +187,10 @@ class Checks:
         last = math.inf if self._missed_at < math.inf else self._last.number if self._last else 0
         late = self._clock.now_ms() - LATE_MS
         with self._lock:
-            acknowledged = list(self._acknowledged.items())
+            acknowledged = [(key, self._acknowledged[key]) for key in self._unverified]
+            self._unverified = {
+                key for key, (number, _) in acknowledged if self._newest.get(number) != key
+            }
         for request_id, (number, at) in acknowledged:
             found = self._newest.get(number)
             if found == request_id:

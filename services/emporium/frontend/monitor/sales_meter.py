@@ -73,7 +73,7 @@ class SalesMeter:
         self._clock, self._count = clock, count
         self._lock = threading.Lock()
         self._seconds: dict[int, _Second] = {}
-        self._under_way: set[PurchaseTimer] = set()
+        self._under_way: dict[PurchaseTimer, None] = {}  # the oldest first
         self._failed_since = 0  # start of the oldest purchase that failed since the last decision
         self._failed_at = 0
         self._left_out: tuple[int, int] | None = None  # the last decision, where it isn't kept
@@ -87,12 +87,12 @@ class SalesMeter:
         timer, began = PurchaseTimer(self._clock.stamp_ms()), self._clock.now_ms()
         with self._lock:
             self._forget_failures()
-            self._under_way.add(timer)
+            self._under_way[timer] = None
         try:
             yield timer
         except BaseException as error:
             with self._lock:
-                self._under_way.discard(timer)
+                self._under_way.pop(timer, None)
                 if isinstance(error, ServiceError):
                     self._failed_since = min(self._failed_since or timer.started, timer.started)
                     self._failed_at = self._clock.stamp_ms()
@@ -114,7 +114,7 @@ class SalesMeter:
 
     def _decide(self, timer: PurchaseTimer, took_ms: float) -> None:
         now, waiting = self._clock.stamp_ms(), self._waiting_since()
-        self._under_way.discard(timer)
+        self._under_way.pop(timer, None)
         second = self._second(now)
         second.refused += bool(timer.refused)
         second.purchases += not (timer.refused or timer.repeated)
@@ -153,8 +153,10 @@ class SalesMeter:
 
     def _waiting_since(self) -> int:
         self._forget_failures()
-        starts = [timer.started for timer in self._under_way]
-        return min([*starts, self._failed_since] if self._failed_since else starts, default=0)
+        if not self._under_way:
+            return self._failed_since
+        oldest = next(iter(self._under_way)).started
+        return min(oldest, self._failed_since or oldest)
 
     def waiting_since(self) -> int:
         """The start of the oldest purchase that waits, or has failed since the last decision and

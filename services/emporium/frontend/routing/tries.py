@@ -13,6 +13,7 @@ from emporium.ops import errors
 
 FIRST_PAUSE_MS, LONGEST_PAUSE_MS = 10.0, 160.0
 MOST_TRIES = 100
+_NO_HINT = errors.Misdirected()
 
 
 class View(Protocol):
@@ -36,7 +37,7 @@ class Tries:
         self._in_turn = in_turn
         self._reason = "no leader is known"
         self._tried: frozenset[int] = frozenset()
-        self._hint = errors.Misdirected()
+        self._hint = _NO_HINT
         self._pause_ms = FIRST_PAUSE_MS
 
     def target(self) -> int:
@@ -48,7 +49,7 @@ class Tries:
                 chosen = self._view.choose(self._role)
             return chosen
         leader = self._view.leader(self._role)
-        hint, self._hint = self._hint, errors.Misdirected()  # a hint is good for one try
+        hint, self._hint = self._hint, _NO_HINT  # a hint is good for one try
         if hint.hint >= 0 and (leader is None or hint.epoch > leader.epoch):
             return hint.hint
         return NO_REPLICA if leader is None else leader.route

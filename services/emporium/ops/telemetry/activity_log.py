@@ -85,7 +85,8 @@ class ActivityLog:
         self._line_of = line_of
         self._owned = owned
         self._lines: deque[str] = deque()
-        self._changed = threading.Condition()
+        self._lock = threading.Lock()
+        self._changed = threading.Condition(self._lock)
         self._writing = False
         self._closed = False
         self._hurry = False
@@ -96,10 +97,12 @@ class ActivityLog:
     def write(self, fact: object) -> None:
         """Queue the line of a fact; returns at once. A line end within becomes a space, and what
         could change how a terminal shows the line is escaped."""
-        text = in_a_line(" ".join(self._line_of(fact).splitlines()))
+        text = self._line_of(fact)
+        if not text.isprintable():
+            text = in_a_line(" ".join(text.splitlines()))
         if not text:
             return
-        with self._changed:
+        with self._lock:
             if self._closed or len(self._lines) >= QUEUE_LINES:
                 self.dropped += 1
                 return
@@ -129,7 +132,7 @@ class ActivityLog:
         """The writer thread: it writes all waiting lines at once."""
         while lines := self._next():
             try:
-                self._stream.write("".join(f"{line}\n" for line in lines))
+                self._stream.write("\n".join([*lines, ""]))
                 self._stream.flush()
                 self._bound()
             except (OSError, ValueError) as problem:  # ValueError: closed standard output

@@ -24,6 +24,7 @@ import logging
 import re
 import sys
 import threading
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -159,6 +160,15 @@ class RateLimit(logging.Filter):
             self._tell(_summary(kind, window))
         return written
 
+    def suppresses(self, kind: tuple[str, int, str]) -> bool:
+        """Count a line of this kind as suppressed, if such lines already are."""
+        with self._lock:
+            window = self._windows.get(kind)
+            if window is None or window.last is None or abs(time.time() - window.began) > WINDOW_S:
+                return False
+            window.count += 1
+            return True
+
     def _over(self, now: float) -> list[tuple[tuple[str, int, str], _Window]]:
         if abs(now - self._looked) < 1:
             return []
@@ -196,6 +206,15 @@ def _summary(kind: tuple[str, int, str], window: _Window) -> logging.LogRecord:
         "fields": {"like": text[:200], "suppressed": window.count - bound - 1},
     }
     return logging.makeLogRecord(content)
+
+
+def wanted(log: logging.Logger, level: int, message: str) -> bool:
+    """Whether to make this log call. For frequent lines: a record costs more than the check."""
+    if not log.isEnabledFor(level):
+        return False
+    handlers = logging.root.handlers
+    limit = handlers[0].filters[0] if len(handlers) == 1 and handlers[0].filters else None
+    return not (isinstance(limit, RateLimit) and limit.suppresses((log.name, level, message)))
 
 
 def handler(role: str, replica: int, stream: TextIO | None = None) -> logging.Handler:

@@ -23,6 +23,7 @@ from prometheus_client.metrics_core import CounterMetricFamily, GaugeMetricFamil
 from prometheus_client.registry import Collector
 
 from emporium.ops.telemetry import logs
+from emporium.ops.telemetry.deferred import DeferredUpdates
 from emporium.ops.telemetry.deprecated_metrics import ExportedMetrics, deprecated_gauges
 from emporium.ops.telemetry.meanings import VERSION, meaning
 from emporium.ops.telemetry.request_load import REQUEST_LOAD, RequestLoad
@@ -116,6 +117,8 @@ class Metrics:
         """Every metric has the labels `role` and `id`. `deprecated` adds the deprecated metrics."""
         self._deprecated = deprecated
         self.registry = CollectorRegistry()
+        self._deferred = DeferredUpdates()
+        self.registry.register(self._deferred)
         ProcessCollector(registry=self.registry)
         build = Gauge(
             "emporium_build_info",
@@ -159,8 +162,7 @@ class Metrics:
             )
             self._by_route[route, status] = children
         counter, histogram = children
-        counter.inc()
-        histogram.observe(seconds)
+        self._deferred.add((counter.inc, 1), (histogram.observe, seconds))
 
     def show(self, status: Callable[[], Status]) -> None:
         """Export the numbers of `status`; call it once."""
@@ -203,9 +205,10 @@ class FrontendMetrics(Metrics):
     def purchase(self, outcome: str, reason: str, seconds: float) -> None:
         """Count an answered purchase, and time it if it was decided."""
         counter = self._by_outcome.get((outcome, reason)) or self._outcome(outcome, reason)
-        counter.inc()
-        if outcome not in {FAILED, UNKNOWN}:
-            self._purchase.observe(seconds)
+        if outcome in {FAILED, UNKNOWN}:
+            counter.inc()
+        else:
+            self._deferred.add((counter.inc, 1), (self._purchase.observe, seconds))
 
 
 class ReplicaMetrics(Metrics):
@@ -249,10 +252,12 @@ class ReplicaMetrics(Metrics):
 
     def step(self, seconds: float, processor_seconds: float, events: int) -> None:
         """Time one step of the driver."""
-        self._step.observe(seconds)
-        self._processor.observe(processor_seconds)
-        self._step_events.observe(events)
+        self._deferred.add(
+            (self._step.observe, seconds),
+            (self._processor.observe, processor_seconds),
+            (self._step_events.observe, events),
+        )
 
     def sync(self, seconds: float) -> None:
         """Time one durable write."""
-        self._sync.observe(seconds)
+        self._deferred.add((self._sync.observe, seconds))
