@@ -149,6 +149,9 @@ class CatalogService:
     def pushed(self, context: Context, pushed: Pushed) -> None:
         """Begin to work on what a replica of the orders wants."""
         self._push_clock = context.clock
+        self.state.rows.prefetch(
+            each.take.request_id for each in pushed.messages if isinstance(each, RequestTake)
+        )
         for message in pushed.messages:
             handler = self._push_handlers.get(type(message))
             if handler is not None:

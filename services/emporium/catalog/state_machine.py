@@ -408,6 +408,9 @@ class CatalogState:
         )
 
     def _apply_batch(self, index: int, batch: shop.OrderBatch) -> Outcome:
+        self.rows.prefetch(
+            each.request.request_id for each in batch.commands if isinstance(each, Take)
+        )
         outcomes = [self._handlers[type(each)](index, each) for each in batch.commands]
         return Outcome(
             tuple([outcome.fact for outcome in outcomes]),

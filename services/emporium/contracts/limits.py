@@ -33,6 +33,8 @@ def text_problem(field: str, value: str) -> Malformed | None:
     """What is wrong with an item id or request id; None: nothing."""
     if not 0 < len(value) <= TEXT_LIMIT:
         return Malformed(field, f"must have 1 to {TEXT_LIMIT} characters")
+    if value.isascii() and value.isprintable():
+        return None
     if not is_text(value, TEXT_LIMIT):  # else it could break a line of the activity log
         return Malformed(field, f"must be a string {RULE}")
     return None

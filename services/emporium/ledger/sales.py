@@ -21,7 +21,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 import msgspec
-from msgspec.structs import astuple, replace
+from msgspec.structs import astuple
 
 from emporium.contracts.catalog_requests import SIDES, LedgerRecord, Sale
 from emporium.contracts.events import ItemBatch, LedgerEvent, OrderChange
@@ -190,10 +190,12 @@ class Ledger:
         number = self.length + 1
         orders = max(self.orders, change.number) if isinstance(change, OrderChange) else self.orders
         key = key or event_keys.of_row(number)
-        event = LedgerEvent(number, key, orders, stamp, fingerprint, change, "")
-        event = replace(event, chain=next_chain(self.chain, event))
-        self.append(index, event)
-        return event
+        fields = (number, key, orders, stamp, fingerprint, change)
+        hashed = dump(fields)  # as in `next_chain`; the row begins with the same text
+        chain = first_chain(self.chain + hashed)
+        self._rows.append(event_keys.indexed(key, change), f'{hashed[:-1]},"{chain}",{index}]')
+        self.orders, self.chain, self._last_index = orders, chain, index
+        return LedgerEvent(*fields, chain)
 
     def record(self, number: int) -> LedgerRecord:
         """The record in row `number`. Raises LookupError."""

@@ -109,6 +109,7 @@ class OrderState:
                 check_side(sale.number, sale.side)
             elif self.level < EVENTS_LEVEL:
                 raise unsupported.unknown(f"record at feature level {self.level}:", sale)
+        self.rows.prefetch([sale.request_id for sale in record.sales])
         for sale in record.sales:
             if self.orders.sale(sale.number) != sale and not self._record(index, sale):
                 reason = f"order {self.watermark + 1} of the ledger is next, not sale {sale.number}"

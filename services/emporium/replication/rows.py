@@ -96,7 +96,9 @@ class Row(NamedTuple):
 
 
 class RowTable(Protocol):
-    """The rows on the disk. Those above the state's length are not part of the state."""
+    """The rows on the disk. Those above the state's length are not part of the state.
+
+    A table may also have `absent(keys)`, which returns those of many keys that no row has."""
 
     @property
     def last(self) -> int:
@@ -191,6 +193,15 @@ class Rows:
                 self._absent.clear()
             self._absent.add(key)
         return found
+
+    def prefetch(self, keys: Iterable[str]) -> None:
+        """Look up many keys at once, so that `find` needs no query for those that are new."""
+        unknown = [key for key in keys if key not in self._absent and key not in self._numbers]
+        absent = getattr(self.table, "absent", None)
+        if len(unknown) > 1 and self._on_disk and absent is not None:
+            if len(self._absent) >= _ABSENT_KEYS:
+                self._absent.clear()
+            self._absent.update(absent(unknown))
 
     def matching_numbers(
         self, key: str, *, after: int = 0, newest_first: bool = False

@@ -78,6 +78,17 @@ SELECT * FROM (
 )
 """  # noqa: S608
 """The index entries on both sides of a position, whatever their hash."""
+_MAYBE_PRESENT = f"""
+WITH wanted(value) AS (VALUES {{}}) SELECT value FROM wanted WHERE (
+    SELECT checksum IS NOT {_KEY_CHECKSUM} FROM row_keys WHERE hash < value
+    ORDER BY hash DESC LIMIT 1
+) OR (
+    SELECT hash = value OR checksum IS NOT {_KEY_CHECKSUM} FROM row_keys WHERE hash >= value
+    ORDER BY hash LIMIT 1
+)
+"""  # noqa: S608
+"""Those of several hashes that are in the index, or whose neighbour is corrupt."""
+_A_LOOKUP: Final = 32  # hashes; each count is a statement in the connection's cache
 _FIRST_MATCHES: Final = 3
 _AFTER = "SELECT number, text, checksum FROM rows WHERE number > ? ORDER BY number LIMIT ?"
 
@@ -175,6 +186,15 @@ class SqliteRows:
             if wanted and (text := self.text(number)) is not None:
                 found.append((number, text))
         return found
+
+    def absent(self, keys: Sequence[str]) -> list[str]:
+        """Those of the keys for which `find` would return nothing and raise nothing."""
+        hashes, doubtful = tuple(map(key_hash, keys)), set[int]()
+        for first in range(0, len(hashes), _A_LOOKUP):
+            some = hashes[first : first + _A_LOOKUP]
+            query = _MAYBE_PRESENT.format(",".join(["(?)"] * len(some)))
+            doubtful.update(value for (value,) in self._read(query, some))
+        return [key for key, hashed in zip(keys, hashes, strict=True) if hashed not in doubtful]
 
     def matching(self, key: str, after: int, last: int, *, newest_first: bool) -> Iterator[int]:
         """The numbers above `after` and up to `last` that the index lists for a secondary key. They
