@@ -321,7 +321,7 @@ class CatalogService:
             return HeldReply(problem)
         return self._known(context, change) or self._commit(
             *(context, Change(change, self._stamp(context)), change.request_id),
-            (change.item,) if self.state.inventory.get(change.item) else (),
+            (change.item,),
         )
 
     def _register(self, context: Context, request: Request) -> HeldReply | Steps:
@@ -359,7 +359,8 @@ class CatalogService:
             return Answer(None, fx.DONE, 0, Malformed("command", str(error)))
         self._proposed = serial = self._proposed + 1
         # Behind an unapplied change of a topic, the keys are known only at apply (PROTOCOL 6.6).
-        early = self.state.ordering.keys(items) if self._applied >= self._topic_changed else ()
+        known = items if self._applied >= self._topic_changed else ()
+        early = tuple({key: None for item in known for key in self.state.copies_of(item)})
         answer: Answer = yield CommitCommand(text, early)
         if answer.status == fx.DONE:
             self._applied = serial

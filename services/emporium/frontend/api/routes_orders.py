@@ -179,7 +179,7 @@ async def _place_purchase(
 async def _place_cart(
     dependencies: FrontendDependencies, cart: PlaceOrder
 ) -> tuple[Sale, bool, dict[str, float]]:
-    outcome, timings = await dependencies.writer.place(cart)
+    outcome, timings = await dependencies.writer.place_async(cart)
     if isinstance(outcome, Rejection):
         raise rejections.error_of(outcome, cart.request_id, [line.item for line in cart.lines])
     if isinstance(outcome, PurchaseConflict):

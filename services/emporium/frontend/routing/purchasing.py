@@ -62,7 +62,7 @@ class Writer:
         outcome, timings = await self._order(purchase, in_turn=in_turn)
         return cast("PurchaseOutcome", outcome), timings
 
-    async def place(self, cart: PlaceOrder) -> tuple[CartOutcome, dict[str, float]]:
+    async def place_async(self, cart: PlaceOrder) -> tuple[CartOutcome, dict[str, float]]:
         """Like `purchase`, for a cart. Also raises FeatureNotEnabled."""
         outcome, timings = await self._order(cart, in_turn=False)
         return cast("CartOutcome", outcome), timings
@@ -99,6 +99,7 @@ class Writer:
             return await self._submit(role, payload, request_id, left_ms, in_turn=in_turn)
 
     purchase = blocking(purchase_async)
+    place = blocking(place_async)
     submit = blocking(submit_async)
 
     async def _submit(
