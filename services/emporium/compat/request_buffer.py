@@ -24,10 +24,10 @@ from emporium.http.request_limits import (
     HEADER_FIELDS,
     MOST_FRAMING,
     REQUEST_LINE_BYTES,
+    SIZE_LINE_BYTES,
+    TRAILER_BYTES,
 )
 
-SIZE_LINE_BYTES: Final = 256
-TRAILER_BYTES: Final = 4_096
 _CRLF: Final = b"\r\n"
 _DIGITS: Final = re.compile(r"[0-9]{1,32}", re.ASCII)
 _TOKEN: Final = rb"[!#$%&'*+\-.^_`|~0-9A-Za-z]+"

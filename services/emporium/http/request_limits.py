@@ -18,11 +18,18 @@ HEADER_FIELDS: Final = 50
 HEADER_BYTES: Final = 4_096
 HEAD_BYTES: Final = 64 * 1024
 """The request line and all headers together."""
+SIZE_LINE_BYTES: Final = 256
+TRAILER_BYTES: Final = 4_096
+"""All trailers together."""
 MOST_FRAMING: Final = 8
 """A chunked body may take this many times its limit on the wire. One-byte chunks take six."""
 _TOKEN: Final = rb"[!#$%&'*+\-.^_`|~0-9A-Za-z]+"
 _EXTENSION: Final = rb";" + _TOKEN + rb"(?:=(?:" + _TOKEN + rb'|"[ !#-\[\]-~]*"))?'
 _SIZE_LINE: Final = re.compile(rb"([0-9a-fA-F]+)(?:" + _EXTENSION + rb")*\r\n")
+_FORBIDDEN_TRAILER: Final = re.compile(
+    rb"(host|content-(length|type)|transfer-encoding|trailer|te|authorization|connection):",
+    re.IGNORECASE,
+)
 
 
 class RequestLimits:
@@ -44,6 +51,7 @@ class RequestLimits:
         self._lines = 0
         self._remaining = 0  # of the body or the current chunk
         self._body = 0  # its announced size so far
+        self._trailer_bytes: int | None = None  # None until the last chunk
 
     def next_piece(self, data: bytearray) -> bytes:
         """Remove and return what the parser may read next."""
@@ -87,6 +95,8 @@ class RequestLimits:
         if size is None:
             raise RequestRefused(400, "a chunk size line is malformed")
         self._announce(int(size[1], 16))
+        if not self._remaining:
+            self._trailer_bytes = 0
 
     def _announce(self, size: int) -> None:
         self._remaining = size
@@ -96,14 +106,26 @@ class RequestLimits:
 
     def _check_line(self, piece: bytes) -> None:
         self._line = piece if self._line.endswith(b"\n") else self._line + piece
-        length = len(self._line.rstrip(b"\r\n"))
-        if self._limit is None and not self._lines:
+        if self._limit is None:
+            self._check_header_line()
+        elif self._trailer_bytes is not None:
+            self._trailer_bytes += len(piece)
+            if self._trailer_bytes > TRAILER_BYTES:
+                raise RequestRefused(431, f"the trailers exceed {TRAILER_BYTES} bytes")
+            if _FORBIDDEN_TRAILER.match(self._line):
+                raise RequestRefused(400, "the trailers are malformed")
+        elif len(self._line) > SIZE_LINE_BYTES:
+            raise RequestRefused(400, f"a chunk size line exceeds {SIZE_LINE_BYTES} bytes")
+
+    def _check_header_line(self) -> None:
+        length = len(self._line.removesuffix(b"\n").removesuffix(b"\r"))
+        if not self._lines:
             self.start = self._line
             if length > REQUEST_LINE_BYTES:
                 raise RequestRefused(414, f"the request line exceeds {REQUEST_LINE_BYTES} bytes")
         elif length + 2 > HEADER_BYTES:
             raise RequestRefused(431, f"a header exceeds {HEADER_BYTES} bytes")
-        if self._limit is None and length and piece.endswith(b"\n"):
+        if length and self._line.endswith(b"\n"):
             self._check_count(self._lines)
             self._lines += 1
 
