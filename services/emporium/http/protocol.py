@@ -11,6 +11,7 @@ bounds the memory of a pipelining client, and keeps a rejection behind the respo
 from __future__ import annotations
 
 import asyncio
+import re
 from collections.abc import Callable
 from http import HTTPStatus
 from typing import Any, Final, cast
@@ -31,10 +32,13 @@ UNREAD_BYTES: Final = 16 * 1024
 """Reading pauses while this much input waits behind a request."""
 DISCARDED_BYTES: Final = 32 * 1024 * 1024
 """Read from a closing connection. Many clients send a whole oversized body before they read."""
+_ORIGIN: Final = re.compile(rb"\Ahttps?://[^/?#]*/?", re.IGNORECASE)
 
 
 class GuardedProtocol(HttpToolsProtocol):
     """One client connection."""
+
+    url: bytes
 
     def __init__(
         self,
@@ -153,12 +157,14 @@ class GuardedProtocol(HttpToolsProtocol):
         try:
             self.parser.feed_data(piece)
         except httptools.HttpParserUpgrade:
-            self._ignore_upgrade()
+            pass  # handled below: in here, this exception would replace a callback's `__context__`
         except httptools.HttpParserError as error:
             if isinstance(error.__context__, RequestRefused):
                 raise error.__context__ from None
             invalid_target = isinstance(error, httptools.HttpParserCallbackError)
             raise RequestRefused(400, "invalid request target" if invalid_target else str(error))  # noqa: B904
+        if self._upgrade:
+            self._ignore_upgrade()
 
     def _ignore_upgrade(self) -> None:
         """Parse the headers again without `Upgrade`, for which httptools would skip the body.
@@ -176,6 +182,8 @@ class GuardedProtocol(HttpToolsProtocol):
         if self._upgrade:
             return
         method, version = self.parser.get_method().decode(), self.parser.get_http_version()
+        if not self.url.startswith(b"/"):
+            self.url = _origin_form(self.url)
         path = self.url.partition(b"?")[0].decode("latin-1")
         self._limits.headers_complete(method, path, version, self.headers)
         self.expect_100_continue &= version == "1.1"
@@ -198,7 +206,7 @@ class GuardedProtocol(HttpToolsProtocol):
     def _reject(self, refused: RequestRefused) -> None:
         too_large = refused.status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE
         REQUEST_LOAD.refuse("too-large" if too_large else "malformed")
-        target = b"".join(self._limits.start.split(maxsplit=2)[1:2])
+        target = _origin_form(b"".join(self._limits.start.split(maxsplit=2)[1:2]))
         reply = self._problem(target.partition(b"?")[0].decode("latin-1"), refused)
         self.client_transport.send(raw_response(reply.status, reply.headers, reply.body))
         if self.cycle is not None:  # frees a partial body
@@ -234,3 +242,8 @@ class GuardedProtocol(HttpToolsProtocol):
             self.on_response_complete()
         else:
             self._table.move(self, State.RECEIVING if self._receiving else State.SERVING)
+
+
+def _origin_form(target: bytes) -> bytes:
+    """The request target without its scheme and authority."""
+    return _ORIGIN.sub(b"/", target)
