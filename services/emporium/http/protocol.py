@@ -32,6 +32,8 @@ UNREAD_BYTES: Final = 16 * 1024
 """Reading pauses while this much input waits behind a request."""
 DISCARDED_BYTES: Final = 32 * 1024 * 1024
 """Read from a closing connection. Many clients send a whole oversized body before they read."""
+PIECES_PER_ITERATION: Final = 512
+"""Parsed before other connections run. A body of one-byte chunks has millions of pieces."""
 _ORIGIN: Final = re.compile(rb"\Ahttps?://[^/?#]*/?", re.IGNORECASE)
 
 
@@ -56,6 +58,7 @@ class GuardedProtocol(HttpToolsProtocol):
         self._receiving = True
         self._responded = False  # the response is complete, but the client has not taken it
         self._upgrade = self._eof = self._reading_paused = False
+        self._yielded = False  # parsing continues in the next iteration of the loop
         self._discarded = 0
         self._on_interrupt: Callable[[], object] | None = None
 
@@ -81,7 +84,8 @@ class GuardedProtocol(HttpToolsProtocol):
         """Stay open to respond to a client that has only closed its sending side."""
         self._eof = True
         self._interrupt()
-        return not self._receiving and not self.client_transport.is_closing()
+        pending = not self._receiving or bool(self._unread)
+        return pending and not self.client_transport.is_closing()
 
     def abort(self) -> None:
         """Close at once."""
@@ -136,20 +140,25 @@ class GuardedProtocol(HttpToolsProtocol):
                 self.abort()
             return
         self._unread += data
-        self._parse()
+        if not self._yielded:
+            self._parse()
 
     def _parse(self) -> None:
-        begun = self._limits.received
+        begun, pieces = self._limits.received, 0
         try:
-            while self._unread and self._receiving:
+            while self._unread and self._receiving and pieces < PIECES_PER_ITERATION:
+                pieces += 1
                 self._feed(self._limits.next_piece(self._unread))
         except RequestRefused as refused:
             self._reject(refused)
-        if self._unread:
+        self._yielded = self._receiving and bool(self._unread)
+        if self._yielded:
+            self.loop.call_soon(self._parse)
+        elif self._unread:
             self._interrupt()
         elif self._receiving and self._eof:
             self.client_transport.close()
-        elif self._receiving and self._limits.received and not begun:
+        if self._receiving and self._limits.received and not begun:
             self._table.move(self, State.RECEIVING)
         self._pause_reading(pause=len(self._unread) > UNREAD_BYTES)
 
