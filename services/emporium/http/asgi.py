@@ -63,7 +63,11 @@ class Application:
             message = await receive()
         if message["type"] != "http.request":
             return
-        environ = environ_of(scope, bytes(body + message["body"]) if body else message["body"])
+        content = bytes(body + message["body"]) if body else message["body"]
+        if content:
+            del body, message  # these copies would live as long as the request
+            scope[CONNECTION].hold_body()
+        environ = environ_of(scope, content)
         try:
             reply = self._routes and await self._routes.respond(environ)
             reply = reply or await self._call_wsgi(environ)

@@ -99,6 +99,10 @@ class GuardedProtocol(HttpToolsProtocol):
         if self.cycle is not None:
             self.cycle.keep_alive = False
 
+    def hold_body(self) -> None:
+        """Count the request's body as buffered until the current task ends, even after a reset."""
+        self._limits.transfer_budget()
+
     def on_interrupt(self, callback: Callable[[], object]) -> None:
         """Call `callback` if the connection is `interrupted` during the current request."""
         self._on_interrupt = callback

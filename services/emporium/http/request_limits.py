@@ -6,6 +6,7 @@ cross the end of a request, and rejects a piece before the parser would buffer t
 
 from __future__ import annotations
 
+import asyncio
 import re
 from collections.abc import Sequence
 from typing import Final
@@ -52,6 +53,16 @@ class RequestLimits:
         self._remaining = 0  # of the body or the current chunk
         self._body = 0  # its announced size so far
         self._trailer_bytes: int | None = None  # None until the last chunk
+
+    def transfer_budget(self) -> None:
+        """Return the request's budget when the current task ends, instead of at `reset`."""
+        if self._borrowed and (task := asyncio.current_task()):
+            budget, borrowed, self._borrowed = batch_bodies.PROCESS, self._borrowed, 0
+
+            def release(_: object) -> None:
+                budget.free += borrowed
+
+            task.add_done_callback(release)
 
     def next_piece(self, data: bytearray) -> bytes:
         """Remove and return what the parser may read next."""
