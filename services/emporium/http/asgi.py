@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import io
 import sys
 from collections.abc import Awaitable, Callable
@@ -56,18 +57,19 @@ class Application:
 
     async def __call__(self, scope: Message, receive: Receive, send: Send) -> None:
         """Serve one request."""
-        message = await receive()
-        body = bytearray()
-        while message.get("more_body"):
-            body += message["body"]
+        try:
             message = await receive()
-        if message["type"] != "http.request":
-            return
-        content = bytes(body + message["body"]) if body else message["body"]
-        if content:
-            del body, message  # these copies would live as long as the request
+            if message.get("more_body"):
+                message = await _whole_request(message, receive)
+            if message["type"] == "http.request":
+                await self._serve(scope, message["body"], send)
+        except asyncio.CancelledError:  # the worker quits; uvicorn would send a plain-text 500
+            scope[CONNECTION].abort()
+
+    async def _serve(self, scope: Message, body: bytes, send: Send) -> None:
+        if body:
             scope[CONNECTION].hold_body()
-        environ = environ_of(scope, content)
+        environ = environ_of(scope, body)
         try:
             reply = self._routes and await self._routes.respond(environ)
             reply = reply or await self._call_wsgi(environ)
@@ -130,6 +132,15 @@ class Application:
     def _wake_viewers(self) -> None:
         for wakeup in tuple(self._viewers.values()):
             wakeup.set()
+
+
+async def _whole_request(message: Message, receive: Receive) -> Message:
+    """The last message of a request, with all of its body, or the message of a disconnect."""
+    body = bytearray()
+    while message.get("more_body"):
+        body += message["body"]
+        message = await receive()
+    return message | {"body": bytes(body + message.get("body", b""))}
 
 
 def environ_of(scope: Message, body: bytes) -> WSGIEnvironment:

@@ -89,6 +89,8 @@ class GuardedProtocol(HttpToolsProtocol):
 
     def abort(self) -> None:
         """Close at once."""
+        if self.cycle is not None:
+            self.cycle.disconnected = True
         self._raw.abort()
 
     def shutdown(self) -> None:
