@@ -105,6 +105,9 @@ class WsgiAdapter:
             job.outcome = None
         except Exception as error:  # noqa: BLE001 (raised again on the loop)
             job.outcome = error
+        except BaseException as error:  # noqa: BLE001 (must not end the thread or the loop)
+            job.outcome = RuntimeError(f"the application raised {error!r}")
+            job.outcome.__cause__ = error
         finally:
             job.done.set()
 
