@@ -27,6 +27,9 @@ MOST_FRAMING: Final = 8
 _TOKEN: Final = rb"[!#$%&'*+\-.^_`|~0-9A-Za-z]+"
 _EXTENSION: Final = rb";" + _TOKEN + rb"(?:=(?:" + _TOKEN + rb'|"[ !#-\[\]-~]*"))?'
 _SIZE_LINE: Final = re.compile(rb"([0-9a-fA-F]+)(?:" + _EXTENSION + rb")*\r\n")
+_CHECKED_HEADERS: Final = frozenset(
+    (b"host", b"content-type", b"content-length", b"transfer-encoding", b"expect")
+)
 _FORBIDDEN_TRAILER: Final = re.compile(
     rb"(host|content-(length|type)|transfer-encoding|trailer|te|authorization|connection):",
     re.IGNORECASE,
@@ -92,7 +95,13 @@ class RequestLimits:
         if (method, path) in batch_bodies.ROUTES:
             self._limit = batch_bodies.limit(self._usual_limit)
         self.received = 1
+        seen = set()
         for name, value in headers:
+            if name not in _CHECKED_HEADERS:
+                continue
+            if name in seen:
+                raise RequestRefused(400, f"the {name.decode().title()} header is repeated")
+            seen.add(name)
             if name == b"content-length":
                 self._announce(int(value))
             elif name == b"transfer-encoding" and (value.lower(), version) != (b"chunked", "1.1"):
