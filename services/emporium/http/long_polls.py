@@ -6,6 +6,9 @@ import threading
 from collections.abc import Callable
 from typing import Final
 
+from flask import has_request_context
+from flask import request as flask_request
+
 from emporium.http.current import LOOP_REQUEST
 from emporium.ops.clock import SYSTEM
 from emporium.ops.coroutines import Wakeup, on_loop
@@ -42,7 +45,8 @@ class LongPoll:
             callback(self)
 
     async def wait(self) -> None:
-        """Wait until the poll ends. On the event loop, an interrupted request ends it too."""
+        """Wait until the poll ends. On the event loop, an interrupted request ends it too. In one
+        of the worker's few threads, where HEAD requests run, the poll ends at once."""
         timeout_ms = self.until - SYSTEM.now_ms()
         try:
             if on_loop():
@@ -51,7 +55,7 @@ class LongPoll:
                 if request := LOOP_REQUEST.get():
                     request.environ[ON_INTERRUPT](self.end)
                 await ended.wait(timeout_ms)
-            else:
+            elif not (has_request_context() and ON_INTERRUPT in flask_request.environ):
                 self._ended.wait(timeout_ms / 1000)
         finally:
             self.end()
