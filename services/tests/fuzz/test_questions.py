@@ -3,20 +3,14 @@ a refusal is definite. A fixed budget; `make fuzz` asks real processes."""
 
 from __future__ import annotations
 
-import io
-import json
 import random
-from typing import Any
+import re
 
 import pytest
-from flask import Flask
-from gunicorn.http.wsgi import create
 
-from emporium.http.malformed import parse_head
-from emporium.http.request_buffer import BufferState, RequestBuffer, RequestRefused
 from tests.fuzz.questions import question
-from tests.support.framings import CFG, CLIENT
 from tests.support.frontend import TOKEN, make_frontend
+from tests.support.loop_server import Server
 from tests.unit.cache import test_cache_routes as test_cache
 from tests.unit.catalog import test_catalog_routes as test_catalog
 from tests.unit.order import test_order_routes as test_order
@@ -30,40 +24,23 @@ APPS = {
 }
 
 
-def ask(app: Flask, asked: bytes, *, operator: bool) -> tuple[int, bytes]:
-    """Status and body, as gunicorn would hand the request on; 0 when it isn't whole."""
-    request_buffer = RequestBuffer(lambda head: parse_head(CFG, CLIENT, head), 65_536)
-    request_buffer.data += asked
-    try:
-        if request_buffer.look() is not BufferState.WHOLE:
-            return 0, b""
-    except RequestRefused as refused:
-        return refused.status, b""
-    request: Any = request_buffer.head
-    request.body = io.BytesIO(request_buffer.body)
-    request._expected_100_continue = False
-    environ = create(request, None, CLIENT, ("127.0.0.1", 80), CFG)[1]
-    if operator:
-        environ["HTTP_AUTHORIZATION"] = f"Bearer {TOKEN}"
-    told: list[int] = []
-
-    def start(line: str, headers: list[tuple[str, str]], *_rest: object) -> Any:
-        told.append(int(line[:3]))
-        for name, value in headers:
-            assert f"{name}{value}".encode("latin-1").isascii()
-
-    body = b"".join(app.wsgi_app(environ, start))
-    return told[-1], body
+def as_operator(asked: bytes) -> bytes:
+    """The request with the operator's token instead of its own."""
+    line, end, rest = re.sub(rb"Authorization: .*\n", b"", asked).partition(b" HTTP/1.1\r\n")
+    return line + end + (f"Authorization: Bearer {TOKEN}\r\n".encode() if end else b"") + rest
 
 
 @pytest.mark.parametrize("role", APPS)
 def test_no_question_breaks_a_role(role: str) -> None:
     """As a stranger and as an operator."""
-    app = APPS[role]()
-    for number in range(QUESTIONS):
-        chance = random.Random(f"{role}/{number}")
-        asked = question(chance, role)
-        status, body = ask(app, asked, operator=chance.random() < 0.5)
-        assert status < 500, (number, asked, body)
-        if status >= 400 and body:
-            assert json.loads(body)["definite"] is True, (number, asked, body)
+    with Server(APPS[role]()) as server:
+        for number in range(QUESTIONS):
+            chance = random.Random(f"{role}/{number}")
+            asked = question(chance, role)
+            response = server.ask(as_operator(asked) if chance.random() < 0.5 else asked)
+            if response is None:
+                continue
+            assert response.status < 500, (number, asked, response)
+            assert all(f"{name}{value}".isascii() for name, value in response.headers.items())
+            if response.status >= 400 and response.body:
+                assert response.json["definite"] is True, (number, asked, response)

@@ -83,16 +83,22 @@ class FakeConnections:
         self.rule = rule
         self.sent: list[tuple[str, int, object]] = []
         self.calls: list[tuple[str, int, object]] = []
+        self.held: list[Callable[[], None]] | None = None
         self.heartbeat_callbacks: list[Callable[[Heartbeat], None]] = []
         self.message: list[Callable[[str, int, object], None]] = []
         self.disconnect: list[Callable[[str, int], None]] = []
 
     def call(
-        self, role: str, replica: int, payload: object, timeout_ms: float, request_id: str = ""
+        self, role: str, replica: int, payload: object, timeout_ms: float, done: Any = None
     ) -> FakePending:
-        """Answered by the rule."""
-        del timeout_ms, request_id
+        """Answered by the rule. `done` is called at once, or kept in `held` if that is a list."""
+        del timeout_ms
         self.calls.append((role, replica, payload))
+        if done is not None:
+            if self.held is None:
+                done()
+            else:
+                self.held.append(done)
         return FakePending(self.rule, role, replica, payload)
 
     def connected(self, role: str, replica: int) -> bool:

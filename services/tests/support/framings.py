@@ -9,9 +9,12 @@ import random
 from gunicorn.http.errors import ParseException
 from gunicorn.http.parser import RequestParser
 
-from emporium.http import malformed, serve
-from emporium.http.request_buffer import BufferState, RequestBuffer, RequestRefused
+from emporium.compat.malformed import parse_head
+from emporium.compat.request_buffer import BufferState, RequestBuffer
+from emporium.http import serve
+from emporium.http.malformed import RequestRefused
 from emporium.ops.config.settings import read
+from tests.support.loop_server import Server
 
 LONGEST_BODY = 64
 CFG = serve.RoleServer(read({"EMPORIUM_DATA_DIR": "x"}, "catalog")).cfg
@@ -141,9 +144,21 @@ def _chunks(chance: random.Random) -> bytes:
     )
 
 
+def served(server: Server, data: bytes, cuts: list[int] | None = None) -> tuple[bytes, int] | None:
+    """The body and end of the first request, or None if it does not reach the application."""
+    client = server.connect()
+    server.app.requests.clear()
+    for start, end in itertools.pairwise([0, *sorted(cuts or []), len(data)]):
+        client.send(data[start:end])
+    end = len(data) - client.unread
+    client.settle()
+    client.abort()
+    return (server.app.requests[0][1], end) if server.app.requests else None
+
+
 def gathered(data: bytes, cuts: list[int] | None = None) -> tuple[bytes, int] | None:
-    """Body and end of the first request, as our own code finds them; None when it isn't taken."""
-    buffered = RequestBuffer(lambda head: malformed.parse_head(CFG, CLIENT, head), LONGEST_BODY)
+    """Like `served`, for the deprecated worker."""
+    buffered = RequestBuffer(lambda head: parse_head(CFG, CLIENT, head), LONGEST_BODY)
     places = [0, *sorted(cuts or []), len(data)]
     with contextlib.suppress(RequestRefused):
         for start, end in itertools.pairwise(places):

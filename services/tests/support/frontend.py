@@ -96,7 +96,8 @@ def make_frontend(
     feed = Feed(1)
     clock = ManualClock()
     peers = Peers(0, ("h:8000",), 1e9)
-    reader = Reader(cluster, copies or NoCopies(), permits, timeout_ms, 100.0)
+    loop_permits = RequestPermits(256).line()
+    reader = Reader(cluster, copies or NoCopies(), permits, timeout_ms, 100.0, loop_permits)
     checks = Checks(reader, Auditor(cluster, clock), clock)
     observer = ClusterObserver(
         *(cluster, SalesMeter(clock), peers, NoPeers(), lambda: checks.verdict, clock), caches=1
@@ -108,7 +109,9 @@ def make_frontend(
         edition=find_edition(edition, dialect=dialect),
         cluster=cluster,
         reader=reader,
-        writer=Writer(cluster, permits, timeout_ms, observer.meter, checks.acknowledged),
+        writer=Writer(
+            cluster, permits, timeout_ms, observer.meter, checks.acknowledged, loop_permits
+        ),
         feed=feed,
         observer=observer,
         faults=faults_in_force,

@@ -1,6 +1,7 @@
 """The event feed over fake order replicas. The tests run the watcher's rounds themselves."""
 
 import json
+from unittest.mock import patch
 
 import pytest
 
@@ -11,9 +12,10 @@ from emporium.contracts.shop_requests import AwaitFeed, CursorInvalid, FeedEntry
 from emporium.frontend.events.cursors import Cursor, CursorGone
 from emporium.frontend.events.feed import EventFeed
 from emporium.frontend.events.source import FeedSource
-from emporium.http.long_polls import Parked, parking
 from emporium.ops import errors
+from emporium.ops.coroutines import run_blocking
 from tests.support.frontend import OPERATOR, make_frontend
+from tests.support.loop_server import Loop
 
 ITEMS = tuple(ItemState(name, name, "", 100, 5) for name in "ab")
 HOLD = OrderChange(1, "held", "", "buy", "ada", 1_000, 61_000, (Line("a", 2, 100),))
@@ -24,7 +26,8 @@ END = Cursor(1, CHAIN)
 class Bench:
     """A frontend whose order replicas return one entry per page."""
 
-    def __init__(self):
+    def __init__(self, loop):
+        self.loop, self.polls = loop, {}
         self.changes = [ItemBatch("baseline", ITEMS)]
         self.failure = None
         self.hint = LedgerLength(1)
@@ -47,19 +50,26 @@ class Bench:
         return self.frontend.client.get("/v1/events", query_string=query, headers=OPERATOR)
 
     def park(self):
-        with parking(None), pytest.raises(Parked) as parked:
-            self.feed.respond(END, 60_000)
-        return parked.value.poll
+        """Start a request on the event loop, and return its poll once it waits."""
+        with patch.object(self.watcher, "add", wraps=self.watcher.add) as add:
+            task = self.loop.start(self.feed.respond(END, 60_000))
+            self.loop.until(lambda: add.called or task.done())
+        if task.done():
+            pytest.fail(f"the request did not wait: {task.result()}")
+        poll = add.call_args.args[0]
+        self.polls[poll] = task
+        return poll
 
     def resume(self, poll):
-        with parking(poll):
-            return json.loads(self.feed.respond(END, 60_000))
+        poll.end()
+        return json.loads(self.loop.finish(self.polls[poll]))
 
 
 @pytest.fixture
 def bench():
     """A feed that has only its baseline."""
-    return Bench()
+    with Loop() as loop:
+        yield Bench(loop)
 
 
 def test_a_baseline_row_becomes_one_event_per_item(bench):
@@ -160,7 +170,7 @@ def test_waiting_polls_are_bounded_but_reads_are_still_served(bench):
     polls = [bench.park() for _ in range(3)]
     with pytest.raises(errors.Overloaded):
         bench.park()
-    assert json.loads(bench.feed.respond(Cursor(), 60_000))["events"]
+    assert json.loads(run_blocking(bench.feed.respond(Cursor(), 60_000)))["events"]
     polls[0].end()
     bench.park()
 
@@ -176,5 +186,5 @@ def test_shutdown_ends_polls_and_rejects_new_polls(bench):
 
 def test_a_poll_blocks_under_a_server_that_cannot_park_it(bench):
     """It returns an empty page after its wait."""
-    assert json.loads(bench.feed.respond(END, 1)) == {"events": [], "next": str(END)}
+    assert json.loads(run_blocking(bench.feed.respond(END, 1))) == {"events": [], "next": str(END)}
     assert bench.watcher.waiting == 0

@@ -8,8 +8,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from emporium.http import connections
-from emporium.http.connections import ClientSocket
+from emporium.compat import threaded_connections as connections
+from emporium.compat.threaded_connections import ClientSocket
 from emporium.ops.clock import ManualClock
 
 ANSWER = b"x" * 5_000_000

@@ -1,0 +1,234 @@
+"""The worker's protocol and application on an event loop that the test runs step by step."""
+
+from __future__ import annotations
+
+import asyncio
+import http.client
+import io
+import json
+import socket
+import time
+from dataclasses import dataclass
+from typing import Any
+
+import uvloop
+from uvicorn import Config
+from uvicorn.server import ServerState
+
+from emporium.http.asgi import Application
+from emporium.http.asgi_worker import AsgiWorker
+from emporium.http.connection_table import ConnectionTable, State, Timeouts
+from emporium.http.protocol import GuardedProtocol
+from emporium.ops import coroutines
+from emporium.ops.clock import ManualClock
+
+THREADS = 2
+TIMEOUT_S = 10.0
+
+
+class Loop:
+    """An event loop that runs only within `until`."""
+
+    def __init__(self) -> None:
+        self.loop = uvloop.new_event_loop()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_) -> None:
+        self.cancel_tasks()
+        self.loop.close()
+
+    def start(self, coroutine) -> asyncio.Task:
+        """Run a coroutine until it first waits."""
+        task = self.loop.create_task(coroutine)
+        self.until(lambda: True)
+        return task
+
+    def finish(self, task):
+        """The result of a task."""
+        self.until(task.done)
+        return task.result()
+
+    def until(self, condition):
+        """Run at least one iteration, and return the first true value of `condition`."""
+        deadline = time.monotonic() + TIMEOUT_S
+        coroutines.use_loop(self.loop)
+        try:
+            while True:
+                self.loop.call_soon(self.loop.stop)
+                self.loop.run_forever()
+                if value := condition():
+                    return value
+                assert time.monotonic() < deadline, "the condition was not met in time"
+        finally:
+            coroutines.use_loop(None)
+
+    def cancel_tasks(self) -> None:
+        """End all tasks, as the worker does when it quits."""
+        for task in asyncio.all_tasks(self.loop):
+            task.cancel()
+        self.until(lambda: not asyncio.all_tasks(self.loop))
+
+
+class Echo:
+    """A WSGI application that records each request and responds with its body."""
+
+    def __init__(self) -> None:
+        self.requests: list[tuple[dict[str, Any], bytes]] = []
+
+    def __call__(self, environ, start):
+        body = environ["wsgi.input"].read()
+        self.requests.append((environ, body))
+        start("200 OK", [("Content-Length", str(len(body))), ("ETag", '"e"')])
+        return [body]
+
+
+class Server(Loop):
+    """Serves a WSGI application. Connection timeouts follow a manual clock."""
+
+    def __init__(self, app=None, max_body_bytes: int = 65_536) -> None:
+        super().__init__()
+        self.app, self.max_body_bytes, self.clock = app or Echo(), max_body_bytes, ManualClock()
+        self.table = ConnectionTable(Timeouts(), self.clock)
+        self._application = Application(self.app, THREADS, 60_000.0)
+        self._config = Config(self._application, log_config=None, **AsgiWorker.CONFIG_KWARGS)
+        self._state = ServerState()
+
+    def __exit__(self, *_) -> None:
+        for connection in tuple(self._state.connections):
+            connection.abort()
+        self._application._adapter._threads.shutdown()
+        super().__exit__()
+
+    def protocol(self) -> GuardedProtocol:
+        """The protocol for a new connection."""
+        return GuardedProtocol(
+            *(self.table, self.max_body_bytes, self._application.problem),
+            config=self._config,
+            server_state=self._state,
+            app_state={},
+            _loop=self.loop,
+        )
+
+    def connect(self, data: bytes = b"") -> Client:
+        """A client that has sent `data`. The loop has not run since."""
+        client = Client(self)
+        if data:
+            client.send(data)
+        return client
+
+    def connect_socket(self) -> tuple[socket.socket, socket.socket]:
+        """The client's and the server's end of a connection with uvloop's own transport."""
+        client, accepted = socket.socketpair()
+        self.finish(self.start(self.loop.connect_accepted_socket(self.protocol, accepted)))
+        return client, accepted
+
+    def ask(self, data: bytes) -> Response | None:
+        """The first response on a new connection, or None if the request is incomplete."""
+        client = self.connect(data)
+        responses = client.responses(head=data.lstrip().startswith(b"HEAD "))
+        client.abort()
+        return responses[0] if responses else None
+
+
+@dataclass
+class Response:
+    """A parsed response. Header names keep their spelling."""
+
+    status: int
+    headers: dict[str, str]
+    body: bytes
+
+    @property
+    def json(self):
+        """The parsed body."""
+        return json.loads(self.body)
+
+
+class _Output(io.BytesIO):
+    def makefile(self, _mode):
+        return self
+
+    def close(self) -> None:
+        """Stay open for the next response."""
+
+
+class _Socket:
+    def getsockname(self):
+        return ("127.0.0.1", 80)
+
+    getpeername = getsockname
+
+    def setsockopt(self, *_) -> None:
+        pass
+
+
+class Client(asyncio.Transport):
+    """A fake transport, and the client at its other end."""
+
+    def __init__(self, server: Server) -> None:
+        super().__init__({"socket": _Socket()})
+        self.server, self.protocol = server, server.protocol()
+        self.output = b""
+        self.closed = self.ended = self.paused = False  # `ended`: the server sends no more
+        self.protocol.connection_made(self)
+
+    def send(self, data: bytes) -> None:
+        """Deliver one packet."""
+        if not self.closed:
+            self.protocol.data_received(data)
+
+    def half_close(self) -> None:
+        """Close the client's sending side."""
+        if not self.protocol.eof_received():
+            self.close()
+
+    @property
+    def unread(self) -> int:
+        """The number of bytes that the parser has not seen."""
+        return len(self.protocol._unread)
+
+    def settle(self) -> None:
+        """Run the loop until the server has nothing more to do for this client."""
+        states = self.server.table._states
+        self.server.until(lambda: states.get(self.protocol) != State.SERVING and not self.unread)
+
+    def responses(self, *, head: bool = False) -> list[Response]:
+        """All final responses so far. `head`: the first request was HEAD."""
+        self.settle()
+        output, found = _Output(self.output.removeprefix(b"HTTP/1.1 100 Continue\r\n\r\n")), []
+        while output.tell() < len(output.getvalue()):
+            method = "HEAD" if head and not found else "GET"
+            response = http.client.HTTPResponse(output, method=method)
+            response.begin()
+            found.append(Response(response.status, dict(response.getheaders()), response.read()))
+            if response.will_close:
+                break
+        return found
+
+    def write(self, data) -> None:
+        assert not self.ended
+        self.output += data
+
+    def write_eof(self) -> None:
+        self.ended = True
+
+    def close(self) -> None:
+        if not self.closed:
+            self.closed = self.ended = True
+            self.server.loop.call_soon(self.protocol.connection_lost, None)
+
+    abort = close
+
+    def is_closing(self) -> bool:
+        return self.closed
+
+    def set_write_buffer_limits(self, high=None, low=None) -> None:
+        pass
+
+    def pause_reading(self) -> None:
+        self.paused = True
+
+    def resume_reading(self) -> None:
+        self.paused = False
