@@ -341,3 +341,30 @@ def test_start_up_asserts_one_worker() -> None:
             serve.check(server.cfg)
         server.cfg.set(name, before)
     serve.check(server.cfg)
+
+
+def test_the_deprecated_threaded_worker_still_serves(tmp_path: Path) -> None:
+    """It answers in gunicorn's request threads, and stops cleanly at SIGTERM."""
+    with served(tmp_path, "catalog", STUB_THREADED="1") as replica:
+        replica.worker()
+        with closing(replica.connect()) as connection:
+            for body in (b"first", b"second"):
+                connection.request("POST", "/echo", body=body)
+                response = connection.getresponse()
+                assert (response.read(), response.getheader("Connection")) == (body, "keep-alive")
+        replica.get("/transfer")
+        replica.process.terminate()
+        assert replica.wait() == 0
+
+
+def test_sigint_stops_a_worker_with_an_open_request_without_a_traceback(tmp_path: Path) -> None:
+    """The client's connection closes without a response."""
+    with served(tmp_path, "catalog") as replica:
+        replica.worker()
+        with socket.create_connection(("127.0.0.1", replica.port), 10) as client:
+            client.sendall(b"POST / HTTP/1.1\r\nContent-Length: 4\r\nExpect: 100-continue\r\n\r\n")
+            assert client.recv(100).startswith(b"HTTP/1.1 100")
+            replica.process.send_signal(signal.SIGINT)
+            assert replica.wait() == 0
+            assert client.recv(100) == b""
+        assert not replica.logged("Traceback")

@@ -1,0 +1,190 @@
+"""How the worker's protocol treats the variants of HTTP that ordinary clients use."""
+
+import socket
+import threading
+
+import pytest
+
+from emporium.http.connection_table import State, Timeouts
+from emporium.http.protocol import UNREAD_BYTES
+from tests.support.loop_server import Echo, Server
+
+GET = b"GET / HTTP/1.1\r\nHost: a\r\n\r\n"
+H2C = b"Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AA\r\n"
+BIG = 4_000_000
+
+
+def post(body, headers=b"", version=b"1.1"):
+    """A request with a body."""
+    return b"POST / HTTP/%b\r\n%bContent-Length: %d\r\n\r\n%b" % (version, headers, len(body), body)
+
+
+@pytest.fixture
+def server():
+    """An echo server."""
+    with Server() as made:
+        yield made
+
+
+def test_an_http_1_0_connection_ends_after_its_response(server):
+    """The client gets no 100 Continue."""
+    client = server.connect(post(b"body", b"Expect: 100-continue\r\n", b"1.0"))
+    assert [each.body for each in client.responses()] == [b"body"]
+    assert client.output.startswith(b"HTTP/1.1 200 ")
+    assert client.ended
+
+
+def test_a_client_that_expects_100_continue_gets_it_once(server):
+    """The final response follows the body."""
+    client = server.connect(post(b"body", b"Expect: 100-Continue\r\n")[:-4])
+    assert server.until(lambda: client.output) == b"HTTP/1.1 100 Continue\r\n\r\n"
+    client.send(b"body")
+    assert [each.body for each in client.responses()] == [b"body"]
+    assert client.output.count(b"Continue") == 1
+
+
+def test_a_half_closed_client_gets_the_responses_to_its_complete_requests(server):
+    """The incomplete last request is dropped."""
+    client = server.connect(post(b"1") + post(b"2") + post(b"33")[:-1])
+    client.half_close()
+    assert [each.body for each in client.responses()] == [b"1", b"2"]
+    assert client.closed
+
+
+def test_a_rejection_follows_the_responses_to_earlier_requests(server):
+    """A pipelining client cannot mistake it for the response to a request that ran."""
+    client = server.connect(post(b"1") + post(b"2") + b"nonsense\r\n\r\n" + post(b"3"))
+    assert [each.status for each in client.responses()] == [200, 200, 400]
+    assert [body for _, body in server.app.requests] == [b"1", b"2"]
+
+
+def test_reading_pauses_behind_a_long_pipeline(server):
+    """Reading resumes when the requests have been served."""
+    client = server.connect(post(b"1") + post(b"x" * UNREAD_BYTES))
+    assert client.paused
+    assert len(client.responses()) == 2
+    assert not client.paused
+
+
+@pytest.mark.parametrize(
+    "data",
+    [
+        post(b"body", H2C),
+        b"POST / HTTP/1.1\r\n%bTransfer-Encoding: chunked\r\n\r\n4\r\nbody\r\n0\r\n\r\n" % H2C,
+    ],
+)
+def test_an_upgrade_to_h2c_is_ignored(server, data):
+    """The body arrives, and the connection stays usable."""
+    assert [each.body for each in server.connect(data * 2).responses()] == [b"body"] * 2
+
+
+def test_an_oversized_body_with_an_upgrade_gets_413(server):
+    """The upgrade does not hide the reason for the rejection."""
+    assert server.ask(post(b"x" * 70_000, H2C)).status == 413
+
+
+def test_head_gets_the_length_without_the_body(server):
+    """The next response follows the headers directly."""
+    client = server.connect(post(b"body").replace(b"POST", b"HEAD") + post(b"next"))
+    head, following = client.responses(head=True)
+    assert (head.headers["Content-Length"], following.body) == ("4", b"next")
+
+
+def test_trailers_do_not_become_headers(server):
+    """A proxy that filters headers may not filter trailers."""
+    server.ask(b"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nX-Late: 1\r\n\r\n")
+    assert "HTTP_X_LATE" not in server.app.requests[0][0]
+
+
+@pytest.mark.parametrize(
+    ("target", "path", "query"),
+    [
+        (b"http://a:1/b%20c?d=e", "/b c", "d=e"),
+        (b"http://a?d=e", "/", "d=e"),
+    ],
+)
+def test_absolute_targets_are_accepted(server, target, path, query):
+    """Proxies send this form."""
+    assert server.ask(b"GET %b HTTP/1.1\r\n\r\n" % target).status == 200
+    environ, _ = server.app.requests[0]
+    assert (environ["PATH_INFO"], environ["QUERY_STRING"]) == (path, query)
+
+
+def test_header_names_are_capitalized(server):
+    """Some clients compare them case-sensitively."""
+    assert set(server.ask(GET).headers) == {"Content-Length", "ETag"}
+
+
+def big(_environ, start):
+    """A response that exceeds the socket's buffers."""
+    start("200 OK", [])
+    return [b"x" * BIG]
+
+
+@pytest.mark.parametrize("early", [True, False], ids=["before the response", "after"])
+def test_a_half_closed_client_that_never_reads_is_disconnected(early):
+    """The timeout frees the descriptor and the unsent response."""
+    with Server(big) as server:
+        client, accepted = server.connect_socket()
+        with client:
+            client.sendall(GET.replace(b"1.1", b"1.0"))
+            if not early:
+                server.until(lambda: State.SENDING in server.table._states.values())
+            client.shutdown(socket.SHUT_WR)
+            server.until(lambda: State.SENDING in server.table._states.values())
+            server.until(lambda: all(each._eof for each in server.table._states))
+            server.clock.advance(Timeouts().response_ms + 1)
+            server.table.expire()
+            server.until(lambda: accepted.fileno() < 0)
+
+
+def test_a_half_closed_client_gets_all_of_a_large_response():
+    """The connection closes as soon as the response is sent."""
+    received = bytearray()
+    with Server(big) as server:
+        client, accepted = server.connect_socket()
+        with client:
+            client.sendall(GET.replace(b"1.1", b"1.0"))
+            client.shutdown(socket.SHUT_WR)
+            client.settimeout(10)
+
+            def read():
+                while data := client.recv(65_536):
+                    received.extend(data)
+
+            server.until(lambda: State.SENDING in server.table._states.values())
+            reader = threading.Thread(target=read)
+            reader.start()
+            server.until(lambda: accepted.fileno() < 0)
+            reader.join()
+    assert received.endswith(b"\r\n\r\n" + b"x" * BIG)
+
+
+def test_a_base_exception_in_a_thread_is_an_indefinite_error():
+    """The request may have had an effect, and the thread stays available."""
+
+    def app(_environ, _start):
+        raise SystemExit
+
+    with Server(app) as server:
+        for _ in range(3):
+            response = server.ask(GET)
+            assert (response.status, response.json["definite"]) == (500, False)
+
+
+def test_quitting_closes_open_requests_without_a_response(caplog):
+    """SIGINT logs no traceback for them."""
+    started, finish = threading.Event(), threading.Event()
+
+    def app(environ, start):
+        started.set()
+        finish.wait(10)
+        return Echo()(environ, start)
+
+    with Server(app) as server:
+        clients = [server.connect(GET), server.connect(post(b"body")[:-1])]
+        server.until(started.is_set)
+        server.cancel_tasks()
+        finish.set()
+        assert [(each.output, each.closed) for each in clients] == [(b"", True)] * 2
+    assert not caplog.records
