@@ -115,23 +115,23 @@ class RequestPermits:
         self.most_waiting = most_waiting
         self.clock = clock
         self.lock = threading.Lock()  # guards the permits and all lines
-        self._lines: deque[Line] = deque()  # the next one first
+        self.lines: deque[Line] = deque()  # the next one first
 
     def line(self) -> Line:
         """A new line."""
         made = Line(self)
-        self._lines.append(made)
+        self.lines.append(made)
         return made
 
     def release(self) -> None:
         """Give a permit back: the next line's first request gets it."""
         with self.lock:
-            line = next((each for each in self._lines if each.busy), None)
+            line = next((each for each in self.lines if each.busy), None)
             if line is None:
                 self.free += 1
                 return
-            self._lines.remove(line)
-            self._lines.append(line)
+            self.lines.remove(line)
+            self.lines.append(line)
             request = line.take_first()
         request.wake()
 
@@ -161,7 +161,7 @@ class Line:
         """Take a permit."""
         request, permits = _own_request(), self._permits
         with permits.lock:
-            if request is not None and request.granted and request.line is self:
+            if request is not None and request.granted and request.line in permits.lines:
                 request.granted, request.spent, request.line = False, True, None
                 return permits.clock.now_ms() - request.since
             if permits.free > 0:  # so nobody waits

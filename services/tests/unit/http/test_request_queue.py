@@ -203,3 +203,15 @@ def test_refusals_and_waits_are_exported(monkeypatch: pytest.MonkeyPatch) -> Non
     assert page("/readyz", health, metrics).status == 200
     monkeypatch.setattr(REQUEST_LOAD, "unready", lambda: "crowded")
     assert page("/readyz", health, metrics).status == 503
+
+
+def test_a_granted_permit_is_valid_in_every_line() -> None:
+    """A restarted request that enters another line must not lose its permit."""
+    crowd = Crowd()
+    crowd.enter(crowd.turn())
+    crowd.queue(turn := crowd.turn(), crowd.all.line())
+    crowd.leave()
+    crowd.enter(turn)
+    crowd.leave()
+    turn.end()
+    assert crowd.all.free == 1
