@@ -143,6 +143,8 @@ class OrderBook:
         """The row of an existing order, by binary search on the rows' order counts. A row adds at
         most one order, so each probe also excludes as many rows as it misses by."""
         ledger = self._ledger
+        if row := ledger.recent_row(number):
+            return row
         low, high = number, number + ledger.length - ledger.orders
         while low < high:
             middle = (low + high) // 2

@@ -17,6 +17,7 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import re
+from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
@@ -41,6 +42,7 @@ _EventFields = tuple[int, str, int, int, str, OrderChange | ItemBatch, str, int]
 _decode_event = msgspec.json.Decoder(_EventFields).decode
 _event_start = re.compile(r'\[[0-9]+,"[^"\\]*(?:\\.[^"\\]*)*",([0-9]+),').match
 _PAGE_CHARACTERS = 128 * 1024
+_RECENT_ORDERS = 16_384  # holds are mostly confirmed soon
 _ANSWERS = 16  # of `visible` are kept; sales that come later don't change them
 _CHAIN_BEGINS = ',"'  # the hash is the last text of a row
 
@@ -152,6 +154,7 @@ class Ledger:
         self.orders = 0  # the newest order's number
         self._rows = rows
         self._last_index = 0  # log index at which the newest sale was applied
+        self._placed_in: deque[int] = deque(maxlen=_RECENT_ORDERS)  # row numbers
         self._visible: dict[int, int] = {}  # the last answers of `visible`, by index
 
     @property
@@ -175,8 +178,17 @@ class Ledger:
     def append(self, index: int, sale: LedgerRecord) -> None:
         """Add `sale`, which `fits` and was applied at log index `index`."""
         self._rows.append(_keys(sale), row_of(index, sale))
-        self.orders = order_count(sale)
-        self.chain, self._last_index = sale.chain, index
+        self._appended(index, order_count(sale), sale.chain)
+
+    def _appended(self, index: int, orders: int, chain: str) -> None:
+        if orders > self.orders:
+            self._placed_in.append(self._rows.length)
+        self.orders, self.chain, self._last_index = orders, chain, index
+
+    def recent_row(self, order: int) -> int:
+        """The row that placed one of the newest orders; 0 for an older order."""
+        age = self.orders - order
+        return self._placed_in[-1 - age] if 0 <= age < len(self._placed_in) else 0
 
     def add_event(
         self,
@@ -194,7 +206,7 @@ class Ledger:
         hashed = dump(fields)  # as in `next_chain`; the row begins with the same text
         chain = first_chain(self.chain + hashed)
         self._rows.append(event_keys.indexed(key, change), f'{hashed[:-1]},"{chain}",{index}]')
-        self.orders, self.chain, self._last_index = orders, chain, index
+        self._appended(index, orders, chain)
         return LedgerEvent(*fields, chain)
 
     def record(self, number: int) -> LedgerRecord:
@@ -284,6 +296,7 @@ class Ledger:
         """Go on after the first `length` sales of the table, the last of which has the hash
         `chain`. Raises BrokenLedger when the table has others."""
         self._rows.resume(length)
+        self._placed_in.clear()
         last = self.sale(length)
         first = self.sale(1)
         begins = first is None or not self.base or first.chain == next_chain(self.base, first)
