@@ -167,8 +167,8 @@ class Traced:
         """The trace id of a request, and the context of what is done for it: its `traceparent`, or
         the trace id."""
         trace_id, traceparent = environ.get("HTTP_X_REQUEST_ID", ""), environ.get(TRACEPARENT, "")
-        of_caller = logs.id_in(traceparent)
-        if not TRACE_FORM.fullmatch(trace_id):
+        of_caller = traceparent and logs.id_in(traceparent)
+        if not trace_id or not TRACE_FORM.fullmatch(trace_id):
             trace_id = of_caller or f"{self._prefix}-{next(self._numbers)}"
         return trace_id, traceparent if of_caller else trace_id
 

@@ -126,7 +126,7 @@ class RequestPermits:
     def release(self) -> None:
         """Give a permit back: the next line's first request gets it."""
         with self.lock:
-            line = next((each for each in self.lines if each.busy), None)
+            line = None if self.free else next((each for each in self.lines if each.busy), None)
             if line is None:
                 self.free += 1
                 return

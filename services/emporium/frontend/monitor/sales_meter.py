@@ -10,10 +10,10 @@ from __future__ import annotations
 
 import threading
 from collections import Counter
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Final
+from functools import partial
+from typing import Final, Self
 
 from emporium.contracts.frontend_reports import SalesSecond
 from emporium.frontend.monitor.latencies import bucket_of
@@ -53,13 +53,22 @@ class _Second:
 class PurchaseTimer:
     """One purchase under way. `refused`, the reason, and `repeated` are set by its decision."""
 
-    __slots__ = ("refused", "repeated", "started")
+    __slots__ = ("_end", "refused", "repeated", "started")
 
-    def __init__(self, started: int) -> None:
-        """It began at `started`, ms since 1970."""
+    def __init__(self, started: int, end: Callable[..., None] = lambda *_: None) -> None:
+        """It began at `started`, ms since 1970. `end` gets the timer and the error, if any."""
+        self._end = end
         self.started = started
         self.refused = ""
         self.repeated = False  # the order existed before, and was counted then
+
+    def __enter__(self) -> Self:
+        """The purchase is already being timed."""
+        return self
+
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        """Count the purchase."""
+        self._end(self, error)
 
 
 class SalesMeter:
@@ -80,32 +89,31 @@ class SalesMeter:
         self._kept_at = 0
         self.decided_at = 0
 
-    @contextmanager
-    def purchase(self) -> Iterator[PurchaseTimer]:
-        """Time one purchase. After a ServiceError the customer doesn't know its outcome; any other
-        exception says nothing about the store."""
-        timer, began = PurchaseTimer(self._clock.stamp_ms()), self._clock.now_ms()
+    def purchase(self) -> PurchaseTimer:
+        """A context that times one purchase. After a ServiceError the customer doesn't know its
+        outcome; any other exception says nothing about the store."""
+        timer = PurchaseTimer(self._clock.stamp_ms(), partial(self._end, self._clock.now_ms()))
         with self._lock:
             self._forget_failures()
             self._under_way[timer] = None
-        try:
-            yield timer
-        except BaseException as error:
-            with self._lock:
-                self._under_way.pop(timer, None)
-                if isinstance(error, ServiceError):
-                    self._failed_since = min(self._failed_since or timer.started, timer.started)
-                    self._failed_at = self._clock.stamp_ms()
-                    self._second(self._failed_at).unknown += 1
-            if isinstance(error, ServiceError):
-                took_s = (self._clock.now_ms() - began) / 1000
-                self._count(FAILED if error.definite else UNKNOWN, error.slug, took_s)
-            raise
+        return timer
+
+    def _end(self, began: float, timer: PurchaseTimer, error: BaseException | None) -> None:
         took_ms = self._clock.now_ms() - began
-        outcome = REFUSED if timer.refused else REPEATED if timer.repeated else RECORDED
-        self._count(outcome, timer.refused, took_ms / 1000)
+        if error is None:
+            outcome = REFUSED if timer.refused else REPEATED if timer.repeated else RECORDED
+            self._count(outcome, timer.refused, took_ms / 1000)
+            with self._lock:
+                self._decide(timer, took_ms)
+            return
         with self._lock:
-            self._decide(timer, took_ms)
+            self._under_way.pop(timer, None)
+            if isinstance(error, ServiceError):
+                self._failed_since = min(self._failed_since or timer.started, timer.started)
+                self._failed_at = self._clock.stamp_ms()
+                self._second(self._failed_at).unknown += 1
+        if isinstance(error, ServiceError):
+            self._count(FAILED if error.definite else UNKNOWN, error.slug, took_ms / 1000)
 
     def read(self) -> None:
         """Count a read."""

@@ -66,7 +66,7 @@ class Caller(Protocol):
         """Report the replica to which a stream has ended."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class _InFlightCall:
     """A call in flight. `leader` is None for a call that a newer leader doesn't end."""
 

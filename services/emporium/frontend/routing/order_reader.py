@@ -40,9 +40,8 @@ def confirmed(sale: Sale) -> Order:
     if isinstance(sale, Order):
         return sale
     lines = (Line(sale.item, sale.quantity, sale.price),)
-    return Order(
-        **structs.asdict(sale), lines=lines, customer="", state=CONFIRMED, expires_at=0, cart=False
-    )
+    fields = (*structs.astuple(sale), lines, "", CONFIRMED, 0, False)
+    return Order(*fields)
 
 
 @dataclass(frozen=True, slots=True)
