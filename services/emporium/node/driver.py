@@ -439,7 +439,7 @@ class Driver:
         for (role, replica), messages in effects.pushes.items():
             transport.push(role, replica, tuple(messages))
         if effects.replies:
-            with gathered():
+            with gathered() if effects.replies[1:] else contextlib.nullcontext():
                 for reply in effects.replies:
                     correlation_id: Any = reply.correlation_id
                     correlation_id.answer(reply.payload, reply.timings)

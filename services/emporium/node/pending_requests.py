@@ -168,7 +168,7 @@ class PendingRequests:
 
     def wake_at(self) -> float:
         """The earliest deadline (ms of now), perhaps of a request already answered."""
-        step = min((until for _, until in self._for_step), default=float("inf"))
+        step = min([until for _, until in self._for_step]) if self._for_step else float("inf")
         return min(step, self._deadlines[0][0]) if self._deadlines else step
 
     def _go_on(self, context: Context, work: _Work, answer: object) -> None:

@@ -228,8 +228,10 @@ class OrderService:
 
     def wake_at(self) -> float:
         """Return the next deadline, repeat, or question to the catalog."""
-        parts = (self._pending, self._in_flight, self._submissions, self._recorder, self._follower)
-        return min(part.wake_at() for part in parts)
+        return min(
+            *(self._pending.wake_at(), self._in_flight.wake_at(), self._submissions.wake_at()),
+            *(self._recorder.wake_at(), self._follower.wake_at()),
+        )
 
     # --- leaderships ---
 

@@ -339,11 +339,12 @@ class Journal:
             self._since_checkpoint += len(persist.snapshot.head) // _PAGE_CHARACTERS
         if persist.compact_to is not None:
             state = _compact(connection, state, persist.compact_to)
+        index, chain = state.last_index, state.last_chain
         if persist.entries:
-            state = _append(connection, state, persist.entries)
+            index, chain = _append(connection, state, persist.entries)
             size = sum(len(entry.command) + 64 for entry in persist.entries)
             self._since_checkpoint += size // _PAGE_CHARACTERS
-        state = replace(state, counter=state.counter + 1)
+        state = replace(state, counter=state.counter + 1, last_index=index, last_chain=chain)
         values = state.values()
         connection.execute(rows.UPDATE_STATE, (*values, rows.checksum(*values)))
         connection.execute("COMMIT")
@@ -452,12 +453,13 @@ def _compact(
 
 def _append(
     connection: sqlite3.Connection, state: rows.JournalState, entries: list[Entry]
-) -> rows.JournalState:
+) -> tuple[int, str]:
+    """Returns the index and the chain hash of the last entry."""
     # A snapshot in the same transaction that is ahead of the log covers those up to its index.
     entries = [entry for entry in entries if entry.index > state.base_index]
     index, chain = rows.check_follows(entries, state.last_index, state.last_chain)
     connection.executemany(_INSERT_ENTRY, [rows.entry_row(entry) for entry in entries])
-    return replace(state, last_index=index, last_chain=chain)
+    return index, chain
 
 
 def _chain_at(connection: sqlite3.Connection, state: rows.JournalState, index: int) -> str:
