@@ -84,8 +84,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             logged_keys.mark_public(current_request().environ, limits)
         web.allow_purchase(limits, purchase.request_id)
         order, repeated, headers = await _place(dependencies, purchase, started)
-        body = documents.encode_struct(order_of(order))
-        return encoded_reply(body, headers, 200 if repeated else 201)
+        encoded = documents.encode_struct(order_of(order))
+        return encoded_reply(encoded, headers, 200 if repeated else 201)
 
     @routes.post("/v1/orders/<number>/confirm")
     @async_route
