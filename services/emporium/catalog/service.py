@@ -92,9 +92,12 @@ class CatalogService:
         sides: Sequence[str] = SIDES,
         refusal_bytes: int = REFUSAL_BYTES,
         restock: RestockPlan | None = None,
+        max_batched: int = OPEN_LIMIT,
     ) -> None:
         """`sides`: what the edition's customers may do. `refusal_bytes`: the memory for refusals,
-        above which none is added. `restock`: the automatic one; None: only operators restock."""
+        above which none is added. `restock`: the automatic one; None: only operators restock.
+        `max_batched`: orders in flight beyond it are rejected, however few entries they take."""
+        self._max_batched = min(max_batched, OPEN_LIMIT)
         self.state = state
         self._sides = sides
         self._refusal_bytes = refusal_bytes
@@ -414,7 +417,7 @@ class CatalogService:
         # A take that comes too late is decided, too: it is fenced, and told the newest stamp.
         deadline = context.now + max(remaining_ms, LEAST_WAIT_MS)
         reply: HeldReply | Steps
-        if self._pending.full or self._batcher.open >= OPEN_LIMIT:
+        if self._pending.full or self._batcher.open >= self._max_batched:
             reply = HeldReply(Overloaded())
         elif isinstance(take, TakeStock):
             reply = self._take(context, take)

@@ -409,7 +409,8 @@ class CatalogState:
 
     def _apply_batch(self, index: int, batch: shop.OrderBatch) -> Outcome:
         self.rows.prefetch(
-            each.request.request_id for each in batch.commands if isinstance(each, Take)
+            (each.request if isinstance(each, Take) else each.submitted.request).request_id
+            for each in batch.commands
         )
         outcomes = [self._handlers[type(each)](index, each) for each in batch.commands]
         return Outcome(

@@ -31,6 +31,7 @@ def build(
         sides=edition.sides,
         refusal_bytes=settings.refusals_mib << 20,
         restock=restock_plan(settings, edition),
+        max_batched=settings.pending_proposals,
     )
 
     def data() -> str:
