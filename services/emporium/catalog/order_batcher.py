@@ -12,6 +12,7 @@ from collections.abc import Callable, Generator, Sequence
 from typing import Any, Final, NamedTuple
 
 from emporium.contracts.catalog_requests import Take
+from emporium.contracts.failures import Malformed
 from emporium.contracts.shop_requests import OrderBatch, OrderCommand
 from emporium.node.node import Context
 from emporium.node.pending_requests import (
@@ -87,7 +88,12 @@ class OrderBatcher:
         self._uncommitted += 1
         answer = yield from self._propose(OrderBatch(commands) if batch[1:] else commands[0], items)
         self._uncommitted -= 1
-        self._answer(context, batch, answer)
+        if batch[1:] and (answer.status == fx.TOO_LARGE or isinstance(answer.fact, Malformed)):
+            # Nothing was appended. Separate entries confine the rejection to the invalid commands.
+            for each in batch:
+                self._pending.run(context, self._commit(context, [each]), math.inf)
+        else:
+            self._answer(context, batch, answer)
 
     def _answer(self, context: Context, batch: list[_Waiting], answer: fx.Answer) -> None:
         self.open -= len(batch)
