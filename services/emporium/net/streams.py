@@ -174,7 +174,9 @@ class Stream:
             # A frame that a fault has lost counts as sent: the sender can't know.
             self._faults.send(self._name, lambda: self._send(body))
             return not self.closed
-        if isinstance(record, (Ask, Answered)) and gathering.gather(self._send_all, body):
+        # With a full queue, `_send` tells the caller at once that the record is not sent.
+        may_gather = isinstance(record, (Ask, Answered)) and not self._full(body)
+        if may_gather and gathering.gather(self._send_all, body):
             return not self.closed  # if it is lost later, its call ends as unanswered
         return self._send(body)
 
@@ -205,9 +207,11 @@ class Stream:
                 self._push(memoryview(data)[sent:])
             return True
 
+    def _full(self, body: bytes) -> bool:
+        return self._backlog_bytes + len(body) > QUEUE_BYTES or len(self._backlog) >= QUEUE_FRAMES
+
     def _queue(self, body: bytes) -> bool:
-        full = self._backlog_bytes + len(body) > QUEUE_BYTES
-        if full or len(self._backlog) >= QUEUE_FRAMES:
+        if self._full(body):
             self.dropped += 1
             return False
         self._push(memoryview(self._outgoing.close(body)))
