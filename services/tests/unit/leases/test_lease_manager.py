@@ -95,3 +95,15 @@ def test_an_entry_changes_no_other_copies_than_its_proposal_said() -> None:
     propose(leader, ("item:2",))
     with pytest.raises(InvariantError, match="was to change"):
         leader.step(fx.Persisted(), after=1.0)
+
+
+def test_an_entry_may_change_fewer_keys_than_its_proposal() -> None:
+    """A batch with a rejected order needs no second invalidation, but still awaits the first."""
+    leader = LoneLeader()
+    session = leader.session("f")
+    index, early = leader.state.applied + 1, ("item:2", *reversed(KEYS))
+    assert propose(leader, early) == [("f", m.Invalidate(session, index, early))]
+    assert leader.step(fx.Persisted(), after=1.0) == []
+    assert leader.state.visible_index == index - 1
+    leader.receive(m.Invalidated("f", session, index))
+    assert leader.state.visible_index == index

@@ -6,6 +6,7 @@ import io
 import logging
 import re
 import threading
+import time
 import warnings
 from collections.abc import Iterator
 
@@ -145,3 +146,29 @@ def line(text: str, values: tuple[object, ...], moment: float) -> logging.LogRec
     """A warning of that moment."""
     content = {"name": "emporium.x", "levelno": logging.WARNING, "levelname": "WARNING"}
     return logging.makeLogRecord({**content, "msg": text, "args": values, "created": moment})
+
+
+def test_wanted_follows_the_log_level(out: io.StringIO) -> None:
+    """The check itself writes nothing."""
+    log = logs.logger("http")
+    assert logs.wanted(log, logging.INFO, "frequent")
+    assert not logs.wanted(log, logging.DEBUG, "frequent")
+    assert not out.getvalue()
+
+
+def test_unwanted_lines_are_counted_as_suppressed(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Written and suppressed lines add up to all calls, and the next window is written again."""
+    log, stream, calls = logs.logger("http"), io.StringIO(), logs.LINES_A_WINDOW + 50
+    monkeypatch.setattr(logging.root, "handlers", [logs.handler("catalog", 1, stream)])
+    made = 0
+    for _ in range(calls):
+        if logs.wanted(log, logging.ERROR, "frequent"):
+            log.error("frequent")
+            made += 1
+    assert made < calls
+    written = stream.getvalue().count("message=frequent")
+    later = time.time() + logs.WINDOW_S + 1
+    monkeypatch.setattr(time, "time", lambda: later)
+    assert logs.wanted(log, logging.ERROR, "frequent")
+    log.handle(logging.makeLogRecord({"levelno": logging.ERROR, "msg": "next", "created": later}))
+    assert f"suppressed={calls - written}\n" in stream.getvalue()
