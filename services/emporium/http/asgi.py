@@ -87,6 +87,8 @@ class Application:
         await send({"type": "http.response.start", "status": reply.status, "headers": headers})
         if reply.viewer is None:
             await send({"type": "http.response.body", "body": reply.body})
+            if reply.sent is not None:
+                reply.sent()
         else:
             await self._stream(reply.body, reply.viewer, scope[CONNECTION], send)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from http import HTTPStatus
 
@@ -14,12 +14,13 @@ from emporium.http.feeds import Viewer
 
 @dataclass(slots=True)
 class Reply:
-    """A response. With a `viewer`, its events follow the body."""
+    """A response. With a `viewer`, its events follow the body. `sent` is called after sending."""
 
     status: int
     headers: list[tuple[str, str]]
     body: bytes
     viewer: Viewer | None = None
+    sent: Callable[[], None] | None = None
 
     def to_flask(self) -> Response:
         """The same response for Flask."""

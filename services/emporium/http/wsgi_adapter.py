@@ -8,8 +8,10 @@ permit, and restarts the request later (`request_queue`).
 from __future__ import annotations
 
 import io
+import operator
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import partial
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, Final
 
@@ -19,12 +21,14 @@ from emporium.http.request_queue import Line, Queued, QueuedRequest, serving
 from emporium.http.request_threads import RequestThreads
 from emporium.ops.clock import SYSTEM
 from emporium.ops.coroutines import Wakeup
+from emporium.ops.telemetry import logs
 from emporium.ops.telemetry.request_load import REQUEST_LOAD
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIApplication, WSGIEnvironment
 
 MAX_KNOWN_TARGETS: Final = 256
+_log = logs.logger("worker")
 
 
 @dataclass(slots=True)
@@ -42,7 +46,7 @@ class WsgiAdapter:
     def __init__(self, app: WSGIApplication, threads: int, queue_timeout_ms: float) -> None:
         """Raises RuntimeError if the threads cannot be started."""
         self._app, self._queue_timeout_ms = app, queue_timeout_ms
-        self._threads = RequestThreads(threads, self._work)
+        self._threads = RequestThreads(threads, operator.call)
         self._lines: dict[tuple[str, str], Line] = {}  # where requests have queued, by target
 
     async def respond(self, environ: WSGIEnvironment) -> Reply:
@@ -85,7 +89,7 @@ class WsgiAdapter:
             environ["wsgi.input"] = io.BytesIO(environ["wsgi.input"].getvalue())
         job = _Job(environ, request, SYSTEM.now_ms())
         REQUEST_LOAD.handed_over()
-        self._threads.submit(job)
+        self._threads.submit(partial(self._work, job))
         await job.done.wait()
         if isinstance(job.outcome, Exception):
             raise job.outcome
@@ -120,10 +124,21 @@ class WsgiAdapter:
             return parts.append
 
         body = self._app(environ, start)
+        close = getattr(body, "close", None)
         try:
             parts.extend(body)
-        finally:
-            if hasattr(body, "close"):
-                body.close()
+        except BaseException:
+            if close is not None:
+                close()
+            raise
+        if close is not None:  # its callbacks may kill this process
+            reply.sent = partial(self._threads.submit, partial(_close, close))
         reply.body = b"".join(parts)
         return reply
+
+
+def _close(close: Callable[[], object]) -> None:
+    try:
+        close()
+    except Exception:  # noqa: BLE001 (logged)
+        _log.exception("closing a response failed")

@@ -32,7 +32,7 @@ class Untraced(Traced):
     def identify(self, environ: WSGIEnvironment) -> tuple[str, str]:
         """Every request begins its own trace."""
         trace_id = environ.get("HTTP_X_REQUEST_ID", "")
-        if not TRACE_FORM.fullmatch(trace_id):
+        if not trace_id or not TRACE_FORM.fullmatch(trace_id):
             trace_id = f"{self._prefix}-{next(self._numbers)}"
         return trace_id, trace_id
 

@@ -242,3 +242,14 @@ def test_an_entry_with_an_invalid_member_changes_nothing() -> None:
     with pytest.raises(wire.Unsupported, match="quantity"):
         state.apply(3, wire.encode(batch))
     assert state.digest() == before
+
+
+def test_the_limit_of_writes_in_flight_counts_orders() -> None:
+    """They would fit into one entry, and the limit frees up when that is committed."""
+    leader = Leader()
+    leader.service = CatalogService(leader.state, max_batched=2)
+    leader.submit(*(take_stock(key, "2") for key in "abc"))
+    assert leader.outcomes() == {3: Overloaded()}
+    leader.commit()
+    leader.submit(take_stock("c", "2"))
+    assert len(leader.proposals()) == 1
