@@ -56,6 +56,8 @@ EXPECTED = (
     " rejected_out_of_stock rejected_unknown_item rejected_price_changed rejected_not_on_sale"
     " rejected_customer_limit rejected_customer_required rejected_hold_limit rejected_item_exists"
     " item_writes_retried cached_lists state_reads customer_lists feed_pages"
+    # feature level 4
+    " started_at_level_4 order_batches"
 ).split()
 PER_MODE = (
     "group_formed campaign_started leadership_began leadership_open log_truncated"

@@ -75,7 +75,7 @@ CHANGES_OF_VOTERS = {"change_voters": 50}
 SWITCHOVERS = {"switch_over": 30}
 """These, in one of four again."""
 LEVELS = {"new": 14, "upgraded": 4, "old": 2}
-"""How often a store starts at the newest feature level, is finalized mid-run, or stays below."""
+"""How often a store starts with events, gains them in mid-run, or stays without them."""
 DRIFT = 0.005
 DRIFT_AT_ITS_EDGE = 0.004975
 """Of two clocks, one this much faster and one slower: 1 % less a hair, the most that is allowed."""
@@ -170,7 +170,10 @@ def plan_of(seed: int, kind: str = "") -> Plan:
         return plan.changed(level=older)
     plan = plan.changed(shoppers=random.choice((2, 3, 4)), small_limits=random.randrange(3) == 0)
     if kind == "new":
-        return plan.changed(level=levels.NEWEST, clients=random.choice((1, 2)))
+        plan = plan.changed(level=levels.NEWEST, clients=random.choice((1, 2)))
+        if random.randrange(5):
+            return plan
+        return plan.changed(level=EVENTS_LEVEL, finalize_ms=random.uniform(0, plan.fault_ms / 2))
     return plan.changed(level=older, clients=2, finalize_ms=random.uniform(0, plan.fault_ms / 2))
 
 

@@ -96,6 +96,8 @@ class Watch:
             for index in [index for index in disk.chains if index >= persist.truncate_from]:
                 del disk.chains[index]
         disk.chains |= {entry.index: entry.chain for entry in persist.entries}
+        batches = sum(entry.command.startswith('["OrderBatch",') for entry in persist.entries)
+        self.world.counts["order_batches"] += batches
         if persist.snapshot is not None:
             disk.snapshot = max(disk.snapshot, persist.snapshot.index)
 
