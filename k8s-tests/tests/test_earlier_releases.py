@@ -12,11 +12,11 @@ from typing import Any
 import pytest
 
 from emporium.client.http_client import Order, Recorded
-from emporium.contracts.events import EVENTS_LEVEL
 from emporium.lab.scenarios.feed_consumer import FeedConsumer
 from emporium.lab.scenarios.flash_sale_checks import check_feed
 from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium.ops.telemetry.meanings import VERSION
+from emporium.replication import levels
 from emporium_e2e.client import wait_until
 from emporium_e2e.cluster import CONTEXT, PREVIOUS_RELEASE, Cluster, build_release_images
 from emporium_e2e.customers import checked_load
@@ -90,7 +90,7 @@ def finalize(shop: Shop, from_level: int = 1) -> None:
     wait_until(
         "the level rises",
         READY_S,
-        lambda: set(replica_status(shop, "feature_level")) == {EVENTS_LEVEL},
+        lambda: set(replica_status(shop, "feature_level")) == {levels.NEWEST},
     )
     assert pod_tags(shop) == before
 
