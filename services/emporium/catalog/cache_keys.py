@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from emporium.catalog.inventory import Item
 from emporium.contracts.cache_requests import LISTS, item_key, topic_key
@@ -16,3 +16,17 @@ def list_keys(items: Sequence[Item]) -> tuple[str, ...]:
 def cache_keys(items: Sequence[Item]) -> tuple[str, ...]:
     """The keys of the items and of their lists."""
     return (*[item_key(item.item) for item in items], *list_keys(items))
+
+
+def merged(keys: Iterable[str]) -> tuple[str, ...]:
+    """The keys of several orders as one invalidation. An item's key stays once per order, because
+    the cache's activity log has a line for each sale."""
+    items: list[str] = []
+    lists: dict[str, None] = {}
+    prefix = item_key("")
+    for key in keys:
+        if key.startswith(prefix):
+            items.append(key)
+        else:
+            lists[key] = None
+    return (*items, *lists)

@@ -16,6 +16,7 @@ from typing import Any
 from msgspec import structs
 
 from emporium.catalog import audit_queries
+from emporium.catalog.cache_keys import merged
 from emporium.catalog.expirer import Expirer
 from emporium.catalog.fingerprints import KeyedRequest
 from emporium.catalog.ledger_feed import LedgerFeed
@@ -257,7 +258,7 @@ class CatalogService:
         if isinstance(request, shop.PlaceOrder):
             lines = len(request.lines)
             if ordering.rejection(request) is None:
-                items = [line.item for line in request.lines]
+                items = list(shop_limits.summed(request.lines))
             elif (wait_ms := self._room_in_ms(context)) > 0:
                 return HeldReply(Overloaded(max(wait_ms, RETRY_AFTER_MS)))
         else:
@@ -363,7 +364,7 @@ class CatalogService:
         self._proposed = serial = self._proposed + 1
         # Behind an unapplied change of a topic, the keys are known only at apply (PROTOCOL 6.6).
         known = items if self._applied >= self._topic_changed else ()
-        early = tuple({key: None for item in known for key in self.state.copies_of(item)})
+        early = merged(key for item in known for key in self.state.copies_of(item))
         answer: Answer = yield CommitCommand(text, early)
         if answer.status == fx.DONE:
             self._applied = serial

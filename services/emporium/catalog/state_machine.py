@@ -20,6 +20,7 @@ from typing import Any, Literal, cast
 from msgspec.structs import replace
 
 from emporium.catalog import snapshots
+from emporium.catalog.cache_keys import merged
 from emporium.catalog.data_sets import DATA_KEYS, data_set, first_row, sells_within_stock_of
 from emporium.catalog.fingerprints import KeyedRequest, fingerprint_of, located, ranked
 from emporium.catalog.holds import Holds
@@ -415,7 +416,7 @@ class CatalogState:
         outcomes = [self._handlers[type(each)](index, each) for each in batch.commands]
         return Outcome(
             tuple([outcome.fact for outcome in outcomes]),
-            tuple(dict.fromkeys([key for outcome in outcomes for key in outcome.keys])),
+            merged(key for outcome in outcomes for key in outcome.keys),
             tuple([fact for outcome in outcomes for fact in outcome.activity]),
         )
 

@@ -107,10 +107,10 @@ def test_waiting_orders_form_one_entry_with_an_outcome_each() -> None:
 
 
 def test_a_batch_has_one_invalidation() -> None:
-    """The early keys and the applied keys both list every affected cache entry once."""
+    """The early keys and the applied keys both cover every affected cache entry."""
     leader = Leader()
     leader.submit(take_stock("a", "1"), cart("b", "1", "2"), take_stock("c", "2"))
-    expected = sorted([item_key("1"), item_key("2"), topic_key("a"), LISTS])
+    expected = sorted([item_key("1"), item_key("2")] * 2 + [topic_key("a"), LISTS])
     assert [sorted(keys) for keys in leader.context.early_keys] == [expected]
     [(_, command)] = leader.context.proposed
     assert sorted(leader.state.apply(3, command).keys) == expected
@@ -253,3 +253,13 @@ def test_the_limit_of_writes_in_flight_counts_orders() -> None:
     leader.commit()
     leader.submit(take_stock("c", "2"))
     assert len(leader.proposals()) == 1
+
+
+def test_an_invalidation_names_an_item_once_per_sale() -> None:
+    """The course designs' cache log has a line for each, whether sent early or at apply."""
+    leader = Leader()
+    leader.submit(*(take_stock(key, "1") for key in "abc"))
+    ((_, command),), (early,) = leader.context.proposed, leader.context.early_keys
+    applied = leader.state.apply(9, command).keys
+    for keys in (early, applied):
+        assert (keys.count(item_key("1")), keys.count(LISTS)) == (3, 1)
