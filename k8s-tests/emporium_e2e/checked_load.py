@@ -24,6 +24,8 @@ from emporium.ops.config import settings
 
 # Slow enough to leave CPU time for the rollouts.
 LOAD = LoadSettings(buy_pause_s=0.1, read_pause_s=0.1)
+HELD_ITEM = "seat"
+"""An item that a test may hold meanwhile. The linearizability check does not model holds."""
 
 
 class DnsCluster(HttpCluster):
@@ -52,6 +54,7 @@ class DnsCluster(HttpCluster):
 
 def _until_sigterm(context: ScenarioContext) -> None:
     context.all_answered = True
+    context.items_with_holds.add(HELD_ITEM)
     print(f"customers: {LOAD.buyers} buyers, {LOAD.readers} readers", flush=True)
     signal.sigwait({signal.SIGTERM})
 

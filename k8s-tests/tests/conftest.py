@@ -17,7 +17,13 @@ import pytest
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
 from emporium_e2e import session as e2e
-from emporium_e2e.cluster import CONTEXT, PREVIOUS_RELEASE, Cluster, build_release_images
+from emporium_e2e.cluster import (
+    CONTEXT,
+    PREVIOUS_RELEASE,
+    SHOP_RELEASE,
+    Cluster,
+    build_release_images,
+)
 from emporium_e2e.session import RunResult
 from emporium_e2e.settings import Settings
 from emporium_e2e.steps import Steps, report
@@ -98,10 +104,11 @@ def cluster(settings: Settings, steps: Steps, request: pytest.FixtureRequest) ->
             next_images = e2e.NEXT in e2e.scenarios_of(settings, chosen.kind)
             chosen.prepare(steps, next_images=next_images)
         upgrades = any(item.path.stem == "test_earlier_releases" for item in request.session.items)
-        with ThreadPoolExecutor() as pool:
+        with ThreadPoolExecutor(1) as pool:
             if upgrades and chosen.kind != CONTEXT and not settings.names:
                 # Fills the cache during the first tests. The upgrade test repeats a failed build.
-                pool.submit(build_release_images, PREVIOUS_RELEASE)
+                for release in (PREVIOUS_RELEASE, SHOP_RELEASE):
+                    pool.submit(build_release_images, release)
             yield chosen
     finally:
         if settings.keep:

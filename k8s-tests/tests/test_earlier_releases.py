@@ -17,8 +17,15 @@ from emporium.lab.scenarios.flash_sale_checks import check_feed
 from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium.ops.telemetry.meanings import VERSION
 from emporium.replication import levels
+from emporium_e2e.checked_load import HELD_ITEM
 from emporium_e2e.client import wait_until
-from emporium_e2e.cluster import CONTEXT, PREVIOUS_RELEASE, Cluster, build_release_images
+from emporium_e2e.cluster import (
+    CONTEXT,
+    PREVIOUS_RELEASE,
+    SHOP_RELEASE,
+    Cluster,
+    build_release_images,
+)
 from emporium_e2e.customers import checked_load
 from emporium_e2e.fault_agent import ROLL_S
 from emporium_e2e.settings import Settings
@@ -152,6 +159,38 @@ def test_rolling_upgrade_rollback_and_fencing(
             with steps.step("roll back after finalizing"):
                 store.helm.raw("rollback", RELEASE, str(old_revision))
                 expect_fencing_and_recover(store)
+        assert replica_status(store, "incarnation") == incarnations
+    with store.evidence_of_failure():
+        expect_holds_and_feed(store)
+
+
+@pytest.mark.parametrize("release", [SHOP_RELEASE])
+def test_open_holds_survive_an_upgrade_and_its_rollback(store: Shop, steps: Steps) -> None:
+    """Each release confirms a hold of the other, and no purchase fails meanwhile."""
+
+    def hold(customer: str) -> Order:
+        with store.open_store() as client:
+            held = client.place_order({HELD_ITEM: 2}, customer, hold_seconds=3_600)
+        assert isinstance(held, Order), held
+        return held
+
+    def confirm(held: Order) -> None:
+        with store.open_store() as client:
+            assert client.confirm(held.number) == replace(held, state="confirmed")
+
+    with store.open_store() as client:
+        client.create_item(HELD_ITEM, price=100, stock=5, limit_per_customer=2)
+    with store.evidence_of_failure(), checked_load(store, NEW_IMAGES):
+        incarnations, held = replica_status(store, "incarnation"), hold("before")
+        with steps.step(f"upgrade from {SHOP_RELEASE}"):
+            upgrade_reusing_values(store)
+            wait_for_tags(store, VERSION)
+        confirm(held)
+        held = hold("after")
+        with steps.step(f"roll back to {SHOP_RELEASE}"):
+            store.helm.rollback(wait_s=ROLL_S)
+            wait_for_tags(store, SHOP_RELEASE)
+        confirm(held)
         assert replica_status(store, "incarnation") == incarnations
     with store.evidence_of_failure():
         expect_holds_and_feed(store)

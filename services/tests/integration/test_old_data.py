@@ -54,7 +54,7 @@ def running(root, *options):
             http.trust_env = False
             http.headers["Authorization"] = f"Bearer {StoreFolder(root).token()}"
             yield lambda method, path, key="", body=None: http.request(
-                method, url + path, json=body, headers={"Idempotency-Key": key}, timeout=30
+                method, url + path, json=body, headers={"Idempotency-Key": key or None}, timeout=30
             )
     finally:
         up.close([])
@@ -63,6 +63,18 @@ def running(root, *options):
 def sales_in(calls):
     """The responses of the acknowledged sales."""
     return [response for method, *_, status, response in calls if (method, status) == ("POST", 201)]
+
+
+def released_part(document, original):
+    """The document without the fields that later releases added. Log indexes may differ."""
+    if isinstance(original, list):
+        return [released_part(*pair) for pair in zip(document, original, strict=True)]
+    if not isinstance(original, dict):
+        return document
+    return {
+        name: value if name == "commit_index" else released_part(document[name], value)
+        for name, value in original.items()
+    }
 
 
 def check_retries(send, calls):
@@ -75,7 +87,7 @@ def check_retries(send, calls):
     for *request, status, original in calls:
         response = send(*request)
         if status < 300:
-            assert response.json().items() >= original.items()
+            assert released_part(response.json(), original) == original, request
         else:
             assert (response.status_code, response.json()["type"]) == (status, original["type"])
     assert items() == before
@@ -104,6 +116,50 @@ def test_up_serves_old_data(fixture, kind, tmp_path):
     with running(tmp_path / kind, *preset) as send:
         check_retries(send, calls)
         assert buy(send) == len(sales_in(calls)) + 1
+
+
+@pytest.mark.parametrize(
+    ("fixture", "kind"),
+    [
+        ("92a41824-shop", "store"),
+        pytest.param("92a41824-finalized", "backup", marks=pytest.mark.acceptance),
+        pytest.param("92a41824-finalized", "store", marks=pytest.mark.long),
+        pytest.param("92a41824-shop", "placed", marks=pytest.mark.long),
+    ],
+)
+def test_a_released_shop_continues_its_sale(fixture, kind, tmp_path, run):
+    """Orders, rejections, items and a feed cursor are unchanged, and holds and limits work."""
+    calls, root = unpack(fixture, tmp_path)["calls"], tmp_path / kind
+    if kind == "backup":
+        root = tmp_path / "restored"
+        run(root, "restore", tmp_path / "backup")
+    reads = {path: response for method, path, *_, response in calls if method == "GET"}
+    held = reads["/v1/orders?customer=Zoë"]["orders"][-1]
+    cart = {"lines": held["lines"], "customer": held["customer"]}
+    with running(root) as send:
+        check_retries(send, calls)
+        assert level_3.call(send, "POST /v1/orders", 409, cart)["reason"] == "customer_limit"
+        for action in ("confirm", "cancel"):
+            level_3.call(send, f"POST /v1/orders/{held['number']}/{action}", body={})
+        placed = level_3.call(send, "POST /v1/orders", 201, cart)
+        assert placed["number"] == reads["/v1/orders"]["watermark"] + 1
+        events = level_3.call(send, f"GET /v1/events?after={reads['/v1/events']['next']}")["events"]
+        assert [(each["previous_state"], each["order"]["state"]) for each in events] == [
+            ("held", "confirmed"),
+            ("confirmed", "cancelled"),
+            (None, "confirmed"),
+        ]
+        run(root, "verify", "--all")
+
+
+@pytest.mark.parametrize("fixture", ["migrated", "shop", "finalized"])
+def test_backups_4_and_6_restore_the_state_of_their_store(fixture, tmp_path, run):
+    """The restored catalog has the digest that the release computed."""
+    expected = unpack(f"92a41824-{fixture}", tmp_path)["replicas"]["catalog-0"]
+    run(tmp_path / "store", "verify", "--all")
+    run(tmp_path / "new", "restore", tmp_path / "backup")
+    state = state_at_start(tmp_path / "new/replicas/catalog-0", "catalog")
+    assert state.digest() == expected["digest"]
 
 
 @pytest.mark.acceptance

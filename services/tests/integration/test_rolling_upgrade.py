@@ -1,4 +1,4 @@
-"""The previous release's real code, from git history, runs beside this code under load."""
+"""The real code of earlier releases, from git history, runs beside this code under load."""
 
 import json
 import shutil
@@ -25,14 +25,14 @@ from tests.support.up_process import run_apart
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(600)]
 
-PREVIOUS = "b93e8d8"
 WAIT_S = 60.0
 
 
-def previous_release():
-    """The command that runs a role of the previous release."""
-    unknown = ("-u", "EMPORIUM_SELL_TOKEN_FILE", "-u", "EMPORIUM_READ_TOKEN_FILE")
-    return ("env", *unknown, f"PYTHONPATH={checkout(PREVIOUS) / 'services'}", *SERVE)
+def released(commit):
+    """The command that runs a role of a release."""
+    tokens = ("-u", "EMPORIUM_SELL_TOKEN_FILE", "-u", "EMPORIUM_READ_TOKEN_FILE")
+    unknown = tokens if commit == "b93e8d8" else ()
+    return ("env", *unknown, f"PYTHONPATH={checkout(commit) / 'services'}", *SERVE)
 
 
 @pytest.fixture(
@@ -43,8 +43,8 @@ def previous_release():
     ],
     ids="-".join,
 )
-def old_store(request, tmp_path):
-    """A store of the previous release. It takes snapshots often, so each side reads the other's."""
+def old_store(request, release, tmp_path):
+    """A store of an earlier release. It takes snapshots often, so each side reads the other's."""
     mode, cache_mode = request.param
     items = tmp_path / "items"
     items.write_text(scenario_items())
@@ -54,7 +54,7 @@ def old_store(request, tmp_path):
         items_file=str(items),
         settings=(("SNAPSHOT_ENTRIES", "100"), ("CATALOG_MODE", mode), ("ORDER_MODE", mode)),
     )
-    launcher = Launcher(StoreFolder(tmp_path / "data"), plan, previous_release())
+    launcher = Launcher(StoreFolder(tmp_path / "data"), plan, released(release))
     try:
         launcher.prepare()
         launcher.start_all()
@@ -70,6 +70,7 @@ class Operator:
     def __init__(self, cluster, context, capsys):
         self.cluster, self.context, self.capsys = cluster, context, capsys
         self.launcher, self.folder = cluster.launcher, cluster.folder
+        self.old_code = self.launcher.command
         self.names = [endpoint.name for endpoint in self.launcher.plan.endpoints]
         self.replicas = [name for name in self.names if name.startswith(("catalog", "order"))]
 
@@ -112,7 +113,7 @@ class Operator:
         self.launcher.record_plan(self.launcher.plan.endpoints)
         run_apart("restart", *self.names, "--data", str(self.folder.root), timeout_s=300)
         assert set(self.reported("feature_level")) == {levels.BASE}
-        self.roll(self.names, previous_release())  # the same order gives the opposite mixtures
+        self.roll(self.names, self.old_code)  # the same order gives the opposite mixtures
         self.expect_blocked_by("frontend-0", "frontend-1")
 
     def upgrade_and_finalize(self, stale_copy):
@@ -137,7 +138,7 @@ class Operator:
     def start_old_code_on_a_new_journal(self, name):
         self.stop(name)
         before = read_journal(self.folder.replica(name))
-        self.start(name, previous_release())
+        self.start(name, self.old_code)
         self.wait(lambda: self.launcher.state(name) == "dead", "the old code has exited")
         assert "format" in self.launcher.log_tail(name)
         assert before[0].whole
@@ -151,7 +152,7 @@ class Operator:
         stale_copy.rename(own)
         before = read_journal(own)[1]
         offset = len(self.folder.log(name).read_text())
-        self.start(name, previous_release())
+        self.start(name, self.old_code)
         self.wait(
             lambda: "message version" in self.folder.log(name).read_text()[offset:],
             "the old code is rejected by its peers",
@@ -165,15 +166,61 @@ class Operator:
         self.roll([name], SERVE)
 
 
+def play_under_load(store, scenario, directory):
+    """Check that no request fails and that the history is linearizable."""
+    result = ScenarioResult(0, "upgrade", "")
+    context = ScenarioContext(store, Options(), result, directory, lambda _: None)
+    context.all_answered = True
+    play(context, Scenario(0, "upgrade", scenario, under_load=True), StoreAudit())
+    assert not result.error, result.error
+    assert [each for each in result.checks + result.evidence if not each.passed] == []
+    assert any("linearizable" in each.name for each in result.checks)
+    failed = [each for each in context.recorder.operations() if each.outcome != "ok"]
+    assert {(each.item, each.reason) for each in failed} <= {(SCARCE_ITEM, "out_of_stock")}
+
+
+def verify(store):
+    """Check every journal."""
+    write_json(store.folder.store_file, {"edition": "bookstore", "catalog": 3, "order": 3})
+    run_here("verify", "--all", "--data", str(store.folder.root))
+
+
+@pytest.mark.parametrize("release", ["92a41824"])
+def test_a_shop_upgrades_and_rolls_back_under_load(old_store, tmp_path, capsys):
+    """Holds, limits and a feed cursor survive, and every mixture of processes settles carts."""
+    send = level_3.sender(old_store)
+    level_3.use_everything(send)
+    cursor = level_3.call(send, "GET /v1/events")["next"]
+    cart = {"item": "ticket", "quantity": 4, "customer": "another", "hold_seconds": 600}
+
+    def scenario(context):
+        operator = Operator(old_store, context, capsys)
+        incarnations = operator.reported("incarnation")
+        context.items_with_holds.add("ticket")
+        for program in (SERVE, operator.old_code):  # the same order gives the opposite mixtures
+            for name in operator.names:
+                number = level_3.call(send, "POST /v1/orders", 201, cart)["number"]
+                operator.roll([name], program)
+                for action in ("confirm", "cancel"):
+                    level_3.call(send, f"POST /v1/orders/{number}/{action}", body={})
+                level_3.call(send, "PATCH /v1/items/poster", body={"title": f"No. {number}"})
+        assert operator.reported("incarnation") == incarnations
+
+    play_under_load(old_store, scenario, tmp_path)
+    level_3.expect_everything_kept(send)
+    assert level_3.call(send, f"GET /v1/events?after={cursor}")["events"]
+    verify(old_store)
+
+
+@pytest.mark.parametrize("release", ["b93e8d8"])
 def test_upgrade_rollback_and_finalize_under_load(old_store, tmp_path, capsys):
-    """No request fails, the history is linearizable, and fenced old code keeps its data.
-    Afterwards every new feature works, also on an order that the old release took."""
+    """Fenced old code keeps its data. Afterwards every new feature works, also on an order that
+    the old release took."""
     send = level_3.sender(old_store)
     purchase = ({"item": "4", "quantity": 2}, "a-key-from-before-the-upgrade")
     old_order = level_3.call(send, "POST /v1/orders", 201, *purchase)
 
     def scenario(context):
-        context.all_answered = True
         operator = Operator(old_store, context, capsys)
         incarnations = operator.reported("incarnation")
         operator.upgrade_and_roll_back()
@@ -183,15 +230,7 @@ def test_upgrade_rollback_and_finalize_under_load(old_store, tmp_path, capsys):
         operator.start_old_code_on_an_old_journal("order-0", tmp_path / "stale")
         assert operator.reported("incarnation") == incarnations
 
-    result = ScenarioResult(0, "upgrade", "")
-    context = ScenarioContext(old_store, Options(), result, tmp_path, lambda _: None)
-    play(context, Scenario(0, "upgrade", scenario, under_load=True), StoreAudit())
-    assert not result.error, result.error
-    assert [each for each in result.checks + result.evidence if not each.passed] == []
-    assert any("linearizable" in each.name for each in result.checks)
-    failed = [each for each in context.recorder.operations() if each.outcome != "ok"]
-    assert {(each.item, each.reason) for each in failed} <= {(SCARCE_ITEM, "out_of_stock")}
-
+    play_under_load(old_store, scenario, tmp_path)
     assert level_3.call(send, "POST /v1/orders", 200, *purchase).items() >= old_order.items()
     for _ in range(2):
         level_3.call(send, f"POST /v1/orders/{old_order['number']}/cancel", body={})
@@ -199,5 +238,4 @@ def test_upgrade_rollback_and_finalize_under_load(old_store, tmp_path, capsys):
     assert level_3.call(send, "GET /v1/items/4")["stock"] == 6
     level_3.use_everything(send)
     level_3.expect_everything_kept(send)
-    write_json(old_store.folder.store_file, {"edition": "bookstore", "catalog": 3, "order": 3})
-    run_here("verify", "--all", "--data", str(old_store.folder.root))
+    verify(old_store)

@@ -52,12 +52,31 @@ def replicas(fixture, root):
         yield path, state, expected
 
 
-@pytest.mark.parametrize("fixture", ["plain", "uneven"])
-def test_golden_logs_give_the_released_digests(fixture, tmp_path):
-    """Journals of b93e8d8 also keep their format."""
-    for path, state, expected in replicas(f"b93e8d8-{fixture}", tmp_path):
+@pytest.mark.parametrize(
+    ("fixture", "formats"),
+    [
+        ("b93e8d8-plain", {7}),
+        ("b93e8d8-uneven", {7}),
+        ("92a41824-migrated", {8}),
+        ("92a41824-shop", {10}),
+        ("92a41824-finalized", {10}),
+    ],
+)
+def test_golden_logs_give_the_released_digests(fixture, formats, tmp_path):
+    """The journals also keep their format."""
+    found = set()
+    for path, state, expected in replicas(fixture, tmp_path):
         assert state.digest == expected["digest"]
-        assert sql(path, "SELECT version FROM format") == [(7,)]
+        found.update(*sql(path, "SELECT version FROM format"))
+    assert found == formats
+
+
+def test_the_golden_log_has_every_catalog_command_of_a_shop(tmp_path):
+    """Batches depend on timing, so a regenerated fixture could lack them."""
+    unpack("92a41824-shop", tmp_path)
+    entries = read_log("catalog-0", tmp_path / "store/replicas/catalog-0").contents.entries
+    commands = {json.loads(each.command)[0] for each in entries if each.kind == "command"}
+    assert commands >= {"Take", "OrderCommand", "OrderBatch", "ItemCommand", "ExpireHolds"}
 
 
 @pytest.mark.parametrize("fixture", ["plain", "uneven", "restored"])
