@@ -9,12 +9,12 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
-from pathlib import Path
 from typing import Any, Final
 
 from emporium.client import responses
 from emporium.client.http_client import Client
 from emporium.local.errors import CommandLineError, LocalError
+from emporium.ops.config._token_files import token_to_send
 from emporium.ops.config.arguments import whole_number
 from emporium.replication import levels
 
@@ -112,10 +112,10 @@ def remote(arguments: argparse.Namespace) -> Frontends:
     """The frontend that `--url` and `--token-file` name. Raises CommandLineError."""
     path = arguments.token_file
     try:
-        lines = Path(path).read_text("utf-8-sig").strip().splitlines() if path else []
+        token = token_to_send(path) if path else ""
     except (OSError, UnicodeError) as error:
         raise CommandLineError(f"cannot read --token-file {path} as UTF-8 text: {error}") from None
-    return Frontends({arguments.url: arguments.url}, lines[0].strip() if lines else "")
+    return Frontends({arguments.url: arguments.url}, token)
 
 
 def summary(status: Mapping[str, Any]) -> str:

@@ -20,7 +20,7 @@ def first_steps(launcher: Launcher) -> list[str]:
     def post(path: str, token_file: Path, key: str, body: str) -> list[str]:
         return [
             f"  curl {shlex.quote(frontend.url + path)} -H 'Content-Type: application/json' \\",
-            f'    -H "Authorization: Bearer $(cat {shlex.quote(str(token_file))})" \\',
+            f'    -H "Authorization: Bearer $(tail -n 1 {shlex.quote(str(token_file))})" \\',
             f"    -H 'Idempotency-Key: {key}' \\",
             f"    -d '{body}'",
         ]

@@ -7,13 +7,13 @@ import contextlib
 import os
 import re
 from collections.abc import Iterator
-from pathlib import Path
 
 from emporium.cli.options import add_data, folder_of
 from emporium.client.http_client import Client, StoreError
 from emporium.contracts.text import RULE, is_text
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.launcher import Launcher
+from emporium.ops.config._token_files import token_to_send
 
 DEADLINE_S = 10.0
 _TOKEN_VARIABLES = [f"EMPORIUM_{scope}_TOKEN_FILE" for scope in ("OPERATOR", "SELL", "READ")]
@@ -84,11 +84,10 @@ def _connect(arguments: argparse.Namespace, retry_s: float) -> Client:
 
 
 def _read_token(path: str) -> str:
-    """The first line; during a rotation, the file has several."""
     try:
-        token = Path(path).read_text("utf-8-sig").strip().partition("\n")[0].strip()
+        token = token_to_send(path)
     except (OSError, UnicodeError) as error:
         raise CommandLineError(f"cannot read the token file {path}: {error}") from None
     if not (token and token.isascii() and token.isprintable()):
-        raise CommandLineError(f"the first line of {path} must be a token of ASCII characters")
+        raise CommandLineError(f"{path} must contain a token of ASCII characters")
     return token

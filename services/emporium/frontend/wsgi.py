@@ -97,9 +97,9 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
     supervisor = None
     if settings.supervisor:
         (address,) = settings.supervisor
-        supervisor = SupervisorClient(
-            *(address, settings.operator_token, faults, observer.observe, observer.show_steps)
-        )
+        # The supervisor accepts what is in the file now, and the newest token stays there longest.
+        token = "".join(settings.operator_tokens[:1])
+        supervisor = SupervisorClient(address, token, faults, observer.observe, observer.show_steps)
         supervisor.ticker.start()
         PROCESS.on_stop(supervisor.ticker.stop)
     dependencies = FrontendDependencies(

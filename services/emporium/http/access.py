@@ -41,6 +41,9 @@ def scope_of(limits: Limits, authorization: str | None) -> Scope:
             (READ, limits.read_token),
             (SELL, limits.sell_token),
             (OPERATOR, limits.operator_token),
+            (READ, limits.new_read_token),
+            (SELL, limits.new_sell_token),
+            (OPERATOR, limits.new_operator_token),
         ):
             if expected and hmac.compare_digest(given, expected.encode()):
                 return scope

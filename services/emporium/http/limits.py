@@ -24,3 +24,7 @@ class Limits:
     ordering_needs_token: bool = False
     keys_private: bool = False  # every order's key is secret, and therefore proves ownership
     controls: bool = True  # whether the fault, load and scenario routes exist
+    # During a rotation, the new token of each rank is valid too.
+    new_operator_token: str = field(default="", repr=False)
+    new_sell_token: str = field(default="", repr=False)
+    new_read_token: str = field(default="", repr=False)

@@ -65,11 +65,14 @@ def limits_of(settings: CommonSettings) -> Limits:
         own_names(settings),
         settings.orders_private,
         settings.request_timeout_ms,
-        sell_token="".join(settings.sell_tokens),
-        read_token="".join(settings.read_tokens),
+        sell_token="".join(settings.sell_tokens[-1:]),
+        read_token="".join(settings.read_tokens[-1:]),
         ordering_needs_token=settings.ordering_needs_token,
         keys_private=settings.edition == SHOP,
         controls=settings.faults or settings.edition != SHOP,
+        new_operator_token="".join(settings.operator_tokens[:-1]),
+        new_sell_token="".join(settings.sell_tokens[:-1]),
+        new_read_token="".join(settings.read_tokens[:-1]),
     )
 
 

@@ -28,6 +28,7 @@ from emporium.local.errors import LocalError
 from emporium.local.event_file import EventReader
 from emporium.local.launcher import Launcher
 from emporium.local.layout import HOST
+from emporium.ops.config._token_files import read_tokens
 
 WAIT_S: Final = 10.0
 STOP_POLL_S: Final = 0.05
@@ -50,6 +51,13 @@ class Control:
         self._states: dict[str, str] = {}
         self._clients = 0
         self._number = 0
+
+    def operator_tokens(self) -> list[str]:
+        """The tokens now in the file, since `up` outlives a rotation; none if it is unreadable."""
+        try:
+            return read_tokens(self._launcher.folder.token_file)
+        except (OSError, UnicodeError):
+            return []
 
     def update(self, states: Mapping[str, str]) -> None:
         """Take the states of all processes in, and the new events."""
@@ -137,7 +145,8 @@ class _ControlHandler(BaseHTTPRequestHandler):
 
     def _may(self) -> bool:
         token = self.headers.get("Authorization", "").removeprefix("Bearer ")
-        return hmac.compare_digest(token.encode(), self.server.token.encode())
+        accepted = self.server.control.operator_tokens() or [self.server.token]
+        return any(hmac.compare_digest(token.encode(), each.encode()) for each in accepted)
 
     def _write(self, status: HTTPStatus, content: dict[str, object]) -> None:
         body = json.dumps(content).encode()
@@ -157,7 +166,8 @@ class ControlServer(ThreadingHTTPServer):
     daemon_threads = True
 
     def __init__(self, control: Control, token: str) -> None:
-        """Listen on a free port of this machine's loopback."""
+        """Listen on a free port of this machine's loopback. `token` is accepted while the
+        operator's token file is unreadable."""
         super().__init__((HOST, 0), _ControlHandler)
         self.control, self.token = control, token
         self._thread = threading.Thread(

@@ -41,6 +41,7 @@ from emporium.local import processes
 from emporium.local.errors import LocalError
 from emporium.local.layout import GROUP_SIZES
 from emporium.migrations import store_files
+from emporium.ops.config._token_files import MAX_TOKENS, token_to_send
 from emporium.ops.config.setting_kinds import secret_lines
 from emporium.ops.files import PATH_BYTES, fits, replace_file
 
@@ -323,20 +324,21 @@ class StoreFolder:
         LocalError."""
         for path in (self.sell_token_file, self.read_token_file):
             _write_if_missing(path, secrets.token_urlsafe(32))
-        kind, seen = secret_lines(1), dict[tuple[str, ...], Path]()
+        kind, seen = secret_lines(MAX_TOKENS), dict[str, Path]()
         for path in filter(Path.exists, self.token_files.values()):
             hint = f"delete {path.name} to have a new token generated"
             try:
-                first = seen.setdefault(kind.parse(str(path)), path)
+                tokens = kind.parse(str(path))
             except (ValueError, OSError):
                 raise LocalError(f"{path} must be {kind.allowed}", hint) from None
-            if first != path:
-                raise LocalError(f"{path} must differ from {first.name}", hint)
+            for token in tokens:
+                if (first := seen.setdefault(token, path)) != path:
+                    raise LocalError(f"{path} must differ from {first.name}", hint)
 
     def token(self) -> str:
-        """The operator's token, empty before it is made."""
+        """The operator token to send, empty before it is made."""
         try:
-            return self.token_file.read_text("utf-8").strip()
+            return token_to_send(self.token_file)
         except (OSError, UnicodeDecodeError):
             return ""
 

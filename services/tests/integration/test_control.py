@@ -113,6 +113,18 @@ def test_a_kill_is_done_and_is_in_the_history(ends: Ends) -> None:
     assert ends.faults.of("order", 2) == []
 
 
+def test_the_supervisor_follows_a_rotation_of_the_operator_token(ends: Ends) -> None:
+    """`up` keeps running while the frontends restart with the new token."""
+    new = "a-new-token-0123456789"
+    path = ends.launcher.folder.token_file
+    path.write_text(f"{new}\n{TOKEN}\n")
+    for token, target in ((new, "order-0"), (TOKEN, "order-1")):
+        ends.client(token).act("/processes", {"action": "kill", "target": target})
+    path.write_text(f"{new}\n")
+    with pytest.raises(FaultRefused, match="token"):
+        ends.client(TOKEN).act("/processes", {"action": "kill", "target": "order-2"})
+
+
 def test_a_role_names_those_that_a_command_is_for(tmp_path: Path) -> None:
     """`emporium start order` starts the dead ones, and fails where none is dead."""
     fake = FakeLauncher(tmp_path)

@@ -11,6 +11,7 @@ from typing import Any, Final, TypeVar, cast
 
 from emporium.contracts.edition import SHOP
 from emporium.contracts.revision import with_store_delay
+from emporium.ops.config._token_files import MAX_TOKENS
 from emporium.ops.config.setting_kinds import (
     ADDRESSES,
     COUNT,
@@ -216,25 +217,25 @@ class CommonSettings:
         secret=True,
     )
     operator_tokens: tuple[str, ...] = _setting(
-        secret_lines(1),
+        secret_lines(MAX_TOKENS),
         "",
-        "file with the bearer token for operator routes",
+        "file with one or two bearer tokens, newest first, for operator routes",
         name="OPERATOR_TOKEN_FILE",
         secret=True,
     )
     sell_tokens: tuple[str, ...] = _setting(
-        secret_lines(1),
+        secret_lines(MAX_TOKENS),
         "",
-        "file with the bearer token that places, confirms, cancels and reads orders",
+        "file with one or two bearer tokens, newest first, that place, confirm and cancel orders",
         name="SELL_TOKEN_FILE",
         default_text="sell-token beside the operator token file, if it has the same owner",
         secret=True,
         optional=True,
     )
     read_tokens: tuple[str, ...] = _setting(
-        secret_lines(1),
+        secret_lines(MAX_TOKENS),
         "",
-        "file with the bearer token that reads orders and the event feed",
+        "file with one or two bearer tokens, newest first, that read orders and the event feed",
         name="READ_TOKEN_FILE",
         default_text="read-token beside the operator token file, if it has the same owner",
         secret=True,
@@ -299,8 +300,9 @@ class CommonSettings:
 
     @property
     def operator_token(self) -> str:
-        """The operators' token; where it is empty, no token is valid."""
-        return "".join(self.operator_tokens)
+        """The operator token to send, which during a rotation is the old token. Where it is
+        empty, no token is valid."""
+        return "".join(self.operator_tokens[-1:])
 
     @property
     def tls(self) -> Tls | None:

@@ -213,9 +213,9 @@ class _Reader:
     def _check_tokens(self) -> None:
         """Equal tokens would give the holder of the lower rank the higher rank's access."""
         for higher, lower in combinations(("operator_tokens", "sell_tokens", "read_tokens"), 2):
-            if self.values[lower] and self.values[lower] == self.values[higher]:
+            if set(self.values[lower]) & set(self.values[higher]):
                 other = SETTINGS[higher].variable
-                raise self._refused(lower, f"a token that differs from the token in {other}")
+                raise self._refused(lower, f"a token that differs from every token in {other}")
 
     def _check_secrets(self) -> None:
         """Without a secret, only loopback may listen. TLS has all of its files, or none."""

@@ -1,17 +1,21 @@
 """Token files, and the defaults of the shop edition."""
 
+import argparse
 import os
 from itertools import combinations
 
 import pytest
 from flask import Flask
 
-from emporium.http import web
+from emporium.admin import upgrade
+from emporium.http import access, web
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.net.connection_manager import credentials_from
 from emporium.ops.config.settings import read
 from emporium.ops.errors import SettingsError, TooMany
+
+NEW = "a-new-token-0123456789"
 
 
 @pytest.fixture
@@ -53,6 +57,43 @@ def test_equal_tokens_are_rejected(folder, higher, lower):
         settings_of(folder)
     with pytest.raises(LocalError, match=f"{lower}-token"):
         folder.make_secrets()
+
+
+@pytest.mark.parametrize("rank", ["operator", "sell", "read"])
+def test_both_tokens_of_a_file_grant_its_scope(folder, rank):
+    """Their concatenation grants nothing, and neither token is printed with the limits."""
+    path = folder.token_files[rank]
+    old = path.read_text().strip()
+    path.write_text(f"{NEW}\r\n\n{old}\n")
+    folder.make_secrets()
+    limits = web.limits_of(settings_of(folder))
+    scopes = [access.scope_of(limits, f"Bearer {each}") for each in (NEW, old, NEW + old, "")]
+    assert [scope.name.lower() for scope in scopes] == [rank, rank, "public", "public"]
+    assert NEW not in repr(limits)
+    assert old not in repr(limits)
+
+
+@pytest.mark.parametrize("lines", ["{new}\n{operator}", "{new}\nshort", "{new}\n{new}2\n{new}3"])
+def test_every_line_of_a_token_file_is_checked(folder, lines):
+    """The old token must not belong to another rank either."""
+    folder.sell_token_file.write_text(lines.format(new=NEW, operator=folder.token()))
+    with pytest.raises(SettingsError, match="sell-token"):
+        settings_of(folder)
+    with pytest.raises(LocalError, match="sell-token"):
+        folder.make_secrets()
+
+
+def test_clients_send_the_old_token_until_it_is_removed(folder, monkeypatch):
+    """Processes that have not restarted yet do not know the new token."""
+    monkeypatch.setattr(upgrade, "Frontends", lambda _urls, token: token)
+    arguments = argparse.Namespace(url="", token_file=str(folder.token_file))
+    old = folder.token()
+    for text, sent in ((f"{NEW}\n{old}\n\n", old), (NEW, NEW)):
+        folder.token_file.write_text(text)
+        assert folder.token() == settings_of(folder).operator_token == sent
+        assert upgrade.remote(arguments) == sent
+    folder.token_file.write_text(f"{NEW}\n# a note in a client's own copy\n")
+    assert upgrade.remote(arguments) == NEW
 
 
 def test_an_existing_directory_gets_the_missing_tokens(folder):
