@@ -13,7 +13,7 @@
 #   monitoring.prometheusRule.slowDiskSeconds, monitoring.prometheusRule.fullRefusals,
 #   monitoring.prometheusRule.freeVolume, monitoring.prometheusRule.runbooks, zoneSpread,
 #   networkPolicy.dnsPorts, secrets.sellTokenGeneration, secrets.readTokenGeneration,
-#   order.needsToken]
+#   secrets.tokenRotation, order.needsToken]
 # properties:
 #   global: {type: object, description: Set by Helm for subcharts; unused}
 # definitions:
@@ -261,9 +261,9 @@ tls:
       group: cert-manager.io
 
 secrets:
-  # -- Existing Secret with `internal` (one or two lines, newest first) and `operator-token`, and
-  # optionally `sell-token` and `read-token`. If empty, the chart generates one and keeps it across
-  # upgrades
+  # -- Existing Secret with `internal` and `operator-token`, and optionally `sell-token` and
+  # `read-token`, each with one or two lines, newest first. If empty, the chart generates one and
+  # keeps it across upgrades
   existing: ""
   # @schema {minimum: 1, maximum: 1000000}
   # -- Increase to rotate the internal secret; follow the two steps in UPGRADING.md
@@ -279,6 +279,11 @@ secrets:
   # @schema {minimum: 1, maximum: 1000000}
   # -- Increase to rotate the read token
   readTokenGeneration: 1
+  # @schema {enum: [none, prepare, switch]}
+  # -- Step of a token rotation; see UPGRADING.md. With `prepare` and `switch`, pods accept the old
+  # and the new token, and the Secret publishes the old or the new token respectively. With `none`,
+  # a new generation revokes the old token
+  tokenRotation: none
 
 # @schema {enum: [none, soft, nodes]}
 # -- Pod placement: `none`, `soft` (prefer separate nodes for a role's replicas) or `nodes` (require
@@ -554,7 +559,7 @@ backup:
   # -- Cron schedule
   schedule: "17 3 * * *"
   # @schema {minimum: 1, maximum: 1000}
-  # -- Number of backups to keep
+  # -- Number of backups to keep; backups of another history are kept in addition
   keep: 7
   # @schema {minimum: 60, maximum: 86400}
   # -- Backup timeout

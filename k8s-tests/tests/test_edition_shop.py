@@ -37,6 +37,12 @@ def expect_rejected(shop: Shop, token: str) -> None:
     assert outcome.reason == "unauthorized"
 
 
+def expect_accepted(shop: Shop, token: str, number: int) -> None:
+    """This token can read a private order, which adds no event."""
+    with connect(shop, token) as client:
+        assert client.order(number) is not None
+
+
 def test_a_hold_is_confirmed_with_the_sell_token(
     empty: Shop, settings: Settings, steps: Steps
 ) -> None:
@@ -58,7 +64,13 @@ def test_a_hold_is_confirmed_with_the_sell_token(
             empty.kubectl.text("delete", "pod", f"{STORE}-{leader}", deadline_s=NODE_S)
         if settings.full:
             with steps.step("rotate the sell token"):
-                empty.helm.upgrade("--set=secrets.sellTokenGeneration=2", wait_s=ROLL_S)
+                for rotation in ("prepare", "switch", "none"):
+                    values = f"secrets.sellTokenGeneration=2,secrets.tokenRotation={rotation}"
+                    empty.helm.upgrade(f"--set={values}", wait_s=ROLL_S)
+                    published = token_of(empty, "sell")
+                    assert (published == sell) == (rotation == "prepare")
+                    for token in {published} if rotation == "none" else {published, sell}:
+                        expect_accepted(empty, token, held.number)
             expect_rejected(empty, sell)
         with connect(empty, token_of(empty, "sell")) as backend:
             assert backend.confirm(held.number).state == "confirmed"

@@ -50,11 +50,26 @@ def update(path: str, seen: Json, metadata: Json, **fields: Json) -> None:
     request("PATCH", f"{path}?fieldManager=helm", body, "merge-patch+json")
 
 
-def secret_data(stored: dict[str, str], internal: list[str], tokens: Json, marker: str) -> Json:
+def overlap(old: dict[str, bytes], name: str, token: bytes, rotation: str) -> dict[str, bytes]:
+    """The keys that keep a token's predecessor valid during a rotation."""
+    accepted = f"{name}-accepted"
+    if rotation == "none":  # the key stays, because pods that mount it may still restart
+        return {accepted: token} if accepted in old else {}
+    # The old token is the published token or, after the switch, the last accepted token.
+    known = [line for key in (name, accepted) for line in old.get(key, b"").splitlines()[-1:]]
+    lines = [token, *(line for line in known if line != token)][:2]
+    # Its generation stays, so that the rotation can be reverted.
+    kept = {key: old[key] for key in old if key.startswith(f"{name}-") and old[key] in lines}
+    return kept | {accepted: b"\n".join(lines), name: lines[-1] if rotation == "prepare" else token}
+
+
+def secret_data(
+    stored: dict[str, str], internal: list[str], tokens: Json, marker: str, rotation: str
+) -> Json:
     """The merge patch that keeps or generates the wanted generations and removes the others.
 
     The keys are those of templates/secrets.yaml, and `internal` is ordered newest first. `tokens`
-    maps the key that pods mount to the key of its generation.
+    maps the key that clients read to the key of its generation.
     """
     old = {key: base64.b64decode(value) for key, value in stored.items()}
     wanted = {"internal": internal} | {name: [key] for name, key in tokens.items()}
@@ -66,13 +81,17 @@ def secret_data(stored: dict[str, str], internal: list[str], tokens: Json, marke
         generations += found
         new |= {key: old.get(key) or secrets.token_hex(24).encode() for key in keys}
         new[name] = b"\n".join(new[key] for key in keys)
+    for name in tokens:
+        new |= overlap(old, name, new[name], rotation)
     if marker:
         new[marker] = b"true"
     encoded = {key: base64.b64encode(value).decode() for key, value in new.items()}
     return dict.fromkeys(generations) | encoded
 
 
-def ensure_secret(metadata: Json, internal: list[str], tokens: Json, marker: str) -> None:
+def ensure_secret(
+    metadata: Json, internal: list[str], tokens: Json, marker: str, rotation: str
+) -> None:
     """Create the Secret if it is absent, and bring it to the wanted generations."""
     name = metadata["name"]
     path = f"/api/v1/namespaces/{metadata['namespace']}/secrets/{name}"
@@ -80,7 +99,7 @@ def ensure_secret(metadata: Json, internal: list[str], tokens: Json, marker: str
     empty = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}}
     seen = request("PATCH", f"{path}?fieldManager=emporium", empty, "apply-patch+yaml")
     stored = seen.get("data", {})
-    data = secret_data(stored, internal, tokens, marker)
+    data = secret_data(stored, internal, tokens, marker, rotation)
     update(path, seen, metadata, data=data)
     changed = sorted(key for key in data if data[key] != stored.get(key))
     print(f"secret/{name}: {'updated ' + ', '.join(changed) if changed else 'unchanged'}")

@@ -129,6 +129,7 @@ httpGet:
       - key: operator-token
         path: operator-token
   {{- else }}
+  {{- $suffix := include "emporium.acceptedSuffix" .root }}
   projected:
     defaultMode: 0440
     sources:
@@ -141,7 +142,7 @@ httpGet:
             - key: {{ . }}
               path: rotated
             {{- end }}
-            - key: operator-token
+            - key: operator-token{{ $suffix }}
               path: operator-token
       {{- /* A user's Secret may lack these keys, and a rollback removes them from Helm's. Only the
       setup Job may add them after a pod is created, so then the pod must wait. */}}
@@ -149,9 +150,9 @@ httpGet:
           name: {{ $secret }}
           optional: {{ ne (include "emporium.secretOwner" .root) "job" }}
           items:
-            - key: sell-token
+            - key: sell-token{{ $suffix }}
               path: sell-token
-            - key: read-token
+            - key: read-token{{ $suffix }}
               path: read-token
   {{- end }}
 {{- with include "emporium.tlsSecret" . }}

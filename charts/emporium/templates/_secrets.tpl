@@ -21,6 +21,7 @@ the Job instead of reading the old secrets. Markers stay, because old pods may s
 {{- $v := .Values.secrets -}}
 {{- $step := printf "%d-%t-%d" (int $v.generation) $v.acceptPrevious (int $v.operatorTokenGeneration) -}}
 {{- with include "emporium.scopedGenerations" . }}{{ $step = printf "%s-%s" $step . }}{{ end -}}
+{{- $step = print $step (include "emporium.acceptedSuffix" .) -}}
 {{- if and (ne $step "1-false-1") (eq (include "emporium.secretOwner" .) "job") -}}
 rotated-{{ $step }}
 {{- end -}}
@@ -32,7 +33,13 @@ rotated-{{ $step }}
 {{- if ne $both "1-1" }}{{ $both }}{{ end -}}
 {{- end }}
 
-{{/* The Secret key of each token's current generation, by the key that pods mount. */}}
+{{/* During a token rotation, replicas mount keys with this suffix, which hold both tokens. The plain
+keys always hold one token, for clients and for the pods of earlier charts. */}}
+{{- define "emporium.acceptedSuffix" -}}
+{{- if ne .Values.secrets.tokenRotation "none" }}-accepted{{ end -}}
+{{- end }}
+
+{{/* The Secret key of each token's current generation, by the key that clients read. */}}
 {{- define "emporium.tokenKeys" -}}
 operator-token: operator-token-{{ int .Values.secrets.operatorTokenGeneration }}
 sell-token: sell-token-{{ int .Values.secrets.sellTokenGeneration }}

@@ -16,6 +16,9 @@
 {{- if and $v.secrets.acceptPrevious (lt (int $v.secrets.generation) 2) }}
 {{- fail "secrets.acceptPrevious is true, but secrets.generation is 1: it must be at least 2" }}
 {{- end }}
+{{- if and $v.secrets.existing (ne $v.secrets.tokenRotation "none") }}
+{{- fail (printf "secrets.tokenRotation is %q: with secrets.existing it must be none. Put both tokens in your Secret's key instead, newest first" $v.secrets.tokenRotation) }}
+{{- end }}
 {{- $dialects := index (dict "shop" (list "course") "bookstore" (list "course") "stocks" (list "course" "002") "toys" (list "course" "003" "004")) $v.edition }}
 {{- if not (has ($v.dialect | default "course") $dialects) }}
 {{- fail (printf "dialect is %q: edition %s supports %s" $v.dialect $v.edition (join ", " $dialects)) }}

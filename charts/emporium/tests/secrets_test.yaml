@@ -44,6 +44,55 @@ tests:
       - notEqual: {path: 'data["sell-token"]', value: c2VsbA==}
       - notExists: {path: 'data["sell-token-1"]'}
       - equal: {path: 'data["operator-token"]', value: dG9rZW4=}
+  - it: a prepared rotation accepts both tokens and still publishes the old token
+    kubernetesProvider: &published
+      scheme:
+        v1/Secret: {gvr: {version: v1, resource: secrets}, namespaced: true}
+      objects:
+        - apiVersion: v1
+          kind: Secret
+          metadata: {name: bookstore-emporium-secrets, namespace: shop}
+          data: {sell-token: b2xk, sell-token-1: b2xk, read-token: cmVhZA==, read-token-1: cmVhZA==}
+    set: {secrets.sellTokenGeneration: 3, secrets.tokenRotation: prepare}
+    asserts:
+      - equal: {path: 'data["sell-token"]', value: b2xk}
+      - equal: {path: 'data["sell-token-1"]', value: b2xk}
+      - matchRegex: {path: 'data["sell-token-accepted"]', pattern: '^[A-Za-z0-9+/]{64}Cm9sZA==$'}
+      - equal: {path: 'data["read-token"]', value: cmVhZA==}
+      - equal: {path: 'data["read-token-accepted"]', value: cmVhZA==}
+  - it: a new generation without a rotation revokes the old token at once
+    kubernetesProvider: *published
+    set: {secrets.sellTokenGeneration: 2}
+    asserts:
+      - notEqual: {path: 'data["sell-token"]', value: b2xk}
+      - notExists: {path: 'data["sell-token-1"]'}
+      - notExists: {path: 'data["sell-token-accepted"]'}
+  - it: the switch publishes the new token and still accepts the old token
+    kubernetesProvider: &switched
+      scheme:
+        v1/Secret: {gvr: {version: v1, resource: secrets}, namespaced: true}
+      objects:
+        - apiVersion: v1
+          kind: Secret
+          metadata: {name: bookstore-emporium-secrets, namespace: shop}
+          data: {sell-token: bmV3, sell-token-1: b2xk, sell-token-2: bmV3, sell-token-accepted: bmV3Cm9sZA==}
+    set: {secrets.sellTokenGeneration: 2, secrets.tokenRotation: switch}
+    asserts:
+      - equal: {path: 'data["sell-token"]', value: bmV3}
+      - equal: {path: 'data["sell-token-1"]', value: b2xk}
+      - equal: {path: 'data["sell-token-accepted"]', value: bmV3Cm9sZA==}
+  - it: the end of a rotation removes the old token but not the key that running pods mount
+    kubernetesProvider: *switched
+    set: {secrets.sellTokenGeneration: 2}
+    asserts:
+      - equal: {path: 'data["sell-token"]', value: bmV3}
+      - equal: {path: 'data["sell-token-accepted"]', value: bmV3}
+      - notExists: {path: 'data["sell-token-1"]'}
+  - it: a reverted rotation returns to the old token
+    kubernetesProvider: *switched
+    asserts:
+      - equal: {path: 'data["sell-token"]', value: b2xk}
+      - notExists: {path: 'data["sell-token-2"]'}
   - it: a rotation puts a new secret before the one that all pods know
     kubernetesProvider: *there
     set:

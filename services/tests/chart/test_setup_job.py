@@ -118,3 +118,63 @@ def test_existing_objects_replace_the_generated_ones(value, kinds):
     """An existing Secret needs no Job and no permissions."""
     documents = render(f"--set={value}=mine")
     assert {each["kind"] for each in documents if "-setup" in each["metadata"]["name"]} == kinds
+
+
+def tokens_of_pods(documents, data, rank):
+    """The lines of the token file that a new frontend mounts."""
+    volumes = chart.pods(documents)["StatefulSet bookstore-emporium-frontend"]["volumes"]
+    (sources,) = [each["projected"]["sources"] for each in volumes if "projected" in each]
+    items = [item for each in sources for item in each["secret"]["items"]]
+    (key,) = [item["key"] for item in items if item["path"] == f"{rank}-token"]
+    return data[key].splitlines()
+
+
+def stage(rank, generation, rotation):
+    """The manifests of one step of a token rotation."""
+    return render(
+        f"--set=secrets.{rank}TokenGeneration={generation},secrets.tokenRotation={rotation}"
+    )
+
+
+@pytest.mark.parametrize("rank", ["operator", "sell", "read"])
+def test_every_pod_accepts_the_published_token_throughout_a_rotation(rank):
+    """During each rollout, pods of the previous step still run, and may restart."""
+    key, before = f"{rank}-token", chart.example("bookstore")
+    data = run_job(before, {})
+    old = data[key]
+    for rotation in ("prepare", "switch", "none"):
+        documents, running = stage(rank, 5, rotation), tokens_of_pods(before, data, rank)
+        rolls = of_kind(documents, "StatefulSet") != of_kind(before, "StatefulSet")
+        assert rolls == (not can_mount(documents, data)) == (rotation != "switch")
+        data = run_job(documents, data)
+        assert run_job(documents, data) == data
+        assert can_mount(before, data)
+        assert data[key] in running
+        assert data[key] in tokens_of_pods(before, data, rank)
+        assert data[key] in tokens_of_pods(documents, data, rank)
+        assert (data[key] == old) == (rotation == "prepare")
+        assert (old in tokens_of_pods(documents, data, rank)) == (rotation != "none")
+        before = documents
+    assert old not in b"".join(data.values())
+    assert old not in b"".join(run_job(stage(rank, 5, "prepare"), data).values())
+
+
+@pytest.mark.parametrize("rotation", ["prepare", "switch"])
+def test_an_unfinished_rotation_can_be_reverted(rotation):
+    """The old generation keeps its token."""
+    documents = chart.example("bookstore")
+    old = run_job(documents, {})
+    assert old.items() <= run_job(documents, run_job(stage("sell", 2, rotation), old)).items()
+
+
+def test_a_new_generation_without_a_rotation_revokes_both_tokens():
+    """A token may leak during a rotation."""
+    both = run_job(stage("sell", 2, "switch"), run_job(chart.example("bookstore"), {}))
+    after = b"".join(run_job(stage("sell", 3, "none"), both).values())
+    assert [each in after for each in both["sell-token-accepted"].splitlines()] == [False, False]
+
+
+def test_the_chart_cannot_rotate_a_users_secret():
+    """Pods would wait forever for keys that nothing adds."""
+    with pytest.raises(ValueError, match="tokenRotation"):
+        render("--set=secrets.existing=mine,secrets.tokenRotation=prepare")

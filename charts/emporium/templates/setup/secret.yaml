@@ -22,6 +22,7 @@ parameters:
     {{- end }}
   tokens:
     {{- include "emporium.tokenKeys" . | nindent 4 }}
+  rotation: {{ $v.tokenRotation | quote }}
   marker: {{ include "emporium.rotationMarker" . | quote }}
   metadata:
     name: {{ $name | quote }}
