@@ -3,10 +3,11 @@
     backup_job --store NAME --keep 7 /backups [--bucket BUCKET --prefix PREFIX]
 
 The chart's CronJob runs it. It copies the journals of all replicas, as `emporium pods pull` does,
-makes one backup of them, reads that back, and only then deletes the oldest ones. The folder also
-holds the copies meanwhile. With a bucket the backup goes there and leaves the folder. A store that
-has just been installed, or lacks a majority for a moment, is tried again for some minutes. Exit
-code 1, with the reason as the last line, when there is no new backup; then nothing was deleted.
+makes one backup of them, reads that back, and only then deletes the oldest ones whose ledger it
+extends. The folder also holds the copies meanwhile. With a bucket the backup goes there and leaves
+the folder. A store that has just been installed, or lacks a majority for a moment, is tried again
+for some minutes. Exit code 1, with the reason as the last line, when there is no new backup; then
+nothing was deleted.
 """
 
 from __future__ import annotations
@@ -28,6 +29,8 @@ from urllib.parse import urlencode
 
 import requests
 
+from emporium.admin._backup_rotation import is_backup_of, read_ledger, read_position, replaced
+from emporium.admin._bucket_index import BucketIndex
 from emporium.admin.in_pod import SUFFIX
 from emporium.admin.pods import Source, in_pod_source, pull, unpack
 from emporium.admin.store_backup import back_up, read_store_backup
@@ -59,6 +62,9 @@ class Bucket(Protocol):
 
     def upload_file(self, path: str, bucket: str, key: str) -> object:
         """Copy a file there, in parts where it is large."""
+
+    def download_file(self, bucket: str, key: str, path: str) -> object:
+        """Copy an object into a file."""
 
     def list_objects_v2(self, **named: str) -> dict[str, Any]:
         """At most 1,000 objects, sorted by their keys."""
@@ -214,31 +220,50 @@ def make_backup_soon(
             time.sleep(PAUSE_S)
 
 
-def keep_newest(folder: Path, store: str, keep: int) -> list[str]:
-    """Delete all backups of a store but the newest ones. Returns the names of the deleted."""
-    old = sorted(folder.glob(f"{store}-????????T??????Z{SUFFIX}"))[:-keep]
-    for path in old:
-        path.unlink()
-    return [path.name for path in old]
-
-
-def move_to_bucket(s3: Bucket, made: Path, bucket: str, prefix: str, keep: int) -> list[str]:
-    """Copy a backup into a bucket, delete it here, and there all but the newest ones. Returns the
-    keys of the deleted. Raises boto3's errors."""
-    s3.upload_file(str(made), bucket, f"{prefix}{made.name}")
-    made.unlink()
-    store = made.name.rpartition("-")[0]
-    keys: list[str] = []
-    more = {"StartAfter": ""}
-    while more:
-        page = s3.list_objects_v2(Bucket=bucket, Prefix=f"{prefix}{store}-", **more)
-        keys += [each["Key"] for each in page.get("Contents", [])]
-        more = {"StartAfter": keys[-1]} if page.get("IsTruncated") else {}
-    length = len(f"{prefix}{made.name}")  # another store's name may begin with this one's
-    old = [key for key in keys if len(key) == length and key.endswith(SUFFIX)][:-keep]
-    for key in old:
-        s3.delete_object(Bucket=bucket, Key=key)
+def keep_newest(
+    folder: Path,
+    store: str,
+    keep: int,
+    made: Path | None = None,
+    say: Callable[[str], object] = lambda _: None,
+) -> list[str]:
+    """Of the backups whose ledger `made` extends, delete all but the newest ones. `made` defaults
+    to the store's latest backup. Returns the names of the deleted. Raises LocalError."""
+    paths = sorted(path for path in folder.glob(f"*{SUFFIX}") if is_backup_of(store, path.name))
+    if not paths:
+        return []
+    made = made or paths[-1]
+    others = {path.name: read_position(path) for path in paths if path.name != made.name}
+    old = replaced(read_ledger(made), others, keep, say)
+    for name in old:
+        (folder / name).unlink(missing_ok=True)
     return old
+
+
+def move_to_bucket(
+    s3: Bucket,
+    made: Path,
+    bucket: str,
+    prefix: str,
+    keep: int,
+    *,
+    say: Callable[[str], object] = lambda _: None,
+) -> list[str]:
+    """Copy a backup into a bucket, delete there as `keep_newest` does, and delete it here. Returns
+    the keys of the deleted. Raises boto3's errors, and LocalError."""
+    ledger = read_ledger(made)
+    with _scratch(made.parent) as scratch:
+        index = BucketIndex(s3, bucket, prefix, scratch, say)
+        # First, so that no backup lacks its record and the newest object is a backup.
+        index.record(made.name, made.stat().st_size, ledger.end if ledger else None)
+        s3.upload_file(str(made), bucket, f"{prefix}{made.name}")
+        others = index.others(made.name.rpartition("-")[0], made.name)
+    old = replaced(ledger, others, keep, say)
+    made.unlink()
+    for name in old:
+        s3.delete_object(Bucket=bucket, Key=f"{prefix}{name}")
+    index.prune(others.keys() - old, made.name)
+    return [f"{prefix}{name}" for name in old]
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -249,7 +274,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
         "--store", required=True, help="prefix of the store's StatefulSet names (required)"
     )
     parser.add_argument(
-        "--keep", type=int, default=7, help="number of backups to keep (default: %(default)s)"
+        "--keep",
+        type=int,
+        default=7,
+        help="number of backups of the store's current history to keep (default: %(default)s)",
     )
     parser.add_argument(
         "--patience",
@@ -270,10 +298,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
         pods = InClusterPods(given.store)
         made = make_backup_soon(pods, given.folder, say, given.patience)
         if given.bucket:
-            deleted = _upload(made, given.bucket, given.prefix, given.keep)
+            deleted = _upload(made, given.bucket, given.prefix, given.keep, say)
             say(f"moved to s3://{given.bucket}/{given.prefix}{made.name}")
         else:
-            deleted = keep_newest(given.folder, given.store, given.keep)
+            deleted = keep_newest(given.folder, given.store, given.keep, made, say)
     except LocalError as error:
         say(f"NO BACKUP: {error}")
         return 1
@@ -282,7 +310,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
     return 0
 
 
-def _upload(made: Path, bucket: str, prefix: str, keep: int) -> list[str]:
+def _upload(
+    made: Path, bucket: str, prefix: str, keep: int, say: Callable[[str], object]
+) -> list[str]:
     """As `move_to_bucket`, for the account of this pod. Raises LocalError."""
     import boto3  # noqa: PLC0415 - only the client's image has it
     from boto3.exceptions import Boto3Error  # noqa: PLC0415
@@ -290,8 +320,8 @@ def _upload(made: Path, bucket: str, prefix: str, keep: int) -> list[str]:
 
     try:
         s3 = boto3.client("s3", endpoint_url=os.environ.get("AWS_ENDPOINT_URL_S3") or None)
-        return move_to_bucket(s3, made, bucket, prefix, keep)
-    except (Boto3Error, BotoCoreError, ClientError) as error:
+        return move_to_bucket(s3, made, bucket, prefix, keep, say=say)
+    except (Boto3Error, BotoCoreError, ClientError, OSError) as error:
         made.unlink(missing_ok=True)
         raise LocalError(f"s3://{bucket}: {error}") from None
 

@@ -1,4 +1,4 @@
-"""The chart's backup job, with journals from a folder in place of pods, and a bucket in memory."""
+"""The chart's backup job, with journals from a folder in place of pods."""
 
 from __future__ import annotations
 
@@ -11,12 +11,7 @@ from typing import Any
 import pytest
 
 from emporium.admin import backup_job
-from emporium.admin.backup_job import (
-    keep_newest,
-    make_backup,
-    make_backup_soon,
-    move_to_bucket,
-)
+from emporium.admin.backup_job import make_backup, make_backup_soon
 from emporium.admin.store_backup import read_store_backup
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
@@ -36,9 +31,9 @@ class Volumes:
     namespace = "shop"
     store = STORE
 
-    def __init__(self, folder: Path) -> None:
-        """Make journals with three sales."""
-        write_store(StoreFolder(folder), logs_with(3))
+    def __init__(self, folder: Path, sales: int = 3) -> None:
+        """Make journals with these sales."""
+        write_store(StoreFolder(folder), logs_with(sales))
         self.replicas = folder / "replicas"
 
     def statefulset(self, role: str) -> dict[str, Any]:
@@ -58,33 +53,6 @@ class Volumes:
     def claim(self, pod: str) -> str:
         """There is one."""
         return f"data-{pod}"
-
-
-class FakeBucket:
-    """The part of S3 that is used, with pages of two objects."""
-
-    def __init__(self, *keys: str) -> None:
-        """With these objects."""
-        self.keys = set(keys)
-
-    def upload_file(self, path: str, bucket: str, key: str) -> None:
-        """Remember the key of a file."""
-        assert Path(path).is_file()
-        assert bucket == "books"
-        self.keys.add(key)
-
-    def list_objects_v2(self, **named: str) -> dict[str, Any]:
-        """One page."""
-        found = sorted(
-            key
-            for key in self.keys
-            if key.startswith(named["Prefix"]) and key > named["StartAfter"]
-        )
-        return {"Contents": [{"Key": key} for key in found[:2]], "IsTruncated": len(found) > 2}
-
-    def delete_object(self, **named: str) -> None:
-        """Forget a key."""
-        self.keys.remove(named["Key"])
 
 
 def test_a_backup_holds_every_order_and_leaves_nothing_else(tmp_path: Path) -> None:
@@ -175,26 +143,18 @@ def test_a_store_that_has_just_been_installed_is_tried_again(
     assert made.name in lines[-1]
 
 
-def test_only_the_newest_backups_of_a_store_stay(tmp_path: Path) -> None:
-    """Other files stay, too."""
-    names = [f"{STORE}-2026010{day}T000000Z.backup" for day in range(1, 5)]
-    others = ["notes", f"{STORE}-two-20250101T000000Z.backup"]
-    for name in (*names, *others):
-        (tmp_path / name).touch()
-    assert keep_newest(tmp_path, STORE, 2) == names[:2]
-    assert {path.name for path in tmp_path.iterdir()} == {*names[2:], *others}
-
-
-def test_a_bucket_keeps_the_newest_backups(tmp_path: Path) -> None:
-    """The new one leaves the folder; other stores and prefixes are left alone."""
-    old = [f"shop/{STORE}-2026010{day}T000000Z.backup" for day in range(1, 5)]
-    others = [f"shop/{STORE}-two-20250101T000000Z.backup", f"{STORE}-20250101T000000Z.backup"]
-    s3 = FakeBucket(*old, *others)
-    made = tmp_path / f"{STORE}-20260109T000000Z.backup"
-    made.touch()
-    assert move_to_bucket(s3, made, "books", "shop/", 3) == old[:2]
-    assert s3.keys == {*old[2:], *others, f"shop/{made.name}"}
-    assert not made.exists()
+def test_the_job_names_the_backups_of_another_history_and_succeeds(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """The new backup is the reference, even if another name has a later date."""
+    folder = tmp_path / "backups"
+    folder.mkdir()
+    lost = make_backup(Volumes(tmp_path / "lost"), folder, lambda _: None)
+    lost = lost.rename(folder / f"{STORE}-29990101T000000Z.backup")
+    monkeypatch.setattr(backup_job, "InClusterPods", lambda _: Volumes(tmp_path / "new", 0))
+    assert backup_job.main([str(folder), "--store", STORE, "--keep", "1"]) == 0
+    assert len(list(folder.iterdir())) == 2
+    assert lost.name in capsys.readouterr().out
 
 
 def test_outside_of_a_pod_it_says_so(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
