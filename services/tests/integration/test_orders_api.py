@@ -219,6 +219,7 @@ def test_a_plain_purchase_stays_readable_without_the_catalog():
     with LocalCluster.fresh(COUNTS, cache_mode="off") as cluster:
         api = Api(cluster)
         order = api(201, "POST orders", line("1"))
+        assert api(200, "GET orders/1") == order  # now the order group has recorded it
         cluster.kill("catalog-0")
         assert api(200, "GET orders/1?read=local") == order
         del order["state"]
