@@ -33,6 +33,7 @@ from emporium.contracts.catalog_requests import (
     SIDES,
     LedgerPart,
     LedgerRecord,
+    Order,
     RequestTake,
     StockTaken,
     TakeConflict,
@@ -59,8 +60,7 @@ from emporium.contracts.order_requests import (
     PurchaseRefused,
     ReadOrder,
 )
-from emporium.ledger import event_keys
-from emporium.ledger.records import caused_by, order_count, sale_of
+from emporium.ledger.records import caused_by, sale_of
 from emporium.ledger.sales import fingerprint
 from emporium.node.node import Context
 from emporium.node.pending_requests import (
@@ -73,6 +73,7 @@ from emporium.node.pending_requests import (
     WaitForStep,
 )
 from emporium.order import audit_queries
+from emporium.order._catalog_time import CatalogTime
 from emporium.order.catalog_watch import CatalogWatch
 from emporium.order.forwarding import Forwarding
 from emporium.order.in_flight import (
@@ -115,6 +116,7 @@ class OrderService:
         self.state = state
         self._sides = sides
         self.watch = CatalogWatch()
+        self._catalog_time = CatalogTime(self.watch)
         self._pending = PendingRequests(OPEN_LIMIT)
         self._in_flight = InFlightPurchases()
         self._takes = 0  # asked for by this process
@@ -197,6 +199,7 @@ class OrderService:
     def tick(self, context: Context) -> None:
         """Deadlines, retries, the ledger."""
         self._notice_leadership(context)
+        self._catalog_time.reached(context.now)
         self._pending.tick(context)
         for in_flight in self._in_flight.due(context.now):
             self._take(context, in_flight)
@@ -347,6 +350,7 @@ class OrderService:
             return
         if in_flight.attempts == 0:
             in_flight.called_at = context.now
+            in_flight.called_stamp = self._catalog_time.reached(context.now)
         number = self._next_number(context)
         in_flight.attempts += 1
         in_flight.first = min(in_flight.first, number)
@@ -488,9 +492,8 @@ class OrderService:
             return
         timings = (("catalog", in_flight.catalog_ms),) if in_flight.taken else ()
         self._in_flight.close(in_flight)
-        # A retry at a new leader can meet an order that has been cancelled since.
-        released = event_keys.of_transition(order_count(sale), released=True)
-        old = self._recorder.sequencer.find(released) is not None
+        # An order from before the first take may have been acknowledged, and even cancelled.
+        old = not in_flight.attempts or sale.stamp < in_flight.called_stamp
         for position, waiter in enumerate(in_flight.waiters):
             answer = _answer_for(in_flight.purchase, sale, repeated=old or position > 0)
             self._pending.resume(context, waiter, HeldReply(answer, index, timings))
@@ -514,4 +517,5 @@ def _answer_for(
 ) -> OrderRecorded | PurchaseConflict:
     if not caused_by(sale, ("take", *fingerprint(purchase))):
         return PurchaseConflict()
-    return OrderRecorded(sale_of(sale), repeated)
+    order = sale_of(sale)
+    return OrderRecorded(order, repeated or isinstance(order, Order))  # a cart has placed it

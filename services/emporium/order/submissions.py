@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from emporium.contracts import shop_limits
+from emporium.contracts._retries import may_hide_success
 from emporium.contracts.catalog_requests import Order, TakeConflict, TakeDecided, TakeFenced
 from emporium.contracts.failures import (
     Malformed,
@@ -94,7 +95,9 @@ class Submissions:
         self._lines += lines
         outcome = yield from self._outcome(context, submission)
         timings = (("catalog", context.now - started),)
-        if isinstance(outcome, OrderResult):
+        if len(submission.numbers) > 1 and may_hide_success(request, outcome):
+            outcome = OutcomeUnknown(request.request_id)
+        elif isinstance(outcome, OrderResult):
             outcome = yield from self._joined(context, submission, outcome)
         del self._open[submission]
         self._lines -= lines

@@ -75,9 +75,9 @@ def open_catalog(data: str = DATA) -> CatalogState:
     return state
 
 
-def sales_of(count: int) -> list[Sale]:
+def sales_of(count: int, stamp: int = START) -> list[Sale]:
     """So many sales of a real ledger."""
     items = [{"item": "1", "title": "One", "topic": "a", "price": 100, "stock": count}]
     state = open_catalog(json.dumps({"items": items, "ledger_chain": "base"}))
-    facts = [state.apply(3 + n, take(f"request-{n + 1}")).fact for n in range(count)]
+    facts = [state.apply(3 + n, take(f"request-{n + 1}", stamp=stamp)).fact for n in range(count)]
     return [fact.sale for fact in facts if isinstance(fact, StockTaken)]

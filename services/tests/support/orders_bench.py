@@ -22,10 +22,10 @@ from emporium.contracts.order_requests import (
 from emporium.order.service import OrderService
 from emporium.order.state_machine import OrderState
 from emporium.replication.effects import Call
-from tests.support.catalog_data import START, sales_of
+from tests.support.catalog_data import FAR, START, sales_of
 from tests.support.fake_context import FakeContext, Replica, Said, heartbeat
 
-SALES = sales_of(40)
+SALES = sales_of(40, FAR)  # newer than every request, so that each can be its result
 
 
 class Orders(Replica):

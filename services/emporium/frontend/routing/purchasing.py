@@ -13,6 +13,7 @@ from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from typing import cast
 
+from emporium.contracts._retries import may_hide_success
 from emporium.contracts.catalog_requests import Sale
 from emporium.contracts.leaders import NO_REPLICA
 from emporium.contracts.order_requests import (
@@ -126,6 +127,8 @@ class Writer:
                 except errors.EmporiumError as error:
                     tries.failed(target, await feature_level.verified(error, cluster, deadline))
                 else:
+                    if tries.perhaps_done and may_hide_success(payload, answer):
+                        break
                     timings[role] = cluster.now_ms() - started
                     return answer, timings
             left_ms = deadline - cluster.now_ms()
