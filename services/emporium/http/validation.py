@@ -3,7 +3,8 @@
 msgspec decides what is valid. When it rejects a value, `_convert` repeats the check field by field,
 for two reasons: the response names the first invalid field in declaration order, whatever the order
 in the body; and `1.0` is an integer in JSON Schema but not in msgspec. A nested field is named by
-its path, such as `lines[2].quantity`.
+its path, such as `lines[2].quantity`. That second pass also drops each null that its field's type
+does not allow.
 
 Strings need a `string` constraint for their error message to state the rule.
 """
@@ -14,12 +15,14 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache, cached_property
+from types import NoneType
 from typing import Any, Final, Generic, Literal, TypeVar, get_args, get_origin
 
 import msgspec
 from msgspec import Meta, Struct, inspect
 
 from emporium.http import web
+from emporium.http._nulls import without_nulls
 from emporium.ops.errors import BadRequest
 
 T = TypeVar("T")
@@ -100,6 +103,9 @@ class Parameter(Generic[T]):
 
 def _convert_fields(document: Mapping[str, object], struct: type[S], prefix: str) -> S:
     web.reject_unknown_fields(document, field_names(struct), prefix)
+    document = without_nulls(document, keep=_nullable(struct))
+    with suppress(*_INVALID):  # every line of a large cart may have a null
+        return msgspec.convert(document, struct)
     for field in _fields(struct):
         if field.required and field.encode_name not in document:
             path = prefix + field.encode_name
@@ -110,6 +116,11 @@ def _convert_fields(document: Mapping[str, object], struct: type[S], prefix: str
         if field.encode_name in document
     }
     return struct(**values)
+
+
+@cache
+def _nullable(struct: type[Struct]) -> set[str]:
+    return {field.encode_name for field in _fields(struct) if NoneType in get_args(field.type)}
 
 
 def _convert(value: object, annotation: Any, path: str) -> object:

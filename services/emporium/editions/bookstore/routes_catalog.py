@@ -27,6 +27,7 @@ from emporium.editions.activity import AS_IT_IS
 from emporium.editions.bookstore.routes_common import book, item_number, titles
 from emporium.editions.money import text_as_cents
 from emporium.http import replica_routes, request_ids, web
+from emporium.http._nulls import without_nulls
 from emporium.http.web import KEY_HEADER
 from emporium.node.app import ReplicaDependencies
 from emporium.ops import errors
@@ -105,7 +106,7 @@ def _update_fields() -> dict[str, object]:
     if not web.has_body():
         return dict(web.parameters(*names))
     web.parameters()
-    return web.json_body(*names)
+    return without_nulls(web.json_body(*names))
 
 
 def _change(given: dict[str, object], limits: web.Limits) -> ChangeItem:

@@ -20,6 +20,7 @@ from emporium.contracts.order_requests import (
 )
 from emporium.editions.market.dialects import ORDER, Dialect, Reply, with_lines
 from emporium.http import request_ids, web
+from emporium.http._nulls import without_nulls
 from emporium.http.web import JSON, KEY_HEADER
 from emporium.ops import errors
 
@@ -50,7 +51,7 @@ def body_fields(*known: str) -> Mapping[str, Any]:
                 raise
             text = "the body must be a JSON object or a form"
             raise errors.BadRequest("body", text) from None
-    return web.json_fields(content, *known)
+    return without_nulls(web.json_fields(content, *known))
 
 
 def one_of(given: Mapping[str, Any], names: tuple[str, ...]) -> tuple[str, Any]:

@@ -224,7 +224,9 @@ def _settlement(name: str, summary: str) -> Document:
             *(name, summary, settled, "Number", "OwnRequestId", "MaybeIdempotencyKey"),
             requestBody={"content": {"application/json": {"schema": empty}}},
             security=[{}, *SELLER],
-            description="Safe to repeat. Requires a token or the order's secret idempotency key.",
+            description="Safe to repeat. Requires a token or the order's secret idempotency key."
+            " The parameter `request_id` must be the order's key even with a token, or the"
+            " response is 404.",
         )
     }
 
@@ -317,8 +319,20 @@ def _schemas(sides: Sequence[str]) -> Document:
     ):
         found[name] = {"oneOf": [ref("schemas", option) for option in options]}
     # Rules that a struct cannot express; the routes check them.
+    both = {name: {"type": "integer"} for name in ("stock", "restock")}
     for name, count in (("ItemChange", 1), ("BatchedItemChange", 2)):
-        found[name] |= {"minProperties": count, "not": {"required": ["stock", "restock"]}}
+        found[name] |= {"minProperties": count, "not": {"required": list(both), "properties": both}}
     found["SingleItemCart"]["anyOf"] = [{"required": ["customer"]}, {"required": ["hold_seconds"]}]
     found["Purchase"]["properties"]["side"]["enum"] = list(sides)
-    return found | openapi_cluster.schemas() | openapi_books.schemas() | openapi_events.schemas()
+    found |= openapi_cluster.schemas() | openapi_books.schemas() | openapi_events.schemas()
+    for name in found.keys() & vars(fields).keys():  # the request bodies
+        _allow_nulls(found[name])
+    return found
+
+
+def _allow_nulls(schema: Document) -> None:
+    """Null in an optional field means absent."""
+    for name, field in schema.get("properties", {}).items():
+        if name not in schema["required"] and isinstance(field["type"], str):
+            field["type"] = [field["type"], "null"]
+            field.get("enum", []).append(None)

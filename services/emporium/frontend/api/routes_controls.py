@@ -12,7 +12,7 @@ from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.ui.lessons import LESSONS
 from emporium.http import validation, web
-from emporium.ops.errors import NotServing
+from emporium.ops.errors import BadRequest, NotServing
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
@@ -88,7 +88,7 @@ def _add_scenarios(routes: Blueprint, dependencies: FrontendDependencies) -> Non
 
 
 def _fault_request() -> fields.FaultRequest:
-    document = web.json_body(*validation.field_names(fields.FaultRequest))
-    if document.get("action") != "heal":
-        document.setdefault("target", None)  # required, so its absence must fail validation
-    return validation.convert(document, fields.FaultRequest)
+    fault = validation.body(fields.FaultRequest)
+    if fault.action != "heal" and not fault.target:
+        raise BadRequest("target", "target must be a process name such as order-2")
+    return fault

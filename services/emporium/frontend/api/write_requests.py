@@ -20,6 +20,7 @@ from emporium.contracts.shop_requests import (
 )
 from emporium.frontend.api import fields
 from emporium.http import batch_bodies, validation, web
+from emporium.http._nulls import without_nulls
 from emporium.http.current import current_request
 from emporium.ops import errors
 
@@ -30,8 +31,9 @@ CART_FIELDS: Final = ("lines", "customer", "hold_seconds")
 
 
 def batch_document(limits: web.Limits, batch: str, *known: str) -> Document:
-    """The request's JSON body, which may exceed the usual size limit if it has the field `batch`.
-    Also raises the errors for 413 and 415."""
+    """The request's JSON body without nulls, since the present fields decide its form. It may
+    exceed the usual size limit if it has the field `batch`. Also raises the errors for 413 and
+    415."""
     http_request = current_request()
     limit = http_request.max_content_length = batch_bodies.limit(limits.max_body_bytes)
     if (http_request.content_length or 0) > limit and web.has_type(web.JSON):
@@ -39,7 +41,7 @@ def batch_document(limits: web.Limits, batch: str, *known: str) -> Document:
     content = web.body(web.JSON)
     if len(content) > limits.max_body_bytes and f'"{batch}"'.encode() not in content:
         raise RequestEntityTooLarge(f"the body exceeds {limits.max_body_bytes} bytes")
-    return web.json_fields(content, *known)
+    return without_nulls(web.json_fields(content, *known))
 
 
 def cart(key: str, document: Document) -> PlaceOrder:

@@ -106,6 +106,15 @@ def test_an_update_may_be_posted_and_has_a_request_id() -> None:
     assert answer.headers["Idempotency-Key"] == "k" * 16
 
 
+def test_a_null_in_an_update_keeps_the_value() -> None:
+    """It means absent, like `na`."""
+    client, _, store = make()
+    price = store.items["1"].price
+    body = {"item_number": "1", "cost": None, "stock": 2, "request_id": None}
+    assert client.post("/update", json=body, headers=OPERATOR).status_code == 200
+    assert (store.items["1"].price, store.items["1"].stock) == (price, 5)
+
+
 def test_an_update_below_zero_fails() -> None:
     """As a refusal."""
     client, _, _ = make()

@@ -58,7 +58,7 @@ def unused():
         ("POST items", {"items": [ITEM], "price": 1}, "price", ""),
         ("PATCH items", {"items": [{"item": "a"}]}, "items[0].price", ""),
         ("PATCH items/1", {"limit_per_customer": 0}, "limit_per_customer", "null"),
-        ("PATCH items/1", {"title": None}, "title", "500"),
+        ("PATCH items/1", {"title": ""}, "title", "500"),
     ],
 )
 def test_invalid_input_names_the_field_and_reaches_no_replica(unused, route, body, field, limit):

@@ -292,7 +292,7 @@ def test_a_plain_purchase_is_answered_as_any_other() -> None:
         ({"item": "1", "quantity": 10**30}, "quantity"),
         ({"item": "1", "quantity": 1, "side": "steal"}, "side"),
         ({"item": "1", "quantity": 1, "side": "sell"}, "side"),  # the bookstore buys no books
-        ({"item": "1", "quantity": 1, "side": None}, "side"),
+        ({"item": "1", "quantity": 1, "side": 0}, "side"),
         ({"item": "1", "quantity": 1, "side": ["buy"]}, "side"),
         ({"item": "1", "quantity": 1, "price": 1}, "price"),
     ],
