@@ -38,7 +38,8 @@ def checkout(checkout_id: str) -> ResponseReturnValue:
         order = store.place_order([Line("concert", quantity, price)], customer, HOLD_SECONDS, key)
         if isinstance(order, Order) and order.state == "held":
             paid = charge(card, order.total, order.number, key)
-            order = store.confirm(order.number) if paid else store.cancel(order.number)
+            settle = store.confirm if paid else store.cancel
+            order = settle(order.number, key)  # after a restore, the number alone is ambiguous
 
     if isinstance(order, Unknown):
         return {"error": order.reason}, 503

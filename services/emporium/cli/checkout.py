@@ -64,7 +64,7 @@ def register(commands: Commands) -> None:
         parser.add_argument(
             "--key",
             type=idempotency_key,
-            help="the order's idempotency key, instead of a token (default: none)",
+            help="the order's idempotency key; it must match, and replaces a token (default: none)",
         )
         add_json(parser)
         parser.set_defaults(run=settle)

@@ -126,21 +126,23 @@ class Client(FrontendPool):
     def confirm(
         self, number: int, request_id: str = "", deadline_s: float | None = None
     ) -> OrderOutcome:
-        """Confirm a held order; safe to repeat. It needs the sell or operator token, or the
-        order's own key as `request_id`."""
-        judge = partial(outcomes.of_transition, number, CONFIRMED)
-        return self._decide(
-            "POST", f"/v1/orders/{number}/confirm", {}, judge, request_id, deadline_s
-        )
+        """Confirm a held order; safe to repeat. Pass the order's own key as `request_id`: after a
+        restore, the number alone may name another order. Without the key, it needs the sell or
+        operator token."""
+        return self._transition(number, "confirm", CONFIRMED, request_id, deadline_s)
 
     def cancel(
         self, number: int, request_id: str = "", deadline_s: float | None = None
     ) -> OrderOutcome:
         """Cancel a held or confirmed order and return its stock. Otherwise like `confirm`."""
-        judge = partial(outcomes.of_transition, number, CANCELLED)
-        return self._decide(
-            "POST", f"/v1/orders/{number}/cancel", {}, judge, request_id, deadline_s
-        )
+        return self._transition(number, "cancel", CANCELLED, request_id, deadline_s)
+
+    def _transition(
+        self, number: int, action: str, state: str, request_id: str, deadline_s: float | None
+    ) -> OrderOutcome:
+        path = f"/v1/orders/{number}/{action}{_naming(request_id)}"
+        judge = partial(outcomes.of_transition, number, state)
+        return self._decide("POST", path, {}, judge, request_id, deadline_s)
 
     def _purchase(
         self,
@@ -194,7 +196,7 @@ class Client(FrontendPool):
                 return Refused(request_id, str(found.get("reason")))
             if found.get("state") != "recorded":
                 return Unknown(request_id, str(found.get("detail", "no decision is known")))
-            order, _ = self._read(f"/v1/orders/{found['number']}?request_id={quote(request_id)}")
+            order, _ = self._read(f"/v1/orders/{found['number']}{_naming(request_id)}")
         if order.get("request_id") != request_id:
             raise StoreError(f"order {order['number']} does not belong to {request_id}")
         return outcomes.recorded(order, repeated=True)
@@ -246,9 +248,8 @@ class Client(FrontendPool):
     ) -> Order | None:
         """The order of that number; None when the store says there is none. A private order needs
         its `request_id` or a token. Raises StoreError."""
-        query = f"?request_id={quote(request_id)}" if request_id else ""
         with self._within(deadline_s):
-            answer = self._answer_to(f"/v1/orders/{number}{query}")
+            answer = self._answer_to(f"/v1/orders/{number}{_naming(request_id)}")
         if answer.status == HTTPStatus.OK:
             return order_from(answer.body)
         if responses.problem_of(answer) == "not-found" or answer.body.get("field") == "number":
@@ -457,6 +458,11 @@ class Client(FrontendPool):
 def _is_transient(answer: HttpAnswer) -> bool:
     busy = (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS)
     return answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR or answer.status in busy
+
+
+def _naming(request_id: str) -> str:
+    """The query that names an order by its key. HTTP strips a key that is sent as a header."""
+    return f"?request_id={quote(request_id.strip())}" if request_id else ""
 
 
 def _given(**fields: object) -> dict[str, Any]:

@@ -6,10 +6,9 @@ from __future__ import annotations
 import io
 from typing import TYPE_CHECKING, Final
 
-from emporium.contracts.order_requests import Purchase
 from emporium.frontend.api.routes_orders import FIELDS, PLACED, ROUTE, id_of, place, purchase_of
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.http import access, cross_site, documents, logged_keys, web
+from emporium.http import access, cross_site, documents, web
 from emporium.http.application import ReadyAnswer
 from emporium.ops import errors
 
@@ -48,7 +47,5 @@ class PlainPurchases:
             purchase = purchase_of(request_id, web.json_fields(body.getvalue(), *FIELDS), sides)
         except errors.BadRequest:
             return None
-        if isinstance(purchase, Purchase):
-            logged_keys.mark_public(environ, limits)
         document, repeated, headers = place(self._dependencies, purchase, started)
         return ReadyAnswer(ROUTE, documents.encode(document), headers, PLACED[repeated])

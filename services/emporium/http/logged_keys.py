@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIEnvironment
 
 _PUBLIC: Final = "emporium.public_key"
+_SETTLING: Final = (HTTPStatus.OK, HTTPStatus.CREATED, HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT)
 
 
 def mark_public(environ: WSGIEnvironment, limits: Limits) -> None:
@@ -24,7 +25,7 @@ def mark_public(environ: WSGIEnvironment, limits: Limits) -> None:
 
 
 def loggable(environ: WSGIEnvironment, key: str, status: int) -> str:
-    """The key, or its digest. After a conflict (422), the key may belong to a cart."""
-    if not key or (environ.get(_PUBLIC) and status != HTTPStatus.UNPROCESSABLE_ENTITY):
+    """The key, or its digest. A key that the request did not settle may belong to a cart."""
+    if not key or (environ.get(_PUBLIC) and status in _SETTLING):
         return key
     return "sha256:" + hashlib.sha256(key.encode()).hexdigest()[:16]

@@ -59,6 +59,9 @@ def test_a_hold_is_confirmed_and_cancelled(store, client):
     feed, cart = feed_from_now(client), [Line("poster", 1, 500), ("ticket", 2), ("poster", 2)]
     held = client.place_order(cart, "a&b é", 600)
     assert (held.state, held.total, client.lookup("poster").held) == ("held", 10500, 3)
+    for action in (client.confirm, client.cancel):  # as after a restore that reused the number
+        assert action(held.number, "the-key-of-a-lost-order").reason == "unknown_order"
+    assert client.order(held.number).state == "held"
     with Client(store.frontends()) as visitor:
         assert visitor.cancel(held.number).reason == visitor.buy("poster").reason == "unauthorized"
         assert visitor.confirm(held.number, held.request_id).state == "confirmed"
@@ -122,6 +125,7 @@ def test_commands_run_a_sale_locally_and_remotely(store, run):
     assert [each["held"] for each in run(f"items --search mug --json {url}")] == [2]
     for listing in ("orders --last 1", f"orders --customer cy {read}", f"orders {number}"):
         assert {"20.00", "held", "cy"} <= set(run(listing).split())
+    run(f"cancel {number} --key the-key-of-a-lost-order {sell}", 1)
     run(f"confirm {number} --key {order['request_id']} {url}")
     run(f"cancel {number}")
     assert "cancelled" in run(f"confirm {number}", 1)

@@ -17,7 +17,7 @@ from emporium.frontend.api import fields
 from emporium.frontend.api.answer_headers import write_headers
 from emporium.frontend.api.routes_answers import read_answer
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.http import documents, web
+from emporium.http import _public_keys, documents, web
 from emporium.http.web import KEY_HEADER
 from emporium.ops import errors
 
@@ -92,6 +92,7 @@ def _add_buy(routes: Blueprint, dependencies: FrontendDependencies) -> None:
             outcome, timings = dependencies.writer.purchase(purchase, in_turn=True)
         except errors.OutcomeUnknown:
             return common.unknown(purchase.request_id)
+        _public_keys.note_outcome(dependencies.limits, outcome)
         if isinstance(outcome, PurchaseConflict):
             raise errors.Conflict
         headers = write_headers(timings, dependencies.clock.now_ms() - started)

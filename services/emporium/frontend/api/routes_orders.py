@@ -28,8 +28,8 @@ from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.routing.order_reader import OrderReader, confirmed
 from emporium.frontend.routing.permits import single_permit
 from emporium.frontend.routing.purchasing import PurchaseOutcome
-from emporium.http import access, documents, logged_keys, request_ids, validation, web
-from emporium.http.current import current_request, header
+from emporium.http import _public_keys, access, documents, request_ids, validation, web
+from emporium.http.current import header
 from emporium.http.loop_routes import async_route
 from emporium.http.replies import Reply, encoded_reply, json_reply
 from emporium.http.web import KEY_HEADER
@@ -80,10 +80,9 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         request_id = id_of(header(KEY_HEADER))
         body = write_requests.batch_document(limits, "lines", *FIELDS)
         purchase = purchase_of(request_id, body, dependencies.edition.sides)
-        if isinstance(purchase, Purchase):
-            logged_keys.mark_public(current_request().environ, limits)
         web.allow_purchase(limits, purchase.request_id)
         order, repeated, headers = await _place(dependencies, purchase, started)
+        _public_keys.note_outcome(limits, order)
         encoded = documents.encode_struct(order_of(order))
         return encoded_reply(encoded, headers, 200 if repeated else 201)
 
@@ -197,24 +196,18 @@ async def _settle_route(
     if web.has_body() and (content := web.body(web.JSON, "")):
         web.json_fields(content)
     viewer = Viewer.of(dependencies.limits, header("Authorization"), key, proof)
-    order, timings = await _settle(dependencies, viewer, change)
+    order, timings = await _settle(dependencies, viewer, change, proof)
     headers = write_headers(timings, dependencies.clock.now_ms() - started)
     return json_reply(viewer.view(order), 200, headers)
 
 
 async def _settle(
-    dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder
+    dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder, named: str
 ) -> tuple[Sale, dict[str, float]]:
-    """Confirm or cancel an order, if the caller may."""
+    """Confirm or cancel an order, if the caller may and `named` is empty or the order's key."""
     async with single_permit():
-        if viewer.scope < access.SELL:
-            orders = OrderReader(dependencies.cluster, dependencies.reader)
-            sale = await orders.find(change.number) if viewer.keys else None
-            if sale is None or not viewer.owns(sale):
-                raise errors.OrderKeyRequired(
-                    "this route requires the sell or operator token, or the idempotency key of"
-                    " an order whose key is not public"
-                )
+        if named or viewer.scope < access.SELL:
+            await _check_order(dependencies, viewer, change.number, named)
         try:
             outcome, timings = await dependencies.writer.submit_async(
                 ORDER, change, change.request_id, in_turn=False
@@ -232,6 +225,21 @@ async def _settle(
         detail = f"order {order.number} is {cause} and cannot be {change.state}"
         raise errors.WrongOrderState(detail).with_members(state=order.state)
     return order, timings
+
+
+async def _check_order(
+    dependencies: FrontendDependencies, viewer: Viewer, number: int, named: str
+) -> None:
+    """Raises OrderKeyRequired, or NotFound: a restore reuses the numbers of lost orders."""
+    orders = OrderReader(dependencies.cluster, dependencies.reader)
+    sale = await orders.find(number) if viewer.keys else None
+    if viewer.scope < access.SELL and (sale is None or not viewer.owns(sale)):
+        raise errors.OrderKeyRequired(
+            "this route requires the sell or operator token, or the idempotency key of"
+            " an order whose key is not public"
+        )
+    if named and not (sale and request_ids.may_read(dependencies.limits, named, sale.request_id)):
+        raise errors.NotFound(f"order {number} does not exist or has another idempotency key")
 
 
 def id_of(key: str | None) -> str:

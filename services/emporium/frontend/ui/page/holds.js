@@ -69,14 +69,15 @@ export async function refreshOrders() {
 /** Sends the intent once, and returns the fields that change. */
 async function attempt(purchase) {
   const { key, number, intent, lines } = purchase;
-  const post = (token) =>
-    call(`v1/orders/${number}/${intent}`, isOrder(purchase), { method: "POST", key, token });
+  // The parameter protects another customer's order that has this number since a restore.
+  const path = `v1/orders/${number}/${intent}?request_id=${encodeURIComponent(key)}`;
+  const post = (token) => call(path, isOrder(purchase), { method: "POST", token });
   const done = { intent: null, trouble: null };
   try {
-    // A token would also settle another customer's order that has this number since a restore.
-    if ((await read(purchase)) === MISSING) return MISSING;
     return { ...done, ...orderFields(await (lines ? post() : withToken("sell", post))) };
   } catch (error) {
+    // A cart's key is never rejected for its own order.
+    if (isProblem(error, "not-found") || (lines && isProblem(error, "unauthorized"))) return MISSING;
     if (isProblem(error, "order-state")) return { ...done, status: error.problem.state };
     const status = error.problem?.status;
     return { ...(status < 500 && status !== 429 && done), trouble: error.message };
