@@ -65,6 +65,7 @@ def reachable_resolvers(documents):
     }
 
 
+@pytest.mark.parametrize("released", ["c35b047", "b93e8d8"], indirect=True)
 def test_dns_is_restricted_only_on_request(released, reusing):
     """The released default is dropped when it is reused, and kept when it is explicit."""
     for source in (CHART, reusing):
