@@ -18,6 +18,7 @@ from emporium.admin.replay import (
 )
 from emporium.catalog.inventory import details_of
 from emporium.catalog.state_machine import CatalogState
+from emporium.contracts._spreadsheet import is_converted
 from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import SHOP, Edition
 from emporium.ledger.json_text import BadState
@@ -86,6 +87,9 @@ def _items(catalog: CatalogState, edition: Edition, like: str) -> Iterator[str]:
     )
     if extended:
         table = replace(table, columns=tuple(dict.fromkeys(table.columns + SALE_COLUMNS)))
+    if "title" in table.columns and any(is_converted(item.item) for item in items):
+        # The reader prefers this protected column. Programs still find the plain id in `name`.
+        table = replace(table, columns=(*table.columns, "id"))
     text = table.header + item_lines(table, items)
     yield text if text.isascii() else BOM + text
 

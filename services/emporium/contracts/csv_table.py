@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import csv
-import io
 from collections.abc import Iterable
 from dataclasses import dataclass
+from types import SimpleNamespace
 from typing import Any
 
 
@@ -24,7 +24,9 @@ class Table:
 
 
 def csv_lines(rows: Iterable[Iterable[Any]]) -> str:
-    """The rows as CSV text."""
-    text = io.StringIO()
-    csv.writer(text, lineterminator="\n").writerows(rows)
-    return text.getvalue()
+    """The rows as CSV text. A cell with a semicolon or a tab is quoted too, because spreadsheets
+    often split at these as well as at commas."""
+    lines: list[str] = []
+    end = ";\t\r\n"  # the writer quotes a cell that has any character of its line terminator
+    csv.writer(SimpleNamespace(write=lines.append), lineterminator=end).writerows(rows)
+    return "".join([f"{line.removesuffix(end)}\n" for line in lines])

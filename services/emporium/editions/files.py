@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
+from emporium.contracts._spreadsheet import has_formula
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.csv_table import csv_lines
 from emporium.contracts.edition import ConfiguredProcess
@@ -62,11 +63,13 @@ def items_as_table(items: Iterable[InitialItem]) -> str:
 
 
 def items_as_lines(items: Iterable[InitialItem]) -> str:
-    """The items as an init file, which `parse_items` reads. Init lines cannot express `on_sale` or
-    a limit, so items that use either are written as a table."""
+    """The items as an init file, which `parse_items` reads. Init lines cannot express `on_sale`, a
+    limit or an escaped formula, so items that need any of these are written as a table."""
     items = tuple(items)
     if all(each.on_sale and not each.limit_per_customer for each in items):
-        return "".join([f"{init_line(item)}\n" for item in items])
+        lines = "".join([f"{init_line(item)}\n" for item in items])
+        if not has_formula(lines):
+            return lines
     header = ("id", "title", "topic", "price", "stock", "on_sale", "limit_per_customer")
     rows = (
         (

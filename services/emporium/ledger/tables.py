@@ -5,34 +5,32 @@ An edition names the files and their columns. Equal states give equal bytes.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Final
 
+from emporium.contracts._spreadsheet import as_text, unescaped, without_formulas
 from emporium.contracts.audit_requests import ColumnCopy
 from emporium.contracts.catalog_requests import ItemView, Order, Sale
 from emporium.contracts.csv_table import Table, csv_lines
 from emporium.contracts.events import CONFIRMED, OrderChange
 from emporium.contracts.prices import format_price
 
-_FORMULA: Final = re.compile(r"'*\s*[=+@-]")
-
 
 def for_spreadsheet(text: str) -> str:
-    """The text, behind an apostrophe if a spreadsheet would evaluate it as a formula. Text that
-    already looks escaped gets another one, so that `from_spreadsheet` restores every text."""
-    return f"'{text}" if _FORMULA.match(text) else text
+    """The text, with an apostrophe wherever a spreadsheet could see the start of a formula. Text
+    that already looks escaped gets another one, so that `from_spreadsheet` restores every text."""
+    return without_formulas(text)
 
 
 def from_spreadsheet(cell: str) -> str:
     """The inverse of `for_spreadsheet`."""
-    return cell[1:] if cell.startswith("'") and _FORMULA.match(cell) else cell
+    return unescaped(cell)
 
 
 _ITEM_FORMATS: Final[Mapping[str, Callable[[Any], object]]] = {
     "item": str,
-    "title": for_spreadsheet,
-    "topic": for_spreadsheet,
+    "title": as_text,
+    "topic": as_text,
     "price": format_price,
     "stock": int,
     "held": int,
@@ -47,7 +45,9 @@ def _item_column(attribute: str) -> Callable[[ItemView], object]:
 
 ITEM_ATTRIBUTES: Final = {"name" if each == "item" else each: each for each in _ITEM_FORMATS}
 """The attribute of `ItemDetails` that each column shows."""
-ITEM_COLUMNS: Final = {name: _item_column(each) for name, each in ITEM_ATTRIBUTES.items()}
+ITEM_COLUMNS: Final = {name: _item_column(each) for name, each in ITEM_ATTRIBUTES.items()} | {
+    "id": lambda view: as_text(view.item)
+}
 ORDER_COLUMNS: Final[Mapping[str, Callable[[Sale], object]]] = {
     "order_no": lambda sale: sale.number,
     "name": lambda sale: sale.item,

@@ -11,6 +11,7 @@ from emporium.admin import tables
 from emporium.catalog.state_machine import data_set
 from emporium.cli.main import main
 from emporium.contracts.activity import InitialItem
+from emporium.editions.files import parse_items
 from emporium.local.folder import StoreFolder, write_json
 from emporium.ops.files import JOURNAL
 from tests.support import store_journals as journals
@@ -60,6 +61,17 @@ def test_titles_and_topics_are_never_lost(folder, like, title, topic, columns):
         ["Tux", "9.50", "4", title, topic][:columns],
     ]
     assert content.startswith(codecs.BOM_UTF8) != title.isascii()
+
+
+def test_ids_survive_a_spreadsheet(folder):
+    """A spreadsheet converts the plain ids in `name`, which programs read."""
+    ids = ["0017", "90.750", "1E5", "1-2", "MAR1", "TRUE", "9780306406157", "7", "Tux"]
+    items = tuple(InitialItem(each, 4, 950, "toys", each) for each in ids)
+    header, *rows = csv.reader(export_items(folder, items).decode().splitlines())
+    assert sorted(row[0] for row in rows) == sorted(ids)
+    resaved = [header, *([cell if cell[0] in "'tT7" else "1" for cell in row] for row in rows)]
+    found = parse_items("\n".join(map(",".join, resaved)))
+    assert {(each.item, each.title) for each in found} == set(zip(ids, ids, strict=True))
 
 
 def test_an_export_of_nothing_fails(folder):

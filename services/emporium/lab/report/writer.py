@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import csv
-import io
 import json
 import re
 import textwrap
@@ -14,6 +12,8 @@ from typing import Any, Final, Protocol
 from urllib.parse import quote
 
 from emporium.admin.findings import Finding
+from emporium.contracts._spreadsheet import without_formulas
+from emporium.contracts.csv_table import csv_lines
 from emporium.lab.report.document import (
     Block,
     Bullets,
@@ -82,12 +82,14 @@ def write_json(path: Path, content: Any, indent: int = 1) -> None:
 
 
 def write_csv(path: Path, header: Sequence[str], rows: Iterable[Sequence[str]]) -> None:
-    """Write a CSV file as in RFC 4180. Raises OSError."""
-    text = io.StringIO()
-    table = csv.writer(text)
-    table.writerow(header)
-    table.writerows(rows)
-    write_text(path, text.getvalue())
+    """Write a CSV file as in RFC 4180, in which no cell is a formula. Raises OSError."""
+    lines = (csv_lines([map(_csv_cell, row)]).removesuffix("\n") for row in (header, *rows))
+    write_text(path, "".join(f"{line}\r\n" for line in lines))
+
+
+def _csv_cell(cell: object) -> object:
+    is_text = isinstance(cell, str) and not re.fullmatch(r"[-+]?[\d.]*%?", cell)
+    return without_formulas(str(cell)) if is_text else cell
 
 
 # --- terminal text ---
