@@ -3,18 +3,28 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
+from emporium.admin._converted_ids import ConvertedIds
 from emporium.client.catalog import ReadItem
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.catalog_requests import MOST_STOCK
 from emporium.contracts.limits import QUANTITY_LIMIT
 from emporium.contracts.shop_limits import MAX_ITEMS
-from emporium.editions.item_files.drafts import ItemFile, ItemSource
+from emporium.editions.item_files.drafts import MAX_LINES_SHOWN, ItemFile, ItemSource
 from emporium.editions.item_files.reader import NO_STOCK
 from emporium.local.errors import LocalError
+
+_CLOSES: Final = "the import closes a running sale"
+_RETURNS: Final = (
+    "--set-stock raises the stock of an item that has sales; if the file predates them, the sold"
+    " units return to stock"
+)
+_STAYS_CLOSED: Final = (
+    "the item is active in the file but stays closed in the store; --column on_sale=NAME opens it"
+)
 
 
 class ItemWrite(NamedTuple):
@@ -45,8 +55,15 @@ class ImportPlan:
     warnings: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
 
 
-def plan_import(file: ItemFile, stored: Mapping[str, ReadItem], *, set_stock: bool) -> ImportPlan:
-    """Raises LocalError if the file cannot be imported completely."""
+def plan_import(
+    file: ItemFile,
+    stored: Mapping[str, ReadItem],
+    *,
+    set_stock: bool,
+    has_sales: Callable[[ReadItem], bool] = lambda _: True,
+) -> ImportPlan:
+    """`has_sales` is called only for items whose stock would rise. Raises LocalError if the file
+    cannot be imported completely."""
     if set_stock and not any("stock" in source.given for source in file.sources):
         raise LocalError(
             f"{file.name} has no stock for --set-stock", "pass --column stock=NAME or --stock N"
@@ -54,7 +71,8 @@ def plan_import(file: ItemFile, stored: Mapping[str, ReadItem], *, set_stock: bo
     ids = _stable_ids(file, stored)
     unlisted = stored.keys() - ids
     unlisted_titles = {stored[each].title.casefold() for each in unlisted}
-    plan = ImportPlan(not_in_file=len(unlisted))
+    plan = ImportPlan(not_in_file=len(unlisted - file.inactive.keys()))
+    _check_converted(file, ids, stored, unlisted - file.inactive.keys())
     if (count := len(ids) + len(unlisted)) > MAX_ITEMS:
         raise LocalError(f"the store would have {count:,} items; the limit is {MAX_ITEMS:,}")
     for item_id, item, source in zip(ids, file.items, file.sources, strict=True):
@@ -73,7 +91,12 @@ def plan_import(file: ItemFile, stored: Mapping[str, ReadItem], *, set_stock: bo
             plan.writes.append(ItemWrite(item_id, values, before))
         held = before.held if before and set_stock and "stock" in source.given else 0
         is_namesake = not before and item.title.casefold() in unlisted_titles
+        is_raised = before and values.get("stock", 0) > before.stock
+        is_undecided = "status" in file.columns and "on_sale" not in source.given
         warnings = {
+            _CLOSES: before and values.get("on_sale") is False,
+            _RETURNS: before and is_raised and has_sales(before),
+            _STAYS_CLOSED: before and not before.on_sale and is_undecided,
             NO_STOCK: not before and "stock" not in source.given,
             "a new item has the title of an existing item with another id": is_namesake,
             "the item keeps the id from an earlier import": item_id != item.item,
@@ -81,7 +104,31 @@ def plan_import(file: ItemFile, stored: Mapping[str, ReadItem], *, set_stock: bo
         }
         for cause in filter(warnings.get, warnings):
             plan.warnings[cause].append(source.line)
+    for item_id, line in file.inactive.items():
+        if item_id in unlisted and stored[item_id].on_sale:
+            plan.writes.append(ItemWrite(item_id, {"on_sale": False}, stored[item_id]))
+            plan.warnings[_CLOSES].append(line)
     return plan
+
+
+def _check_converted(
+    file: ItemFile, ids: list[str], stored: Mapping[str, ReadItem], unlisted: Iterable[str]
+) -> None:
+    """Raise LocalError if a new id is a spreadsheet's version of an id that the file lacks."""
+    converted = ConvertedIds(stored[each] for each in sorted(unlisted))
+    found = []
+    for new, item, source in zip(ids, file.items, file.sources, strict=True):
+        title = item.title if "title" in source.given else ""
+        if new not in stored and (original := converted.original(new, title)):
+            found.append(f"{file.name}:{source.line}: {new} looks like the store's item {original}")
+    if found:
+        more = [f"and {len(found) - MAX_LINES_SHOWN:,} more"] * (len(found) > MAX_LINES_SHOWN)
+        cause = "a spreadsheet seems to have converted ids, so items would be duplicated"
+        raise LocalError(
+            "\n  ".join([cause, *found[:MAX_LINES_SHOWN], *more]),
+            "restore the ids and format their column as text; if the items differ, list both ids"
+            " in the file",
+        )
 
 
 def _stable_ids(file: ItemFile, stored: Mapping[str, ReadItem]) -> list[str]:

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from functools import cache
 from http import HTTPStatus
 from typing import Any, Final
 
 from emporium.admin.import_plan import ImportPlan, ItemWrite, plan_import
-from emporium.client.http_client import Client, ReadItem, RejectedError
+from emporium.client.http_client import Client, ReadItem, RejectedError, StoreError
 from emporium.editions.item_files.drafts import ItemFile
 
 MAX_BATCH_ITEMS: Final = 500
@@ -20,6 +22,7 @@ MAX_BATCH_ITEMS: Final = 500
 MAX_BATCH_BYTES: Final = 64_000
 MAX_CONFLICTS: Final = 10
 _CONFLICTS: Final = ("item_exists", "out_of_stock")
+_AUDIT_S: Final = 5.0
 
 
 class ItemImport:
@@ -32,8 +35,46 @@ class ItemImport:
 
     def plan(self) -> ImportPlan:
         """Compare the file with the store. Raises StoreError and LocalError."""
-        stored = {each.item: each for each in self._client.items()}
-        return plan_import(self._file, stored, set_stock=self._set_stock)
+        supplied = cache(self._supplied)
+
+        def has_sales(item: ReadItem) -> bool:
+            units = supplied().get(item.item)
+            return units is None or item.stock + item.held < units
+
+        return plan_import(
+            self._file, self._stored(), set_stock=self._set_stock, has_sales=has_sales
+        )
+
+    def _stored(self) -> dict[str, ReadItem]:
+        return {each.item: each for each in self._client.items()}
+
+    def _supplied(self) -> dict[str, int]:
+        """Each item's first stock plus its restocks, as far as the store's audit responds."""
+        units: dict[str, int] = {}
+        query = "limit=1000"
+        with suppress(StoreError):
+            while query:
+                page = self._client.get(f"/v1/audit?{query}", _AUDIT_S)
+                for each in page.get("items", ()):
+                    units[each["item"]] = each["first"] + each["restocked"]
+                query = f"limit=1000&after={page['next']}" if page.get("next") else ""
+        return units
+
+    def _replanned(self, pending: Sequence[ItemWrite]) -> list[ItemWrite]:
+        """The pending writes after a conflict. A new comparison alone would also undo the sales
+        and edits since the first one, without a warning."""
+        stored, writes = self._stored(), []
+        plan = plan_import(self._file, stored, set_stock=self._set_stock)
+        fresh = {each.item: each for each in plan.writes}
+        for write in pending:
+            now = stored.get(write.item)
+            if now and not write.before:
+                writes += [fresh[write.item]] if write.item in fresh else []
+            elif now and now.stock + write.request().get("restock", 0) < 0:
+                writes.append(ItemWrite(write.item, write.values | {"stock": 0}, now))
+            else:
+                writes.append(write)
+        return _updates_first(writes)
 
     def apply(self, plan: ImportPlan, progress: Callable[[int, int], None]) -> None:
         """Write the plan, reporting the items done and their total. Raises as `plan`."""
@@ -50,10 +91,7 @@ class ItemImport:
                     self._batch_items = len(batch) // 2
                 elif error.reason in _CONFLICTS and conflicts < MAX_CONFLICTS:
                     conflicts += 1  # another client created an item or bought the last units
-                    done = {each.item for each in self.written}
-                    pending = _updates_first(
-                        [each for each in self.plan().writes if each.item not in done]
-                    )
+                    pending = self._replanned(pending)
                 else:
                     raise
                 continue

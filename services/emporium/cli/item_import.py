@@ -30,7 +30,9 @@ def register(commands: Commands) -> None:
         description="Add and update the items of a running store. The whole file is validated"
         " first, and only differences are written, so it is safe to repeat.",
     )
-    parser.add_argument("items", metavar="FILE", help="a CSV file, a shop's export or init lines")
+    parser.add_argument(
+        "items", metavar="FILE", help="a CSV file, a workbook, a shop's export or init lines"
+    )
     add_store_options(parser)
     parser.add_argument("--dry-run", action="store_true", help="show the changes and write nothing")
     parser.add_argument(
@@ -66,17 +68,20 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
         status.line("\n".join(file.summary()))
         writes = plan.writes if arguments.dry_run else _apply(job, plan, status)
     created = sum(each.before is None for each in writes)
+    listed = sum(each.item not in file.inactive for each in writes)
     summary = {
         "dry_run": arguments.dry_run,
         "created": created,
         "updated": len(writes) - created,
-        "unchanged": len(file.items) - len(writes),
+        "unchanged": len(file.items) - listed,
         "stock_kept": plan.stock_kept,
         "not_in_file": plan.not_in_file,
+        "invalid": len(file.invalid),
     }
     if arguments.json:
         changes = [{"action": _action(each), "item": each.item, **each.values} for each in writes]
-        console.line(json.dumps(summary | {"changes": changes}))
+        warnings = [{"text": text, "lines": lines} for text, lines in file.warnings.items()]
+        console.line(json.dumps(summary | {"warnings": warnings, "changes": changes}))
     else:
         _print_summary(console, summary, writes)
     return 0

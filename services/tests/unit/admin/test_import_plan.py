@@ -108,3 +108,83 @@ def test_a_limit_column_is_not_dropped_silently(header, limit, warns):
     file = reader.parse(f"sku,price,stock,{header}\nk,3,4,2\n", "file", ReadOptions())
     assert file.items[0].limit_per_customer == limit
     assert any(header in warning for warning in file.warnings) == warns
+
+
+def warned(text, stored, **options):
+    """The lines of the file that have a warning."""
+    file = reader.parse(text, "file", ReadOptions(is_import=True))
+    plan = import_plan.plan_import(file, {stored.item: stored}, **options)
+    return [line for lines in plan.warnings.values() for line in lines]
+
+
+@pytest.mark.parametrize(
+    ("stored", "resaved"),
+    [
+        ("0017", "17"),
+        ("90.750", "90.75"),
+        ("90.750", "90750"),
+        ("90.750", '"90,75"'),
+        ("1E5", "100000"),
+        ("1-2", "01/02/26"),
+        ("1-2", "2-Jan"),
+        ("2026-1-2", "2026-01-02"),
+        ("MAR1", "1-Mar"),
+        ("true", "TRUE"),
+        ("12345678901234567", "12345678901234500"),
+        ("9780306406157", "9.78031E+12"),
+    ],
+)
+def test_an_id_that_a_spreadsheet_has_converted_stops_the_import(stored, resaved):
+    """The item would exist twice, each time with its whole stock."""
+    with pytest.raises((FileError, LocalError), match="file:2"):
+        writes(f"name,title,price\n{resaved},Kite,5", replace(KITE, item=stored))
+
+
+@pytest.mark.parametrize(
+    ("stored", "rows"),
+    [
+        ("0017", "17,Kite,5\n0017,Kite,5"),
+        ("0017", "18,Kite,5"),
+        ("1.1", "1.10,Ball,5"),
+        ("1-2", "1-3,Kite,5"),
+        ("1-2", "01-02-03,Ball,5"),
+        ("1-2-3", "3-2-1,Kite,5"),
+        ("9780306406157", "9780306406164,Kite,5"),
+    ],
+)
+def test_a_similar_id_can_be_added(stored, rows):
+    """Listing both ids shows that they are different items."""
+    assert len(writes(f"name,title,price\n{rows}", replace(KITE, item=stored))) == 1
+
+
+@pytest.mark.parametrize(
+    ("is_open", "cell", "lines"), [(True, "no", [2]), (True, "", []), (False, "yes", [])]
+)
+def test_closing_a_sale_has_a_warning(is_open, cell, lines):
+    """An old export can predate the opening."""
+    stored = replace(KITE, on_sale=is_open)
+    assert warned(f"sku,on_sale\nk,{cell}", stored, set_stock=False) == lines
+
+
+def test_a_product_that_became_a_draft_is_closed_with_a_warning():
+    """A draft that the store lacks is not created."""
+    text, stored = "sku,price,status\nk,5,draft\nnew,5,draft", replace(KITE, on_sale=True)
+    assert writes(text, stored) == {"k": {"item": "k", "on_sale": False}}
+    assert warned(text, stored, set_stock=False) == [2]
+    assert writes(text) == {}
+
+
+def test_an_active_product_does_not_reopen_a_closed_sale():
+    """The operator may have closed it."""
+    text = "sku,price,status\nk,5,active"
+    assert (writes(text), warned(text, KITE, set_stock=False)) == ({}, [2])
+
+
+@pytest.mark.parametrize(
+    ("stock", "set_stock", "has_sales", "lines"),
+    [(11, True, True, [2]), (11, True, False, []), (11, False, True, []), (9, True, True, [])],
+)
+def test_raising_the_stock_after_sales_has_a_warning(stock, set_stock, has_sales, lines):
+    """The file can predate the sales."""
+    options = {"set_stock": set_stock, "has_sales": lambda _: has_sales}
+    assert warned(f"sku,stock\nk,{stock}", KITE, **options) == lines

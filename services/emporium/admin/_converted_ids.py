@@ -1,0 +1,71 @@
+"""Recognizes the ids that a spreadsheet has converted, such as 17 for 0017 or 1-Mar for MAR1."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from decimal import Decimal
+from itertools import combinations
+from typing import Final
+
+from emporium.client.catalog import ReadItem
+from emporium.contracts._spreadsheet import MONTHS, is_converted
+from emporium.editions.item_files.ids import ids_of
+
+_NUMBER: Final = re.compile(r"\d+(?:\.\d*)?(?:e-?\d{1,2})?", re.IGNORECASE)
+_MONTHS: Final = "jan feb mar apr may jun jul aug sep oct nov dec".split()
+_DATE_PART: Final = re.compile(rf"\d+|{MONTHS}")
+_CENTURY: Final = re.compile(r"(?<!\d)(?:19|20)(?=\d\d(?!\d))")
+_SAVED_DATE: Final = re.compile(
+    r"(?P<derived>\d+-\d+-\d+)-[0-9a-f]{10}"  # the id of 01/02/26
+    r"|\d{4}-[01]\d-[0-3]\d|[0-3]\d[.-][0-3]\d[.-](?:\d\d){1,2}"
+    rf"|\d+-(?:{MONTHS})(?:-\d+)?|(?:{MONTHS})-\d+",
+    re.IGNORECASE,
+)
+_DIGITS: Final = 15  # that a spreadsheet keeps of a number
+
+
+class ConvertedIds:
+    """The items of a store that a file does not list under their own ids."""
+
+    def __init__(self, unlisted: Iterable[ReadItem]) -> None:
+        self._numbers: dict[str, str] = {}
+        self._dates: dict[tuple[int, ...], list[ReadItem]] = defaultdict(list)
+        for each in unlisted:
+            if is_converted(each.item):
+                self._numbers |= dict.fromkeys(_saved_forms(each.item), each.item)
+                self._dates[_date_parts(each.item)].append(each)
+
+    def original(self, new_id: str, title: str) -> str:
+        """The id that a new id was converted from, or an empty string. `title` is empty if the file
+        has none. A date matches by its parts, which says so little that titles must not differ."""
+        if found := self._numbers.get(new_id):
+            return found
+        if not (date := _SAVED_DATE.fullmatch(new_id)):
+            return ""
+        parts = _date_parts(date["derived"] or new_id)
+        for key in (parts, *combinations(parts, 2)):  # a spreadsheet adds the year or the day
+            for each in self._dates.get(key, ()):
+                if not title or each.title.strip() in {title, each.item}:
+                    return each.item
+        return ""
+
+
+def _saved_forms(item: str) -> Iterator[str]:
+    if item.isalpha():
+        yield item.upper()
+    elif _NUMBER.fullmatch(item):
+        number = f"{Decimal(item).normalize():f}"
+        yield from ids_of((number, number.replace(".", ",")))
+        if item.isdigit():
+            yield number[:_DIGITS].ljust(len(number), "0")
+    if re.fullmatch(r"\d+(?:\.\d{3})+", item):  # where the dot separates thousands
+        yield item.replace(".", "")
+
+
+def _date_parts(text: str) -> tuple[int, ...]:
+    """The numbers of the day, month and year, without the century, in ascending order."""
+    parts = _DATE_PART.findall(_CENTURY.sub("", text.lower()))
+    numbers = (int(each) if each.isdigit() else _MONTHS.index(each[:3]) + 1 for each in parts)
+    return tuple(sorted(numbers))
