@@ -17,13 +17,15 @@ MONTHS: Final = (
 )
 # Where a cell can start, and what makes it a formula. Spaces are too common to escape "a - b",
 # "a = b" or "a -20%", so after a space a sign counts only before a function or a command.
+_AFTER_SEPARATOR: Final = r"""['"\s]*[=+@-]"""
 _STARTS: Final = (
     ("^", r"['\s]*[=+@-]"),
-    (r"(?<=[;\t|])", r"""['"\s]*[=+@-]"""),
+    (r"(?<=[;\t|])", _AFTER_SEPARATOR),
     ("(?<= )", r"""['"]*(?:=(?! )|[+@-]\S*[(|])"""),
 )
 _SIGN: Final = re.compile("[=+@-]")
 _FORMULA: Final = re.compile("|".join(f"{start}(?={formula})" for start, formula in _STARTS))
+_LINE_FORMULA: Final = re.compile(f"{_FORMULA.pattern}|(?<=,)(?={_AFTER_SEPARATOR})")
 _ESCAPE: Final = re.compile("|".join(f"{start}'(?={formula})" for start, formula in _STARTS))
 _VALUE: Final = re.compile(
     r"0\d+|\d{12,}"  # Excel shows 12 digits as 1.23457E+11, and saves what it shows
@@ -61,6 +63,11 @@ def unescaped(cell: str) -> str:
     return _ESCAPE.sub("", cell)
 
 
+def line_without_formulas(line: str) -> str:
+    """Like `without_formulas`, for comma-separated text without reliable quoting."""
+    return _LINE_FORMULA.sub("'", line)
+
+
 def has_formula(line: str) -> bool:
     """Whether comma-separated text without reliable quoting has a cell that could be a formula."""
-    return _FORMULA.search(line.replace(",", ";")) is not None
+    return _LINE_FORMULA.search(line) is not None

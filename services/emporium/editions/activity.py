@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from emporium.contracts._spreadsheet import line_without_formulas
 from emporium.contracts.activity import (
     CacheRead,
     CopyInvalidated,
@@ -31,9 +32,9 @@ def line_of(fact: object, word: str = "book") -> str:
         case OrderRecorded():
             return f"{'bought' if fact.sale.side == BUY else 'sold'} {word} {fact.sale.item}"
         case InitialItem():
-            return init_line(fact)
+            return line_without_formulas(init_line(fact))
         case QueryTopic(topic=topic):
-            return f"query_by_topic,{topic}"
+            return line_without_formulas(f"query_by_topic,{topic}")
         case ReplicaResynced(replica=replica):
             return f"resync,{replica}"
         case FaultHookCalled(name=name):
@@ -47,11 +48,11 @@ def _cache_line(fact: object) -> str:
         case LookupCache(item=item):
             return f"lookup,{item}"
         case SearchCache(topic=topic):
-            return f"search,{topic}"
+            return line_without_formulas(f"search,{topic}")
         case PutCache(value=ItemFound(view=view)):
             return f"put_lookup_cache,{view.item}"
         case PutCache(value=ItemList(topic=topic)):
-            return f"put_search_cache,{topic}"
+            return line_without_formulas(f"put_search_cache,{topic}")
         case CacheRead(item=item, hit=hit):
             return f"cache_{'hit' if hit else 'miss'},{item}"
         case CopyInvalidated(item=item):

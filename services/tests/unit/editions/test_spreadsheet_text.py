@@ -9,7 +9,10 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from emporium.contracts.activity import InitialItem
+from emporium.contracts.cache_requests import SearchCache
+from emporium.contracts.catalog_requests import QueryTopic
 from emporium.contracts.csv_table import Table, csv_lines
+from emporium.editions.activity import line_of
 from emporium.editions.files import items_as_lines, parse_items
 from emporium.lab.report.writer import write_csv
 from emporium.ledger.tables import for_spreadsheet, from_spreadsheet, item_lines
@@ -52,6 +55,15 @@ def test_no_separator_makes_a_formula_and_the_text_reads_back(title, topic):
         assert formulas(text) == []
         assert parse_items(text) == items
     assert from_spreadsheet(for_spreadsheet(title)) == title
+
+
+@given(TEXTS)
+@example("=1+1")
+@example('a,"=1+1')
+def test_an_activity_log_has_no_formula(text):
+    """Its lines are comma-separated, and anyone can search for any topic."""
+    for fact in (QueryTopic(text, "local"), SearchCache(text), InitialItem("k", 1, 1, text, text)):
+        assert formulas(line_of(fact)) == []
 
 
 @pytest.mark.parametrize(
