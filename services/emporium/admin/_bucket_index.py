@@ -12,12 +12,9 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from emporium.admin._backup_rotation import Position, is_backup_of, read_position
-
-if TYPE_CHECKING:
-    from emporium.admin.backup_job import Bucket
 
 FOLDER: Final = ".ledger/"
 UNREADABLE: Final = "unreadable"
@@ -28,9 +25,9 @@ class BucketIndex:
     """The records of the backups under one prefix."""
 
     def __init__(
-        self, s3: Bucket, bucket: str, prefix: str, scratch: Path, say: Callable[[str], object]
+        self, s3: Any, bucket: str, prefix: str, scratch: Path, say: Callable[[str], object]
     ) -> None:
-        """`scratch` is a directory with room for one backup."""
+        """`s3` is a `backup_job.Bucket`. `scratch` is a directory with room for one backup."""
         self._s3, self._bucket, self._prefix = s3, bucket, prefix
         self._scratch, self._say = scratch, say
         self._records: dict[str, list[str]] = {}  # keys, by the name of their backup

@@ -4,8 +4,7 @@ data "aws_partition" "current" {}
 data "aws_region" "current" {}
 
 locals {
-  # The random suffix keeps a new environment of the same name away from kept backups, which its
-  # CronJob would otherwise rotate out.
+  # The random suffix keeps a new environment of the same name away from kept backups.
   bucket = "${var.cluster_name}-backups-${substr(sha256(terraform_data.suffix.id), 0, 12)}"
   arn    = "arn:${data.aws_partition.current.partition}:s3:::${local.bucket}"
 
