@@ -22,7 +22,11 @@ from emporium.ops.config.arguments import whole_number
 def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser("check-items", help="validate an item file and show its items")
-    parser.add_argument("items", metavar="FILE", help="a CSV file, a shop's export or init lines")
+    parser.add_argument(
+        "items",
+        metavar="FILE",
+        help="a CSV file, an .xlsx or .ods workbook, or init lines",
+    )
     add_item_options(parser)
     parser.add_argument(
         "--topic", default=DEFAULT, help=f"topic of items that have none (default: {DEFAULT})"
@@ -47,10 +51,29 @@ def add_item_options(parser: argparse.ArgumentParser) -> None:
         " (default: detected from the header row)",
     )
     parser.add_argument(
+        "--ignore-column",
+        action="append",
+        default=[],
+        metavar="NAME",
+        help="read the item file as if it lacked this column; repeatable",
+    )
+    parser.add_argument(
+        "--apply-discounts",
+        action="store_true",
+        help="also apply sale prices and discounts that have dates, or that accompany a list price"
+        " or --column price=NAME",
+    )
+    parser.add_argument(
+        "--skip-invalid",
+        action="store_true",
+        help="load the valid rows of the item file and list the others (default: load nothing)",
+    )
+    parser.add_argument(
         "--stock",
         type=whole_number(0, MOST_STOCK),
         metavar="N",
-        help="initial stock of every item (default: as in the item file)",
+        help="initial stock of every item that is not marked as sold out (default: as in the item"
+        " file)",
     )
     parser.add_argument(
         "--decimal-mark",
@@ -89,6 +112,10 @@ def read_item_file(
         arguments.decimal_mark or "",
         arguments.encoding or "",
         is_import,
+        # A caller's namespace may predate these options.
+        skip_invalid=getattr(arguments, "skip_invalid", False),
+        apply_discounts=getattr(arguments, "apply_discounts", False),
+        ignored_columns=tuple(getattr(arguments, "ignore_column", ())),
     )
     try:
         return reader.read(arguments.items, options)

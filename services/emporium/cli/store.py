@@ -116,8 +116,8 @@ def _register_up(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--items",
         metavar="FILE",
-        help="initial catalog: a CSV file, a shop's export or init lines (default: the edition's"
-        " items)",
+        help="initial catalog: a CSV file, an .xlsx or .ods workbook, or init lines (default: the"
+        " edition's items)",
     )
     add_item_options(parser)
     add_setting_options(parser)

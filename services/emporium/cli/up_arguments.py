@@ -46,6 +46,8 @@ from emporium.migrations.replica_directory import ORIGINAL
 from emporium.ops.config.setting_kinds import PREFIX
 from emporium.ops.files import FORMAT_1_MARKER
 
+_FILE_OPTIONS = "column ignore-column apply-discounts skip-invalid decimal-mark encoding".split()
+
 
 @dataclass(frozen=True, slots=True)
 class RequestedStore:
@@ -139,8 +141,9 @@ def _items(
     """The initial items, none if the edition's own need no file, and notes for the user. An
     existing store has its items in the log, so the file is not read. Raises LocalError."""
     path, stock, notes = arguments.items, arguments.stock, []
-    if not path and (arguments.column or arguments.decimal_mark or arguments.encoding):
-        raise CommandLineError("--column, --decimal-mark and --encoding need --items FILE")
+    for option in _FILE_OPTIONS:
+        if not path and getattr(arguments, option.replace("-", "_"), None):
+            raise CommandLineError(f"--{option} needs --items FILE")
     if path and is_new:
         if not _is_missing_table(arguments, edition):
             found = read_item_file(arguments, edition.name)

@@ -10,6 +10,11 @@ by the same rules.
 | `init_lines` | `init,number,stock,cost,topic,title` |
 | `sheet`, `columns` | the header and rows of a CSV file; which column holds which field |
 | `plain_table`, `shopify`, `woocommerce`, `shop_values` | the kinds of CSV file |
+| `_column_names` | the kind of price that a column's name suggests |
+| `_offers` | the rules of all tables, from `_prices`, `_status` and `_ignored` |
+| `_variants` | the products and variants of a plain table |
+| `_invalid_rows` | the report of invalid rows |
+| `_workbook` | turns a workbook into text |
 | `decoration` | the notes and totals among the rows |
 | `amounts`, `ids` | numbers as spreadsheets format them; ids derived from names |
 

@@ -26,7 +26,17 @@ CURRENCY: Final = (
     r"|[£¥￥฿円元\u20a0-\u20c0])"
 )
 _SIGNS: Final = {"eur": "€", "euro": "€", "usd": "$", "us$": "$", "gbp": "£", "jpy": "¥"}
-_AROUND: Final = re.compile(rf"^{CURRENCY}|{CURRENCY}$")
+# The rest of ISO 4217 counts only in capitals and beside a number, because many codes are words.
+# CUP and KGS are more often units.
+_RARE_CODES: Final = "|".join(
+    "AFN ALL AMD ANG AOA AWG AZN BAM BBD BDT BHD BIF BMD BND BOB BSD BTN BWP BYN BZD CDF CRC CVE"
+    " DJF DOP DZD ERN ETB FJD FKP GEL GHS GIP GMD GNF GTQ GYD HNL HTG IQD IRR JMD JOD KHR KMF KPW"
+    " KWD KYD KZT LAK LBP LKR LRD LSL LYD MAD MDL MGA MKD MMK MNT MOP MRU MUR MVR MWK MZN NAD NIO"
+    " NPR OMR PAB PEN PGK PYG QAR RSD RWF SBD SCR SDG SHP SLE SOS SRD SSP STN SYP SZL TJS TMT TND"
+    " TOP TTD TZS UGX UYU UZS VES VUV WST XAF XCD XCG XOF XPF YER ZMW ZWG".split()
+)
+_AROUND: Final = re.compile(rf"^(?:{CURRENCY}|{_RARE_CODES})|(?:{CURRENCY}|{_RARE_CODES})$")
+_UNIT: Final = re.compile(r"([^\W\d]{1,4})\.? ?[0-9][0-9.,]*|[0-9][0-9.,]* ?([^\W\d]{1,4})\.?")
 # Nearly all numbers are plain, and a large catalog loads several times faster without `readings`.
 _PLAIN_PRICE: Final = re.compile(r"[0-9]{1,6}(?:\.[0-9]{1,2})?")
 _PLAIN_STOCK: Final = re.compile(r"[0-9]{1,9}")
@@ -100,10 +110,12 @@ def price_of(cell: FileCell, mark: str) -> int:
         return 0
     cents = _only(cell, _candidates(cell, mark)) * 100
     if not _is_whole(cents) or not 0 <= cents <= LARGEST_CENTS:
+        unit = None if readings(cell.text) else _UNIT.fullmatch(cell.text)
         raise CellError(
             cell,
             f"{cell.text[:40]!r} must be an amount from 0 to {cents_as_text(LARGEST_CENTS)}"
-            " with at most two decimal places, such as 10 or 10.50",
+            " with at most two decimal places, such as 10 or 10.50"
+            + (f"; {unit[1] or unit[2]!r} is not a known currency" if unit else ""),
         )
     return round(cents)
 

@@ -6,6 +6,14 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
+from emporium.editions.item_files._column_names import (
+    MEASURE,
+    NOT_MONEY,
+    holds_amounts,
+    is_nonzero,
+    price_role,
+    words_of,
+)
 from emporium.editions.item_files.amounts import CURRENCY, readings
 
 Synonyms = Mapping[str, Sequence[str]]
@@ -58,6 +66,7 @@ SYNONYMS: Final[Synonyms] = {
     "topic": (
         "topic",
         "category categories productcategory categoryname kategorie catégorie categoría",
+        "categoriesxyz productcategory1",
         "type producttype",
         "genre",
         "department",
@@ -67,7 +76,16 @@ SYNONYMS: Final[Synonyms] = {
 FIELDS: Final = tuple(SYNONYMS)
 _CURRENCY: Final = re.compile(rf"(?i:\bin )?{CURRENCY}")
 _PRICE_KEYS: Final = frozenset(" ".join(SYNONYMS["price"]).split())
-_PRICE_WORDS: Final = re.compile("price|retail|sell|sale|rrp|srp|mrp|rate")
+_CHARGED: Final = re.compile(
+    r"\b(sell|selling|sales|retail|final|current|our|incl\w*|gross|brutto|ttc|vente|venta|vk)\b"
+)
+_MEASURE_NAME: Final = re.compile(r"unity|base unit.*|unit pric.* (measure|unit)")
+_MEASURE_VALUE: Final = re.compile(MEASURE)
+_LOCAL_STOCK: Final = re.compile(
+    r"(current quantity|(in|current) stock|inventory|on hand)"
+    r"(?!.*\b(value|cost|id|alert|min|max|low|date|track\w*|policy|account)\b) .+"
+    r"|(product|variant) (quantity|qty|stock|inventory quantity)|.+ warehouse quantity"
+)
 
 
 def key_of(name: str) -> str:
@@ -116,7 +134,8 @@ def positions(
         for index, name in enumerate(header)
     ]
     for field, ranks in {**synonyms, **SALE_RULES}.items():
-        if field not in found and (matches := _matches(rest, ranks)):
+        is_general = ranks is SYNONYMS["price"]
+        if field not in found and not is_general and (matches := _matches(rest, ranks)):
             found[field] = _one(header, field, _rivals(field, matches, values))
     if "id" not in found and "title" in found:
         # Beside a title, `name` or `item` is the id. `emporium export` writes such files.
@@ -125,19 +144,79 @@ def positions(
             found["id"] = _one(header, "id", matches)
     if not {"id", "title"} & found.keys():
         raise _missing(header, "title")
+    rest = ["" if index in found.values() else name for index, name in enumerate(rest)]
+    if "stock" not in found:  # a name with a location, such as "In stock [Main Street]"
+        local = [at for at, name in enumerate(rest) if _LOCAL_STOCK.fullmatch(words_of(name))]
+        if len(local := [at for at in local if _holds_quantities(values(at))]) == 1:
+            found["stock"], rest[local[0]] = local[0], ""
+    if "price" not in found and (matches := _price_candidates(rest, values)):
+        found["price"] = _one(header, "price", matches)
     ordered = {field: found[field] for field in FIELDS if field in found}
     if "price" not in found:
         if needs_price or len(found) == 1:
             raise _missing(header, "price")
         return ordered
-    if "price" not in chosen and key_of(header[found["price"]]) in {"cost", "listprice"}:
-        others = {index for index, name in enumerate(rest) if _PRICE_WORDS.search(name.lower())}
-        _one(header, "price", sorted({found["price"], *others}))
-    if re.search(r"(?i)(?<![a-z])(cents|pence)\b|¢", header[found["price"]]):
+    name = header[found["price"]]
+    if "¢" in name or re.search(r"\b(cents|pence|micros|minor)\b", words_of(name)):
         raise ValueError(
             f"{header[found['price']]}: prices must be amounts such as 10.50, not cents"
         )
     return ordered
+
+
+def _holds_quantities(texts: tuple[str, ...]) -> bool:
+    return any(texts) and all(readings(text) for text in set(texts) if text)
+
+
+def _price_candidates(names: Sequence[str], values: Callable[[int], tuple[str, ...]]) -> list[int]:
+    """The columns that could hold the selling price. There is one only if the choice is clear."""
+    roles = {at: price_role(name) for at, name in enumerate(names) if name}
+    named = [at for at in roles if key_of(names[at]) in _PRICE_KEYS]
+
+    def filled(*wanted: str) -> list[int]:
+        return [at for at in roles if roles[at] in wanted and any(map(readings, values(at)))]
+
+    def distinct(indexes: list[int]) -> list[int]:
+        nonzero = [at for at in indexes if any(map(is_nonzero, values(at)))]
+        return _rivals("price", nonzero or indexes, values)
+
+    selling = filled("selling", "unit")
+    units = [at for at in selling if roles[at] == "unit"]
+    if units and any(_is_measure(names[at], values(at)) for at in roles):
+        selling = [at for at in selling if at not in units]
+    else:
+        units = []
+    listed = [at for at in filled("reference") if at in named]
+    if selling:
+        clear = [at for at in selling if at in named or _CHARGED.search(words_of(names[at]))]
+        if any(roles[at] == "selling" and at in named for at in clear):
+            return distinct(clear)
+        return distinct(selling + ([] if clear else listed))
+    if sales := filled("sale"):
+        return distinct(sales)
+    if listed:
+        return distinct(filled("reference"))
+    # A column that is named as the price makes each of its rows an error if it has no amounts.
+    if empty := [at for at in named if roles[at] in {"selling", "unit"} and at not in units]:
+        return empty[:1]
+    doubtful = units or [at for at in named if roles[at] == "cost"]
+    others = [
+        at
+        for at in roles
+        if doubtful
+        and roles[at] != "cost"
+        and (roles[at] or not NOT_MONEY.search(words_of(names[at])))
+        and not _matches([names[at]], SYNONYMS["stock"])
+        and holds_amounts(values(at))
+    ]
+    return sorted({*doubtful, *others}) or named[:1]
+
+
+def _is_measure(name: str, texts: tuple[str, ...]) -> bool:
+    """Whether a column shows that the table's "Unit price" is per kilogram or the like."""
+    return bool(_MEASURE_NAME.fullmatch(words_of(name))) or any(
+        _MEASURE_VALUE.fullmatch(words_of(text[:20])) for text in texts[:200]
+    )
 
 
 def may_mean_discounted(name: str) -> bool:
@@ -147,7 +226,9 @@ def may_mean_discounted(name: str) -> bool:
 
 def may_mean_limit(name: str) -> bool:
     """Whether a column could be a limit per customer. It could also be a limit per order."""
-    return bool(re.search(r"(?<!download)limit(?!ed)|per(customer|person|buyer)", key_of(name)))
+    key = key_of(name)
+    is_limit = re.search(r"limit(?!ed)|per(customer|person|buyer)|soldindividually", key)
+    return bool(is_limit) and not re.search("download|char|text|length|preorder|unlimit", key)
 
 
 def _matches(header: Sequence[str], ranks: Sequence[str]) -> list[int]:

@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.text import in_a_line
+from emporium.editions.item_files import _invalid_rows
 
 MAX_LINES_SHOWN: Final = 20
 
@@ -23,6 +24,9 @@ class ReadOptions:
     decimal_mark: str = ""  # "." or ","; empty: as the file's other numbers show
     encoding: str = ""  # empty: detected
     is_import: bool = False  # into a running store, whose items need no price column
+    skip_invalid: bool = False  # load the valid rows of a file that has invalid ones
+    apply_discounts: bool = False  # also those with dates, and beside a chosen price column
+    ignored_columns: tuple[str, ...] = ()
 
 
 class FileCell(NamedTuple):
@@ -43,6 +47,7 @@ class CellError(ValueError):
     def __init__(self, cell: FileCell, cause: str) -> None:
         column = f"{cell.column}: " if cell.column else ""
         super().__init__(in_a_line(f"{cell.line}: {column}{cause}"))
+        self.cell = cell
 
 
 NO_CELL: Final = FileCell("", 0, "")
@@ -60,6 +65,8 @@ class Draft(NamedTuple):
     limit_per_customer: FileCell = NO_CELL
     held: FileCell = NO_CELL
     other_names: tuple[str, ...] = ()
+    adjustments: tuple[tuple[str, FileCell], ...] = ()  # of the price, see `_prices.charged`
+    sold_out: bool = False
 
 
 class ItemSource(NamedTuple):
@@ -82,6 +89,8 @@ class ItemFile:
     skipped: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
     warnings: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
     sources: list[ItemSource] = field(default_factory=list)  # one for each item of an import
+    inactive: dict[str, int] = field(default_factory=dict)  # id -> line, of drafts and the like
+    invalid: dict[int, CellError] = field(default_factory=dict)  # by line
 
     def summary(self) -> list[str]:
         """The report for the user."""
@@ -92,6 +101,9 @@ class ItemFile:
             report.append(f"  columns: {used}")
         for label, causes in (("skipped", self.skipped), ("warning", self.warnings)):
             report += [f"  {label}: {cause}{_listed(lines)}" for cause, lines in causes.items()]
+        if count_invalid := len(self.invalid):
+            report.append(f"  skipped: {count_invalid:,} invalid row{'s' * (count_invalid > 1)}")
+            report += [f"    {line}" for line in _invalid_rows.messages(self.name, self.invalid)]
         return [in_a_line(line) for line in report]
 
 

@@ -41,16 +41,21 @@ def _quoted(text: str) -> str:
 
 
 def drafts(lines: Sequence[str], first: int, report: ItemFile) -> Iterator[Draft]:
-    """The items of a file whose first init line has the index `first`. Raises CellError."""
+    """The items of a file whose first init line has the index `first`. Invalid lines go to the
+    report."""
     for number, line in enumerate(lines, 1):
         if start := START.match(line):
-            yield _draft(line[start.end() :], start[1] or "\t", number, report)
+            try:
+                yield _draft(line[start.end() :], start[1] or "\t", number, report)
+            except CellError as error:
+                report.invalid[number] = error
         elif values := re.findall(r'[^,;|"\s][^,;|\t]*', line):
             is_title = number <= first and len(values) < len(FIELDS) and not line.startswith("init")
-            if not is_title and not line.startswith("#"):
+            if is_title or line.startswith("#"):
+                report.skipped["title or comment"].append(number)
+            else:
                 cell = FileCell(line, number, "operation")
-                raise CellError(cell, f"expected {FORM}, got {values[0][:40]!r}")
-            report.skipped["title or comment"].append(number)
+                report.invalid[number] = CellError(cell, f"expected {FORM}, got {values[0][:40]!r}")
 
 
 @cache

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from typing import Final
 
+from emporium.editions.item_files._offers import Offers, without_entities
+from emporium.editions.item_files._variants import Variants, with_options
 from emporium.editions.item_files.decoration import item_rows
-from emporium.editions.item_files.drafts import CellError, Draft
+from emporium.editions.item_files.drafts import CellError, Draft, FileCell
 from emporium.editions.item_files.ids import id_of
 from emporium.editions.item_files.sheet import Sheet, SheetRow
 
@@ -14,22 +17,93 @@ _VARIANT: Final = ("variationname", "variantname", "variation", "variant")
 
 
 def drafts(sheet: Sheet) -> Iterator[Draft]:
-    """The items of the table. Raises CellError."""
+    """The items of the table. Raises CellError; invalid rows go to the report."""
     sheet.find_columns("table")
-    return (sheet.completed(row, _draft(sheet, row)) for row in item_rows(sheet))
+    return _Table(sheet).drafts()
 
 
-def _draft(sheet: Sheet, row: SheetRow) -> Draft:
-    item, stock, price, topic, title = (
-        sheet.field(row, field) for field in ("id", "stock", "price", "topic", "title")
-    )
-    for field, cell in (("price", price), ("stock", stock)):
-        if sheet.fields.get(field, 0) >= len(row.cells):
-            counts = f"{len(row.cells)} of {len(sheet.header)}"
-            raise CellError(cell, f"the value is missing: the row has only {counts} values")
-    variant = sheet.column(row, *_VARIANT).text
-    if title.text and variant not in {"", "Regular", "Default", title.text}:
-        title = title.holding(f"{title.text} - {variant}")
-    if item.text.strip().lower() in {"", "-", "n/a"} and title.column:
-        item = title = title.holding(title.text.strip())
-    return Draft(id_of(item), stock, price, topic, title if title.text else item)
+class _Table:
+    def __init__(self, sheet: Sheet) -> None:
+        self._sheet, self._offers = sheet, Offers(sheet)
+        self._is_ours = {"title", "topic"} <= {*sheet.header}  # such as an export; it has no HTML
+        rows = list(item_rows(sheet))
+        self._variants = Variants(sheet, rows)
+        self._rows = []
+        for row in rows:
+            if cause := self._variants.cause_to_skip(row):
+                sheet.report.skipped[cause].append(row.line)
+            else:
+                self._rows.append(row)
+        self._titles = {
+            row.line: self._variants.title(row, self._named(row).text) for row in self._rows
+        }
+        self._names = {row.line: self._name(row) for row in self._rows}
+        self._counts = Counter(name.text.casefold() for name in self._names.values())
+        self._tell_apart()
+
+    def drafts(self) -> Iterator[Draft]:
+        return self._offers.drafts(self._rows, self._draft)
+
+    def _named(self, row: SheetRow) -> FileCell:
+        """The row's own title and variation. Ids derive from it, so it must never change."""
+        title, variant = self._sheet.field(row, "title"), self._sheet.column(row, *_VARIANT).text
+        if title.text and variant not in {"", "Regular", "Default", title.text}:
+            return title.holding(f"{title.text} - {variant}")
+        return title
+
+    def _name(self, row: SheetRow) -> FileCell:
+        """The source of the row's id."""
+        item = self._sheet.field(row, "id")
+        if item.text.strip().lower() in {"", "-", "n/a"} and "title" in self._sheet.fields:
+            title = self._named(row)
+            return title.holding(title.text.strip() or self._titles[row.line])
+        return item
+
+    def _tell_apart(self) -> None:
+        """Extend equal titles by the attributes in which their rows differ."""
+        namesakes = defaultdict(list)
+        for row in self._rows:
+            namesakes[self._titles[row.line]].append(row)
+        for title, rows in namesakes.items():
+            if title and len(rows) > 1:
+                attributes = [self._variants.attributes(row) for row in rows]
+                differ = [len(set(column)) > 1 for column in zip(*attributes, strict=True)]
+                for row, values in zip(rows, attributes, strict=True):
+                    added = [
+                        text for text, used in zip(values, differ, strict=True) if used and text
+                    ]
+                    if not added and self._variants.product(row) is not row:
+                        added = [self._sheet.field(row, "id").text]
+                    self._titles[row.line] = with_options(title, list(filter(None, added)))
+
+    def _draft(self, row: SheetRow) -> Draft | None:
+        sheet, product = self._sheet, self._variants.product(row)
+        item = self._names[row.line]
+        names: tuple[str, ...] = ()
+        options = self._variants.options(row) or self._variants.attributes(row)
+        if item.text and any(options):
+            names = (item.text, " ".join([item.text, *filter(None, options)]))
+            if self._counts[item.text.casefold()] > 1:
+                item = item.holding(names[1])
+        is_parent = self._variants.is_parent(product)
+        if self._offers.skips(row, product, item.text, *names, is_parent=is_parent):
+            return None
+        if item != self._names[row.line] and item.column == sheet.report.columns.get("id"):
+            sheet.report.warnings["variants share an id, so it gets their options"].append(row.line)
+        stock, price, topic, title = (
+            sheet.field(row, field) for field in ("stock", "price", "topic", "title")
+        )
+        for field, cell in (("price", price), ("stock", stock)):
+            if sheet.fields.get(field, 0) >= len(row.cells):
+                counts = f"{len(row.cells)} of {len(sheet.header)}"
+                raise CellError(cell, f"the value is missing: the row has only {counts} values")
+        if product is not row:
+            topic = topic.holding(topic.text or sheet.field(product, "topic").text)
+        text = self._titles[row.line]
+        title = title.holding(text.strip() if item.column == title.column else text)
+        if not self._is_ours:
+            title, topic = (cell.holding(without_entities(cell.text)) for cell in (title, topic))
+        if title.column and item.text and not text and not sheet.options.is_import:
+            sheet.report.warnings["the title is missing, so it is the id"].append(row.line)
+        draft = Draft(id_of(item), stock, price, topic, title if title.text else item)
+        return self._offers.completed(row, product, draft, *names, is_parent=is_parent)

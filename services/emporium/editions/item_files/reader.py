@@ -1,8 +1,10 @@
-"""Detects the format of an item file and validates its items. An error loads nothing."""
+"""Detects the format of an item file and validates its items. An error loads nothing, and
+lists every invalid row."""
 
 from __future__ import annotations
 
 import csv
+from collections import Counter
 from collections.abc import Iterator
 from itertools import islice
 from pathlib import Path
@@ -11,8 +13,11 @@ from typing import Final
 from emporium.contracts import shop_limits
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.limits import ITEM_ID, LONGEST_TITLE, LONGEST_TOPIC
-from emporium.contracts.text import RULE, is_text
+from emporium.contracts.text import RULE, in_a_line, is_text
 from emporium.editions.item_files import (
+    _invalid_rows,
+    _prices,
+    _workbook,
     amounts,
     init_lines,
     plain_table,
@@ -31,7 +36,7 @@ from emporium.editions.item_files.drafts import (
 )
 from emporium.editions.item_files.ids import ids_of
 from emporium.editions.item_files.sheet import MAX_CELL_CHARACTERS, SEPARATORS, Sheet, rows_of
-from emporium.editions.text_files import FileError, read_text
+from emporium.editions.text_files import FileError
 
 MAX_ITEMS: Final = 100_000
 MAX_TITLE_ROWS: Final = 50
@@ -41,8 +46,11 @@ _EMPTY_ROW: Final = f'{SEPARATORS}" \r'
 
 def read(path: str | Path, options: ReadOptions) -> ItemFile:
     """Read an item file. Raises FileError."""
-    text, warning = read_text(path, options.encoding)
-    result = parse(text, str(path), options)
+    text, warning = _workbook.read_table(path, options.encoding, options.columns)
+    try:
+        result = parse(text, str(path), options)
+    except FileError as error:
+        raise FileError(f"{error}\n{in_a_line(warning)}" if warning else str(error)) from None
     if warning:
         result.warnings[warning] = []
     return result
@@ -59,12 +67,27 @@ def parse(text: str, name: str, options: ReadOptions) -> ItemFile:
         report.items = tuple(_validated(drafts, limit, options, report))
     except CellError as error:
         raise FileError(f"{name}:{error}") from None
-    if not report.items:
+    if report.invalid and not (options.skip_invalid and (report.items or report.inactive)):
+        raise FileError(_rejection(report))
+    if not report.items and not (options.is_import and report.inactive):
         causes = f" (skipped: {', '.join(report.skipped)})" if report.skipped else ""
         raise FileError(f"{name}: no items found{causes}")
+    for cause, numbers in list(report.warnings.items()):
+        report.warnings[cause] = [number for number in numbers if number not in report.invalid]
+        if numbers and not report.warnings[cause]:
+            del report.warnings[cause]
     if options.stock is not None:
         report.columns.pop("stock", None)
     return report
+
+
+def _rejection(report: ItemFile) -> str:
+    count, valid = len(report.invalid), len(report.items)
+    total = f"{count:,} invalid row{'s' * (count > 1)}"
+    if valid:
+        total += f"; --skip-invalid loads the {valid:,} valid item{'s' * (valid > 1)}"
+    lines = [*_invalid_rows.messages(report.name, report.invalid), total]
+    return "\n".join(map(in_a_line, lines))
 
 
 def _drafts(lines: list[str], options: ReadOptions, report: ItemFile) -> Iterator[Draft]:
@@ -75,9 +98,10 @@ def _drafts(lines: list[str], options: ReadOptions, report: ItemFile) -> Iterato
     best = (0, 0, "")
     for start in starts:
         if init_lines.START.match(lines[start]):
-            if options.columns:
+            if options.columns or options.ignored_columns:
+                option = "--column" if options.columns else "--ignore-column"
                 raise CellError(
-                    FileCell("", start + 1, ""), "--column does not apply to init lines"
+                    FileCell("", start + 1, ""), f"{option} does not apply to init lines"
                 )
             return init_lines.drafts(lines, start, report)
         for separator in SEPARATORS:
@@ -121,32 +145,62 @@ def _validated(
     numbers = (cell.text for draft in drafts for cell in (draft.price, draft.stock))
     mark = options.decimal_mark or amounts.decimal_mark(numbers)
     first_lines: dict[str, int] = {}
+    titles: dict[int, str] = {}
     for draft in drafts:
-        item, stock, price, topic, title = draft[:5]
-        if not ITEM_ID.fullmatch(item.text):
-            raise CellError(
-                item,
-                f"{item.text[:80]!r} must be 1 to 64 ASCII letters, digits, dots, dashes or"
-                " underscores, starting with a letter or digit",
+        line = draft.item.line
+        try:
+            _check_id(draft.item, first_lines)
+            quantity = _quantity(draft, options, mark)
+            item = InitialItem(
+                draft.item.text,
+                quantity or 0,
+                _prices.charged(draft, mark) if draft.price.column else 0,
+                _text(draft.topic.holding(draft.topic.text or options.topic), LONGEST_TOPIC),
+                _text(draft.title, LONGEST_TITLE),
+                sale_rules.on_sale_of(draft.on_sale),
+                sale_rules.limit_of(draft.limit_per_customer, mark),
             )
-        if (first := first_lines.setdefault(item.text, item.line)) != item.line:
-            raise CellError(item, f"duplicate id {item.text} (also on line {first})")
-        quantity = options.stock
-        if quantity is None and stock.text.strip():
-            quantity = amounts.stock_of(stock, mark)
-        if options.is_import:
-            report.sources.append(_source(draft, options, mark, report))
-        elif quantity is None:
-            report.warnings[NO_STOCK].append(stock.line)
-        yield InitialItem(
-            item.text,
-            quantity or 0,
-            amounts.price_of(price, mark) if price.column else 0,
-            _text(topic.holding(topic.text or options.topic), LONGEST_TOPIC),
-            _text(title, LONGEST_TITLE),
-            sale_rules.on_sale_of(draft.on_sale),
-            sale_rules.limit_of(draft.limit_per_customer, mark),
+            if options.is_import:
+                report.sources.append(_source(draft, options, mark, report))
+        except CellError as error:
+            report.invalid[line] = error
+            continue
+        if quantity is None and not options.is_import:
+            report.warnings[NO_STOCK].append(line)
+        if report.columns and draft.price.column and not item.price:
+            report.warnings["the price is 0"].append(line)
+        titles[line] = item.title
+        yield item
+    counts = Counter(titles.values())
+    if report.columns and len(counts) < len(titles):
+        lines = [line for line, title in titles.items() if counts[title] > 1]
+        report.warnings["several items have the same title"] = lines
+
+
+def _check_id(item: FileCell, first_lines: dict[str, int]) -> None:
+    if not ITEM_ID.fullmatch(item.text):
+        raise CellError(
+            item,
+            f"{item.text[:80]!r} must be 1 to 64 ASCII letters, digits, dots, dashes or"
+            " underscores, starting with a letter or digit",
         )
+    if (first := first_lines.setdefault(item.text, item.line)) != item.line:
+        raise CellError(item, f"duplicate id {item.text} (also on line {first})")
+
+
+def _quantity(draft: Draft, options: ReadOptions, mark: str) -> int | None:
+    stock = draft.stock
+    if draft.sold_out:
+        return 0
+    if options.stock is not None or not stock.text.strip():
+        return options.stock
+    if not any(map(str.isdigit, stock.text)):
+        raise CellError(
+            stock,
+            f"{stock.text[:40]!r} is not a quantity; enter a number, or pass --stock N to set the"
+            " stock of every item that is not sold out",
+        )
+    return amounts.stock_of(stock, mark)
 
 
 def _source(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> ItemSource:
@@ -156,7 +210,7 @@ def _source(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> 
         "title": in_title_column and draft.title != draft.item,
         "topic": draft.topic.text,
         "price": draft.price.column,
-        "stock": options.stock is not None or draft.stock.text.strip(),
+        "stock": options.stock is not None or draft.stock.text.strip() or draft.sold_out,
         "on_sale": draft.on_sale.text.strip(),
         "limit_per_customer": draft.limit_per_customer.column,
     }

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from emporium.editions.item_files import amounts
+from emporium.editions.item_files._status import ACTIVE, INACTIVE, word_of
 from emporium.editions.item_files.drafts import FileCell
 from emporium.editions.item_files.shop_values import is_published
 
@@ -12,6 +13,8 @@ def on_sale_of(cell: FileCell) -> bool:
     word = cell.text.strip().lower()
     if word in {"", "y", "n"}:
         return word != "n"
+    if (status := word_of(word)) in ACTIVE or status in INACTIVE:
+        return status in ACTIVE
     return is_published(cell.holding(cell.text.strip()))
 
 

@@ -13,8 +13,6 @@ from emporium.editions.item_files.columns import (
     SYNONYMS,
     Synonyms,
     key_of,
-    may_mean_discounted,
-    may_mean_limit,
     positions,
 )
 from emporium.editions.item_files.drafts import (
@@ -72,8 +70,13 @@ class Sheet:
         self._separator = separator
         self._line, names = next(rows)
         self.header = [" ".join(name.split()) for name in names]
+        self._named = max(index for index, name in enumerate(self.header) if name) + 1
+        for ignored in options.ignored_columns:
+            self._ignore(ignored)
         self.keys = {key_of(name): index for index, name in enumerate(self.header)}
         self.fields: dict[str, int] = {}
+        self.used: set[int] = set()  # the columns of the fields, and those that a rule reads
+        self._distinct: dict[int, list[str]] = {}
         self.rows: list[SheetRow] = []
         self.empty_lines: set[int] = set()
         for row in rows:
@@ -83,6 +86,15 @@ class Sheet:
                 report.skipped["repeated header"].append(row.line)
             else:
                 self.rows.append(row)
+
+    def _ignore(self, ignored: str) -> None:
+        words = ignored.casefold().split()
+        kept = ["" if name.casefold().split() == words else name for name in self.header]
+        if kept == self.header and self.options.ignored_columns.count(ignored) == 1:
+            names = ", ".join(repr(name[:40]) for name in self.header if name)
+            cause = f"no column {ignored!r} to ignore among {names}"
+            raise CellError(FileCell("", self._line, ""), cause)
+        self.header = kept
 
     def find_columns(self, kind: str, synonyms: Synonyms = SYNONYMS) -> None:
         """Assign the columns to fields, and check that no row is shifted against them."""
@@ -97,6 +109,7 @@ class Sheet:
         except ValueError as error:
             raise CellError(FileCell("", self._line, ""), str(error)) from None
         self.report.kind = kind
+        self.used.update(self.fields.values())
         self.report.columns = {field: self.header[at] for field, at in self.fields.items()}
         self._check_long_rows()
         self._check_currency_column()
@@ -104,15 +117,19 @@ class Sheet:
             self.report.warnings[
                 "no price column, so prices are kept; see --column price=NAME"
             ] = []
-        if "on_sale" not in self.fields:
-            for name in filter(may_mean_discounted, self.header):
-                advice = f'if it means that the item can be bought, pass --column on_sale="{name}"'
-                self.report.warnings[f"column {name} is ignored; {advice}"] = []
-        if "limit_per_customer" not in self.fields:
-            for name in filter(may_mean_limit, self.header):
-                if name not in self.report.columns.values():
-                    advice = f'if it is per customer, pass --column limit_per_customer="{name}"'
-                    self.report.warnings[f"column {name} is ignored; {advice}"] = []
+        elif "price" not in self.options.columns and key_of(self.report.columns["price"]) == "cost":
+            self.report.warnings["the items are sold at their cost, the only price"] = []
+
+    def unused(self) -> list[int]:
+        """The named columns that nothing has read so far."""
+        return [at for at, name in enumerate(self.header) if name and at not in self.used]
+
+    def distinct(self, index: int) -> list[str]:
+        """A column's different values as they are written, without the empty one."""
+        if index not in self._distinct:
+            texts = dict.fromkeys(row.cells[index] for row in self.rows if index < len(row.cells))
+            self._distinct[index] = list(filter(None, texts))
+        return self._distinct[index]
 
     def completed(self, row: SheetRow, draft: Draft, *other_names: str) -> Draft:
         """The draft with the row's optional columns."""
@@ -121,25 +138,26 @@ class Sheet:
             self.fields.get("limit_per_customer"),
             self.keys.get("held"),
         )
-        on_sale, limit, held = (NO_CELL if at is None else self._cell(row, at) for at in indexes)
+        on_sale, limit, held = (NO_CELL if at is None else self.cell(row, at) for at in indexes)
         return Draft(*draft[:5], on_sale, limit, held, other_names)
 
     def field(self, row: SheetRow, field: str) -> FileCell:
         """The row's value of a field; empty if the field has no column."""
-        return self._cell(row, self.fields.get(field))
+        return self.cell(row, self.fields.get(field))
 
     def column(self, row: SheetRow, *keys: str) -> FileCell:
         """The row's value in the first of these columns that exists; otherwise empty."""
-        return self._cell(row, next((self.keys[key] for key in keys if key in self.keys), None))
+        return self.cell(row, next((self.keys[key] for key in keys if key in self.keys), None))
 
-    def _cell(self, row: SheetRow, index: int | None) -> FileCell:
+    def cell(self, row: SheetRow, index: int | None) -> FileCell:
+        """The row's value in a column; empty without a column."""
         if index is None:
             return FileCell("", row.line, "")
         text = row.cells[index] if index < len(row.cells) else ""
         return FileCell(from_spreadsheet(_BREAKS.sub(" ", text)), row.line, self.header[index])
 
     def _values(self, index: int) -> tuple[str, ...]:
-        return tuple(self._cell(row, index).text for row in self.rows)
+        return tuple(row.cells[index] if index < len(row.cells) else "" for row in self.rows)
 
     def _check_currency_column(self) -> None:
         if "price" in self.options.columns:  # the currency may be that of another column
@@ -154,7 +172,7 @@ class Sheet:
         """An unquoted separator inside a value shifts the rest of its row. Unnamed columns and a
         separator at the end of every row are harmless."""
         width = len(self.header)
-        named = max(index for index, name in enumerate(self.header) if name) + 1
+        named = self._named
         padded = len({len(row.cells) for row in self.rows}) == 1 and not all(
             map(self._split_number, self.rows)
         )
@@ -169,13 +187,13 @@ class Sheet:
             # A shift pushes a number into the next column, unless the stock was empty.
             suspect = is_long and (len(row.cells) > width or readings(row.cells[last + 1]))
             if suspect and (cell := self._split_number(row)):
-                raise CellError(
+                self.report.invalid[row.line] = CellError(
                     cell,
                     f"{cell.text!r} is ambiguous: it could be one number or two values, and the"
                     " row has an extra value; put a number with a comma in quotation marks",
                 )
-            if any(row.cells[width:]):
-                raise CellError(
+            elif any(row.cells[width:]):
+                self.report.invalid[row.line] = CellError(
                     FileCell("", row.line, f"column {width + 1}"),
                     f"the row has {len(row.cells)} values and the header {width}; put a value that"
                     f" contains {self._separator!r} in quotation marks",

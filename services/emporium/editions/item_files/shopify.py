@@ -10,31 +10,35 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
-from emporium.editions.item_files.columns import Synonyms
+from emporium.editions.item_files._offers import Offers, without_entities
+from emporium.editions.item_files.columns import SYNONYMS, Synonyms
 from emporium.editions.item_files.decoration import item_rows
 from emporium.editions.item_files.drafts import Draft
 from emporium.editions.item_files.ids import id_of
 from emporium.editions.item_files.sheet import Sheet, SheetRow
-from emporium.editions.item_files.shop_values import is_published, without_backorders
+from emporium.editions.item_files.shop_values import without_backorders
 
 _HANDLE: Final = ("handle", "urlhandle")
 _COLUMNS: Final[Synonyms] = {
     "id": ("variantsku", "sku"),
     "title": ("title",),
     "price": ("variantprice", "price"),
-    "stock": ("variantinventoryqty", "inventoryquantity"),
-    "topic": ("type", "customproducttype", "productcategory"),
+    "stock": ("variantinventoryqty", "inventoryquantity", *SYNONYMS["stock"]),
+    "topic": ("type", "customproducttype", "productcategory", *SYNONYMS["topic"]),
 }
 
 
 def recognizes(sheet: Sheet) -> bool:
-    """Whether the header is Shopify's."""
+    """Whether the header is Shopify's. Other systems have handles and options too, but they call
+    the title a name."""
     keys = sheet.keys.keys()
-    return bool(keys & _HANDLE and keys & {"option1value", "variantprice"})
+    has_other_title = "title" not in keys and keys & set(" ".join(SYNONYMS["title"][:3]).split())
+    return bool(keys & _HANDLE and keys & {"option1value", "variantprice"} and not has_other_title)
 
 
 def drafts(sheet: Sheet) -> Iterator[Draft]:
-    """One item for each variant of a published product. Raises CellError."""
+    """One item for each variant of a published product. Raises CellError; invalid rows go to
+    the report."""
     sheet.find_columns("Shopify export", _COLUMNS)
     report = sheet.report
     sku = report.columns.get("id")
@@ -44,7 +48,9 @@ def drafts(sheet: Sheet) -> Iterator[Draft]:
         products.setdefault(sheet.column(row, *_HANDLE).text, row)
     products.pop("", None)
     skus = Counter(sheet.field(row, "id").text for row in sheet.rows)
-    for row in item_rows(sheet):
+    offers = Offers(sheet, is_shop=True)
+
+    def draft_of(row: SheetRow) -> Draft | None:
         handle = sheet.column(row, *_HANDLE)
         product = products.get(handle.text, row)
         item, price = sheet.field(row, "id"), sheet.field(row, "price")
@@ -52,24 +58,19 @@ def drafts(sheet: Sheet) -> Iterator[Draft]:
         options = [value for value in values if value not in {"", "Default Title"}]
         if product is not row and not (options or item.text or price.text):
             report.skipped["image row"].append(row.line)
-            continue
-        if not _is_published(sheet, product):
-            report.skipped["not published"].append(row.line)
-            continue
+            return None
         title, topic = sheet.field(product, "title"), sheet.field(product, "topic")
         title = title if title.text else handle
-        if item.text and skus[item.text] > 1:
-            report.warnings["the SKU is not unique, so it is not the id"].append(row.line)
         names = (" ".join([handle.text or title.text, *options]), item.text)
         if not item.text or skus[item.text] > 1:
             item = handle.holding(names[0])
-        if options:
-            title = title.holding(f"{title.text} - {' / '.join(options)}")
+        if offers.skips(SheetRow(row.line, product.cells), product, item.text, *names):
+            return None
+        if names[1] and skus[names[1]] > 1:
+            report.warnings["the SKU is not unique, so it is not the id"].append(row.line)
+        text = f"{title.text} - {' / '.join(options)}" if options else title.text
+        title = title.holding(without_entities(text))
         draft = Draft(id_of(item), without_backorders(sheet, row), price, topic, title)
-        yield sheet.completed(row, draft, *names)
+        return offers.completed(row, product, draft, *names)
 
-
-def _is_published(sheet: Sheet, product: SheetRow) -> bool:
-    status = sheet.column(product, "status").text.lower()
-    published = sheet.column(product, "published", "publishedononlinestore")
-    return status not in {"draft", "archived"} and is_published(published)
+    return offers.drafts(item_rows(sheet), draft_of)

@@ -6,23 +6,24 @@ its categories.
 
 from __future__ import annotations
 
-import html
 import re
 from collections.abc import Iterator
 from typing import Final
 
-from emporium.editions.item_files.columns import Synonyms
+from emporium.editions.item_files._offers import Offers, without_entities
+from emporium.editions.item_files.columns import SYNONYMS, Synonyms
 from emporium.editions.item_files.decoration import item_rows
-from emporium.editions.item_files.drafts import CellError, Draft, FileCell
+from emporium.editions.item_files.drafts import Draft, FileCell
 from emporium.editions.item_files.ids import id_of
 from emporium.editions.item_files.sheet import Sheet, SheetRow
-from emporium.editions.item_files.shop_values import is_published, without_backorders
+from emporium.editions.item_files.shop_values import without_backorders
 
+_QUANTITY: Final = "quantity qty stockquantity"  # "In stock?" is a flag
 _COLUMNS: Final[Synonyms] = {
     "id": ("sku", "id"),
-    "title": ("name",),
+    "title": ("name", *SYNONYMS["title"][:3]),
     "price": ("regularprice",),
-    "stock": ("stock",),
+    "stock": ("stock", _QUANTITY),
     "topic": ("categories",),
 }
 _NOT_SOLD: Final = {
@@ -42,49 +43,39 @@ def recognizes(sheet: Sheet) -> bool:
 
 
 def drafts(sheet: Sheet) -> Iterator[Draft]:
-    """One item for each published simple product and variation. Raises CellError."""
+    """One item for each published simple product and variation. Raises CellError; invalid rows
+    go to the report."""
     sheet.find_columns("WooCommerce export", _COLUMNS)
     parents = {sheet.column(row, "sku").text: row for row in sheet.rows}
     parents |= {f"id:{sheet.column(row, 'id').text}": row for row in sheet.rows}
     parents.pop("", None)
-    for row in item_rows(sheet):
+    offers = Offers(sheet, is_shop=True, zero_is_free=True)
+
+    def draft_of(row: SheetRow) -> Draft | None:
         parent = parents.get(sheet.column(row, "parent").text, row)
         if cause := _NOT_SOLD.get(_type(sheet, row)):
             sheet.report.skipped[cause].append(row.line)
-        elif not all(is_published(sheet.column(each, "published")) for each in (row, parent)):
-            sheet.report.skipped["not published"].append(row.line)
-        elif not (price := _price(sheet, row)).text:
+            return None
+        title = _title(sheet, row, parent)
+        names = (sheet.field(row, "id"), sheet.column(row, "id"))
+        item = next((cell for cell in names if cell.text), title)
+        if offers.skips(row, parent, item.text):
+            return None
+        price, topic = sheet.field(row, "price"), _topic(sheet, row, parent)
+        draft = offers.completed(
+            row, parent, Draft(item, _stock(sheet, row), price, topic, title), names[1].text
+        )
+        if not draft.price.text:
             sheet.report.skipped["no price"].append(row.line)
-        else:
-            title = _title(sheet, row, parent)
-            names = (sheet.field(row, "id"), sheet.column(row, "id"))
-            item = next((cell for cell in names if cell.text), title)
-            draft = Draft(id_of(item), _stock(sheet, row), price, _topic(sheet, row, parent), title)
-            yield sheet.completed(row, draft, names[1].text)
+            return None
+        return draft._replace(item=id_of(item))
+
+    return offers.drafts(item_rows(sheet), draft_of)
 
 
 def _type(sheet: Sheet, row: SheetRow) -> str:
     """The first word of "simple, downloadable, virtual"."""
     return re.split(r"\W", sheet.column(row, "type").text.lower())[0]
-
-
-def _price(sheet: Sheet, row: SheetRow) -> FileCell:
-    """What the shop charges: the sale price, where there is one."""
-    sale, regular = sheet.column(row, "saleprice"), sheet.column(row, "regularprice")
-    is_chosen = "price" in sheet.options.columns
-    if is_chosen and sheet.field(row, "price") != sale:
-        return sheet.field(row, "price")
-    if not sale.text:
-        return regular
-    dates = (sheet.column(row, f"datesaleprice{end}").text for end in ("starts", "ends"))
-    if any(dates) and not is_chosen:
-        raise CellError(
-            sale,
-            f"the price is ambiguous: {sale.text!r} applies only on certain dates; choose"
-            f' --column price="{sale.column}" or --column price="{regular.column}"',
-        )
-    sheet.report.columns["price"] = f"{sale.column}, or {regular.column}"
-    return sale
 
 
 def _stock(sheet: Sheet, row: SheetRow) -> FileCell:
@@ -110,5 +101,5 @@ def _topic(sheet: Sheet, row: SheetRow, parent: SheetRow) -> FileCell:
 
 
 def _plain(text: str) -> str:
-    """The text without escaped commas and HTML entities. "Cut&copy" has no entity."""
-    return re.sub(r"&#?\w{1,10};", lambda m: html.unescape(m[0]), text.replace("\\,", ",")).strip()
+    """The text without escaped commas and HTML entities."""
+    return without_entities(text.replace("\\,", ","))

@@ -1,0 +1,104 @@
+"""What the words of a column's name say about its amounts."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection
+from itertools import islice
+from typing import Final
+
+from emporium.editions.item_files.amounts import readings
+
+SAMPLE: Final = 200  # distinct values that decide what a column holds
+MEASURE: Final = (
+    r"(per|pro|par|por|je|au|al) (\d+ )?"
+    r"(kg|kilo\w*|g|gr|gram\w*|l|lit(er|re|ro)|ml|cl|m|met(er|re)|sq\w*|lbs?|pound|oz|ounce|ft)\b"
+)
+NOT_MONEY: Final = re.compile(
+    r"\b(ids?|no|nr|number|code|sku|barcode|ean|upc|gtin|isbn|mpn|ref\w*|year|date|pages|position"
+    r"|order|qty|quantity|count|stock|inventory|units|sold|held|limit|level|reorder|rating|reviews?"
+    r"|score|version|weight|grams?|kg|lbs?|oz|length|width|height|depth|size|volume|dimensions?"
+    r"|option|attribute|variation|age|abv|margin|profit|percent|aisle|bin|shelf|phone|gewicht|poids"
+    r"|peso|measure|name)\b"
+)
+_PRICE: Final = re.compile(
+    r"price\b|prices\b|preis|\b(prix|precio|prezzo|preço|cena|hinta|retail|sell|selling|pvp|vk)\b"
+    r"|prijs|pris\b"
+)
+_ABOUT_A_PRICE: Final = re.compile(
+    r"\b(type|mode|show|hide|id|code|rules?|measure|currency|date|enabled|includes)\b"
+)
+# (role, words, whether the name must also mention a price). The first match counts.
+_ROLES: Final = tuple(
+    (role, re.compile(pattern), needs_price)
+    for role, pattern, needs_price in (
+        ("cost", r"\b(costs?|cogs|wholesale|coste|costo|coût|ek)\b|einkauf|inkoop", False),
+        ("cost", r"\b(purchas\w+|suppl\w+|vendor|buying|buy(?! it)|trade|achat|compra)\b", True),
+        ("measure", rf"\b{MEASURE}|grundpreis|kilopreis|\bkg\b", True),
+        ("reference", r"\b(msrp|rrp|srp|mrp|uvp|compare (at|to))\b", False),
+        (
+            "reference",
+            (
+                r"\b(list|was|old|original|previous|before|strike\w*|map|recommended|suggested|market"
+                r"|compare)\b|listenpreis|streichpreis"
+            ),
+            True,
+        ),
+        (
+            "other",
+            (
+                r"\b(shipping|delivery|total|subtotal|extended|min\w*|max\w*|tier\w*|bulk|members?|group"
+                r"|reserve|case|impact|difference|adjustment|modifier)\b|gesamt"
+            ),
+            True,
+        ),
+        (
+            "sale",
+            (
+                r"\b(sale|special|discount(ed)?|promo\w*|offer|reduced|deal|clearance|oferta|rebajado"
+                r"|soldé)\b|^(sale|special|discount(ed)?)price|angebots|sonder|aktions"
+            ),
+            True,
+        ),
+        ("unit", r"\b(unit|unitaire|unitario)\b|unitprice|einzelpreis", True),
+        ("selling", "", True),
+    )
+)
+
+
+def words_of(name: str) -> str:
+    """The name as lower-case words: "discountValue1 (%)" is "discount value 1 percent"."""
+    spaced = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", name).replace("%", " percent ")
+    return " ".join(re.findall(r"[^\W\d_]+|\d+", spaced.replace("/", " per ").casefold()))
+
+
+def price_role(name: str) -> str:
+    """The kind of price that a column holds; empty if its name is not that of a price.
+
+    `selling` and `unit` are what customers pay, and `sale` replaces them where it has a value.
+    A `cost`, a price per `measure` and a `reference` (list price, compare-at price) are not
+    charged, and `other` prices are charged only in some cases.
+    """
+    words = words_of(name)
+    if _ABOUT_A_PRICE.search(words):
+        return ""
+    if name == "standard_price":  # an ERP's standard cost, unlike a ticket's "Standard price"
+        return "cost"
+    is_price = _PRICE.search(words)
+    matches = (
+        role for role, named, needs in _ROLES if (is_price or not needs) and named.search(words)
+    )
+    return next(matches, "")
+
+
+def is_nonzero(text: str) -> bool:
+    """Whether the text is a number or percentage other than zero."""
+    return any(readings(text.strip("-% ")).values())
+
+
+def holds_amounts(texts: Collection[str]) -> bool:
+    """Whether most of a column's values are numbers, and not all of them zero."""
+    sample = list(islice(filter(None, dict.fromkeys(texts)), SAMPLE))
+    return 2 * sum(bool(readings(text)) for text in sample) >= len(sample) and any(
+        map(is_nonzero, sample)
+    )

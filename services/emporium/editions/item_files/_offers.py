@@ -1,0 +1,97 @@
+"""The rules that every kind of table shares: whether a row is sold, and at what price."""
+
+from __future__ import annotations
+
+import html
+import re
+from collections.abc import Callable, Iterable, Iterator
+from typing import Final
+
+from emporium.editions.item_files._column_names import is_nonzero, price_role
+from emporium.editions.item_files._ignored import warn_about_unused
+from emporium.editions.item_files._prices import Prices
+from emporium.editions.item_files._status import SOLD_OUT, UNKNOWN, Status, word_of
+from emporium.editions.item_files.drafts import CellError, Draft
+from emporium.editions.item_files.ids import ids_of
+from emporium.editions.item_files.sheet import Sheet, SheetRow
+from emporium.editions.item_files.shop_values import is_published
+
+_NO_STOCK: Final = SOLD_OUT | {"no", "false", "unavailable"}
+
+
+class Offers:
+    """A table's prices and statuses. `is_shop` requires a known value in a `Published` column."""
+
+    def __init__(self, sheet: Sheet, *, is_shop: bool = False, zero_is_free: bool = False) -> None:
+        self._sheet = sheet
+        self._prices = Prices(sheet, zero_is_free=zero_is_free)
+        published = (sheet.keys.get(key) for key in ("published", "publishedononlinestore"))
+        self._published = [at for at in published if is_shop and at in sheet.unused()]
+        self._status = Status(sheet)
+        is_guessed = "on_sale" in sheet.fields and "on_sale" not in sheet.options.columns
+        if is_guessed and "sale" in map(price_role, sheet.header):
+            sheet.report.warnings[
+                "on_sale says whether an item can be bought; if it means discounted, pass"
+                " --ignore-column on_sale"
+            ] = []
+
+    def drafts(
+        self, rows: Iterable[SheetRow], draft_of: Callable[[SheetRow], Draft | None]
+    ) -> Iterator[Draft]:
+        """The drafts of the rows that are sold. Invalid rows go to the report."""
+        invalid = self._sheet.report.invalid
+        for row in rows:
+            try:
+                if row.line not in invalid and (draft := draft_of(row)):
+                    yield draft
+            except CellError as error:
+                invalid[row.line] = error
+        warn_about_unused(self._sheet)
+
+    def skips(self, row: SheetRow, product: SheetRow, *names: str, is_parent: bool = True) -> bool:
+        """Whether the row is inactive, which is then reported under the ids of its `names`. The
+        `product` is its parent, or a sibling that fills its empty cells. Raises CellError."""
+        report = self._sheet.report
+        cell = self._status.find("inactive", row, product)
+        if cell is None and is_parent and product is not row:
+            cell = self._status.find("inactive", product, product)
+        for each in (row, product) if cell is None else ():
+            cells = (self._sheet.cell(each, index) for index in self._published)
+            cell = cell or next(
+                (one for one in cells if not is_published(one._replace(line=row.line))), None
+            )
+        if cell is not None:
+            report.skipped[f"not for sale according to {cell.column}"].append(row.line)
+            # A further name that is a number could be the id of an unrelated item.
+            distinctive = [names[0], *(name for name in names[1:] if not name.isdigit())]
+            report.inactive.update(dict.fromkeys(ids_of(distinctive), row.line))
+            return True
+        if unknown := self._status.find(UNKNOWN, row, product):
+            cause = f"{unknown.column} is empty or has an unknown value, so the item is sold"
+            report.warnings[cause].append(row.line)
+        return False
+
+    def completed(
+        self, row: SheetRow, product: SheetRow, draft: Draft, *names: str, is_parent: bool = False
+    ) -> Draft:
+        """The draft with its price, availability and optional columns. Only a parent passes on its
+        price. Raises CellError."""
+        sheet = self._sheet
+        draft = sheet.completed(row, draft, *names)
+        draft = self._prices.priced(row, product if is_parent else row, draft)
+        if product is not row and not draft.on_sale.text:
+            inherited = sheet.field(product, "on_sale").text
+            draft = draft._replace(on_sale=draft.on_sale.holding(inherited))
+        stock = draft.stock
+        says_so = not stock.text.isdigit() and word_of(stock.text) in _NO_STOCK
+        if cell := stock if says_so else self._status.find("sold out", row, row):
+            if sheet.options.stock or is_nonzero(stock.text):
+                cause = f"sold out according to {cell.column}, so the stock is 0"
+                sheet.report.warnings[cause].append(row.line)
+            draft = draft._replace(sold_out=True)
+        return draft
+
+
+def without_entities(text: str) -> str:
+    """The text with its HTML entities decoded. "Cut&copy" has no entity."""
+    return re.sub(r"&#?\w{1,10};", lambda match: html.unescape(match[0]), text).strip()
