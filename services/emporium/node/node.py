@@ -233,7 +233,8 @@ class Node:
     def status(self) -> dict[str, object]:
         """Return the core's status, the role's, and how many replies are held."""
         held = {"held_replies": len(self._held)}
-        return {**self.core.status(), **self.service.status(), **held}
+        offset = {"clock_offset_seconds": round(self.core.time.offset_ms / 1000, 3)}
+        return {**self.core.status(), **self.service.status(), **held, **offset}
 
     # --- the context of the service ---
 

@@ -152,8 +152,8 @@ def test_a_clock_that_jumps_ahead_ages_no_refusal_and_stops_no_deadline() -> Non
     assert isinstance(catalog.take("late", "1", 10_000), TakeFenced)
 
 
-def test_time_follows_clocks_that_are_set_right_within_a_leadership() -> None:
-    """Those of a majority were behind."""
+def test_time_slews_towards_clocks_that_step_within_a_leadership() -> None:
+    """It cannot tell whether they were behind or are ahead now."""
     parts, time = leader(1_000, 1_000, 1_000)
     assert time.now() == 1_000
     parts.replica.clock = 9_000
@@ -161,4 +161,33 @@ def test_time_follows_clocks_that_are_set_right_within_a_leadership() -> None:
     heartbeat = parts.peer(2).heartbeat
     assert heartbeat is not None
     parts.peer(2).heartbeat = replace(heartbeat, clock=8_000)
-    assert time.now() == 8_000
+    assert time.now() == 1_000
+    parts.replica.now += 100
+    assert time.now() == 1_101
+
+
+@pytest.mark.parametrize("clocks", [(9_000, 1_000), (1_000, 9_000)])
+def test_a_late_voter_outvotes_a_clock_that_is_behind(clocks: tuple[int, int]) -> None:
+    """After an outage, the leader first knew only one right clock."""
+    parts = Parts(0)
+    time = StampedTime(parts.replica, Words())
+    parts.replica.clock = clocks[0]
+    parts.lead()
+    for peer, clock, expected in ((1, clocks[1], 1_000), (2, 9_000, 9_000)):
+        parts.peer(peer).heartbeat = replace(status.heartbeat(Parts(peer).replica, 0), clock=clock)
+        assert time.now() == expected
+
+
+@pytest.mark.parametrize(("first", "expected"), [(9_000, 9_000), (1_000, 1_000)])
+def test_only_the_first_majority_of_clocks_is_believed(first: int, expected: int) -> None:
+    """The leader's clock steps to 9,000. That is a correction only if replica 1 was there."""
+    parts = Parts(0)
+    time = StampedTime(parts.replica, Words())
+    parts.lead()
+    for own, peers in ((1_000, {1: first}), (9_000, {1: 9_000, 2: 9_000})):
+        parts.replica.clock = own
+        for peer, clock in peers.items():
+            heartbeat = status.heartbeat(Parts(peer).replica, 0)
+            parts.peer(peer).heartbeat = replace(heartbeat, clock=clock)
+        found = time.now()
+    assert found == expected

@@ -1,0 +1,166 @@
+"""Holds and rejections keep their duration when every wall clock steps (PROTOCOL 3.3)."""
+
+from collections import deque
+from itertools import count
+
+import pytest
+
+from emporium.catalog.service import CatalogService
+from emporium.catalog.state_machine import CatalogState, data_set
+from emporium.contracts.catalog_requests import RegisterOrders
+from emporium.contracts.events import EVENTS_LEVEL
+from emporium.contracts.shop_requests import SubmitOrder
+from emporium.leases.manager import LeaseManager
+from emporium.node.node import Node
+from emporium.replication import effects as fx
+from emporium.replication.core import Core
+from emporium.replication.messages import Envelope
+from emporium.replication.settings import CoreSettings
+from emporium.replication.stamps import StampedTime
+from tests.support.catalog_data import START
+from tests.support.wired_shop import ITEMS, cart
+
+TICK_MS, MINUTE_MS, HOUR_MS = 125, 60_000, 3_600_000
+
+
+class Catalog:
+    """A whole group in memory, whose replicas share one machine's clocks."""
+
+    def __init__(self, voters):
+        self.now, self.wall_error_ms = 0, 0
+        self._numbers, self.nodes = count(1), {}
+        data = data_set(ITEMS, level=EVENTS_LEVEL)
+        for replica in range(voters):
+            state = CatalogState()
+            settings = CoreSettings("catalog", replica, tuple(range(voters)), data=data)
+            core = Core(settings, state, fx.Durable(f"disk-{replica}"), 0.0, LeaseManager)
+            self.nodes[replica] = Node(core, CatalogService(state))
+        self.run(5_000)
+        self._step(self.leader, fx.Request("r", RegisterOrders("orders", 1, 0, ""), 10_000))
+
+    @property
+    def leader(self):
+        (found,) = (node for node in self.nodes.values() if node.leading)
+        return found
+
+    @property
+    def error_ms(self):
+        """How far cluster time is ahead of real time."""
+        return self.leader.clock - START - self.now
+
+    @property
+    def open_holds(self):
+        return self.leader.status()["open_holds"]
+
+    def order(self, *lines, **options):
+        """Submit a cart, and return its key."""
+        request, deadline = cart(*lines, **options), self.leader.clock + 1_000
+        submitted = SubmitOrder(next(self._numbers), request, "orders", 1, deadline)
+        self._step(self.leader, fx.Pushed("order", 0, (submitted,)))
+        self.run(TICK_MS)
+        return request.request_id
+
+    def run(self, ms):
+        for _ in range(ms // TICK_MS):
+            self.now += TICK_MS
+            for node in self.nodes.values():
+                self._step(node)
+
+    def _step(self, node, *events):
+        waiting = deque([(node, events)])
+        while waiting:
+            node, events = waiting.popleft()
+            effects = node.step(events, self.now, START + self.now + self.wall_error_ms)
+            own = node.core.replica
+            messages = [*effects.send_early, *effects.send]
+            if effects.heartbeat:
+                messages += [(peer, effects.heartbeat) for peer in self.nodes if peer != own.id]
+            if effects.persist:
+                waiting.append((node, [fx.Persisted()]))
+            for to, message in messages:
+                if to in self.nodes:
+                    envelope = Envelope(own.group, own.id, own.incarnation, message)
+                    waiting.append((self.nodes[to], [fx.Received(envelope)]))
+
+
+@pytest.fixture(params=[1, 3], ids=["sole voter", "three voters"])
+def catalog(request):
+    """A catalog with a hold of one minute."""
+    found = Catalog(request.param)
+    found.order(("a", 1), hold_seconds=60)
+    assert found.open_holds == 1
+    return found
+
+
+@pytest.mark.parametrize("hours", [1, 48, -1])
+def test_a_step_ends_no_hold_and_no_rejection(catalog, hours):
+    """The hold still expires, within 1% of its duration."""
+    rejected = catalog.order(("b", 2))
+    catalog.wall_error_ms = hours * HOUR_MS
+    catalog.run(59_000)
+    assert catalog.open_holds == 1
+    catalog.run(2_000)
+    assert catalog.open_holds == 0
+    assert catalog.leader.service.state.refusals.find(rejected)
+
+
+@pytest.mark.parametrize("hours", [1, -1])
+def test_time_is_right_again_after_a_corrected_step(catalog, hours):
+    """That takes about as long as the clocks were wrong."""
+    catalog.wall_error_ms = hours * HOUR_MS
+    catalog.run(MINUTE_MS)
+    catalog.wall_error_ms = 0
+    catalog.run(MINUTE_MS + 2_000)
+    assert -250 <= catalog.error_ms <= 0
+
+
+def test_time_converges_on_a_lasting_step(catalog):
+    """Until then, the leader reports the difference."""
+    catalog.wall_error_ms = 1_500
+    catalog.run(1_000)
+    assert catalog.leader.status()["clock_offset_seconds"] == pytest.approx(1.5, abs=0.3)
+    catalog.run(3 * MINUTE_MS)
+    assert 1_250 <= catalog.error_ms <= 1_500
+    assert catalog.leader.status()["clock_offset_seconds"] == pytest.approx(0, abs=0.3)
+
+
+def test_a_suspended_machine_resumes_at_the_right_time(catalog):
+    """The monotonic clock counts the suspension, so the hold has run out."""
+    catalog.now += 8 * HOUR_MS
+    catalog.run(5_000)
+    assert -250 <= catalog.error_ms <= 0
+    assert catalog.open_holds == 0
+
+
+def test_uptime_earns_no_allowance_for_a_step(catalog):
+    """1% of this uptime is more than the step."""
+    catalog.now += 200 * HOUR_MS
+    catalog.run(5_000)
+    catalog.order(("a", 1), hold_seconds=60)
+    catalog.wall_error_ms = HOUR_MS
+    catalog.run(5_000)
+    assert catalog.open_holds == 1
+
+
+def test_a_failover_does_not_adopt_a_step():
+    """The followers saw the clocks before the step."""
+    catalog = Catalog(3)
+    catalog.order(("a", 1), hold_seconds=60)
+    catalog.wall_error_ms = HOUR_MS
+    catalog.run(5_000)
+    del catalog.nodes[catalog.leader.replica]
+    catalog.run(10_000)
+    assert catalog.open_holds == 1
+    assert abs(catalog.error_ms) <= 250
+
+
+def test_a_leader_that_started_after_the_step_adopts_it():
+    """To a new process, a step looks like an outage. This is how an operator ends an offset."""
+    catalog = Catalog(3)
+    catalog.wall_error_ms = HOUR_MS
+    catalog.run(1_000)
+    del catalog.nodes[catalog.leader.replica]
+    for node in catalog.nodes.values():
+        node.core.time = StampedTime(node.core.replica, node.service.state)
+    catalog.run(10_000)
+    assert catalog.error_ms == pytest.approx(HOUR_MS, abs=250)
