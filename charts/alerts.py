@@ -17,6 +17,9 @@ VALUES: Final = {
         **dict.fromkeys(("voter", "caught_up", "reaches_majority", "leadership_changes_total"), 1),
         **dict.fromkeys(("leading", "outside", "clock_ahead", "unsendable_messages_total"), 0),
         "group_voters": 3,
+        "clock_offset_seconds": 0.2,
+        "disk_free_bytes": 50,
+        "disk_size_bytes": 100,
     },
     ("catalog",): {
         "holds_full_ratio": 0,
@@ -103,6 +106,7 @@ NOT_SELLING: Final = frontends("selling", constant(0))
 LINK_DOWN: Final = frontends("link_down", constant(1), **LINK)
 SLOW_LINK: Final = frontends("slow_link_seconds", constant(0.6), **LINK)
 SLOW_DISK: Final = frontends("slow_disk_seconds", constant(0.4), member="order-2")
+LOW_SPACE: Final = {series("disk_free_bytes", "catalog", 1): constant(10)}
 FAULTS: Final[tuple[tuple[str, Series], ...]] = (
     ("", {}),
     ("", {purchases("failed"): growing(0.05)}),
@@ -134,6 +138,8 @@ FAULTS: Final[tuple[tuple[str, Series], ...]] = (
     ("", frontends("selling", "_")),  # an older release
     ("", {series("selling", "frontend", 1): constant(0)}),
     ("ClockAhead", {series("clock_ahead", "catalog", 1): constant(1)}),
+    ("ClockOffset", {series("clock_offset_seconds", "catalog", 0): constant(3600)}),
+    ("ClockOffset", {series("clock_offset_seconds", "catalog", 0): constant(-3600)}),
     ("LedgerMismatch", {series("ledger_mismatch", "order", 0): constant(1), **NOT_SELLING}),
     ("ReplicaDiverged", {diverged(1): constant(1)}),
     ("", {diverged(1): f"1x{MINUTES - 10} 0x10"}),  # the replica was rebuilt
@@ -144,6 +150,7 @@ FAULTS: Final[tuple[tuple[str, Series], ...]] = (
         {series("unsendable_messages_total", "order", 0): f"0x{MINUTES - 5} 1x5"},
     ),
     ("VolumeFull", {volume("available"): constant(10)}),
+    ("VolumeFull", {**LOW_SPACE, volume("available"): "_", volume("capacity"): "_"}),
     ("BackupFails", {backup("status_last_schedule_time"): constant(30)}),
     ("BackupFails", {backup("status_last_successful_time"): f"_x{MINUTES}"}),  # there was none
     ("", {backup("status_last_schedule_time"): f"10x{MINUTES - 60} 30x60"}),  # it may go on
@@ -196,8 +203,11 @@ def _test(number: int, alerts: str, changed: Series) -> dict[str, Any]:
 def _names_test() -> dict[str, Any]:
     """A fault that several processes report raises one alert, whose labels name the processes."""
     faults = {**LINK_DOWN, **SLOW_LINK, **SLOW_DISK, syncs("0.1"): growing(90)}
+    faults |= {**LOW_SPACE, volume("available"): constant(10)}
     link = 'member="catalog-0",peer="order-1"'
     names = {"LinkDown": link, "SlowLink": link, "SlowDisk": 'role="order",id="2"'}
+    names["VolumeFull"] = 'persistentvolumeclaim="data-shop-catalog-1"'
+    naming = "alertname, member, peer, role, id, persistentvolumeclaim"
     return {
         "name": "alerts name the link or disk",
         "interval": "1m",
@@ -206,7 +216,7 @@ def _names_test() -> dict[str, Any]:
         ],
         "promql_expr_test": [
             {
-                "expr": "count by (alertname, member, peer, role, id) (ALERTS)",
+                "expr": f"count by ({naming}) (ALERTS)",
                 "eval_time": "20m",
                 "exp_samples": [
                     {"labels": f'{{alertname="Emporium{name}",{labels}}}', "value": 1}

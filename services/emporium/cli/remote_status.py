@@ -7,6 +7,7 @@ from typing import Any
 
 from emporium.cli.status import ProcessReport, divergence_note, frontend_health
 from emporium.client.http_client import Client, StoreError
+from emporium.contracts._replica_gauges import ReplicaGauges
 from emporium.contracts.roles import GROUPS
 from emporium.contracts.store_health import FrontendHealth
 from emporium.local.errors import CommandLineError, LocalError
@@ -53,7 +54,8 @@ def _report(
         return report
     names = ("leading", "epoch", "voter", "caught_up", "serving", "lag", "incarnation", "group")
     fields: dict[str, Any] = {
-        name: row.get(name) for name in (*names, "ledger_mismatch", "diverged")
+        name: row.get(name)
+        for name in (*names, "ledger_mismatch", "diverged", *ReplicaGauges.__struct_fields__)
     }
     return replace(
         report,

@@ -11,6 +11,7 @@ from typing import Any
 import msgspec
 
 from emporium.cli.console import Console
+from emporium.contracts._replica_gauges import ReplicaGauges
 from emporium.contracts.leaders import NO_REPLICA
 from emporium.contracts.roles import GROUPS
 from emporium.contracts.store_health import FrontendHealth
@@ -20,14 +21,16 @@ from emporium.local.modes import DEFAULT_MODE
 from emporium.local.readiness import fetches, status_of
 from emporium.replication import levels
 
-HEAD = tuple(
-    "role,id,address,pid,state,replica,mode,epoch,voter,caught up,commit,applied,lag,note".split(
-        ","
-    )
+HEAD = (
+    *("role", "id", "address", "pid", "state", "replica", "mode", "epoch", "voter", "caught up"),
+    *("commit", "applied", "lag", "disk free", "note"),
 )
 """In the column `replica`: primary or backup (in other modes leader or follower), or learner."""
 SHORT = ("role", "id", "address", "pid", "replica")
 NOTE = "note"
+_LOW_FRACTION, _LOW_BYTES = 0.15, 10 * 2**30
+"""Disk space is low below both. The fraction is the default of the chart's alert."""
+_MAX_CLOCK_OFFSET_S = 10
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +58,9 @@ class ProcessReport:
     diverged: bool | None = None  # its state differs from its group's at the same log index
     feature_level: int | None = None
     health: FrontendHealth | None = None  # a frontend's own view
+    disk_free_bytes: int | None = None  # on the file system of its data directory
+    disk_size_bytes: int | None = None
+    clock_offset_seconds: float | None = None  # wall clock minus cluster time, at a leader
 
 
 def read_reports(launcher: Launcher) -> list[ProcessReport]:
@@ -110,7 +116,8 @@ def _report(
     if not why and status.get("reaches_majority") is False:
         why = "cannot reach a majority"
     why = divergence_note(status) or why
-    report = replace(report, note=", ".join(filter(None, [endpoint.note, why])))
+    gauges: dict[str, Any] = {name: status.get(name) for name in ReplicaGauges.__struct_fields__}
+    report = replace(report, note=", ".join(filter(None, [endpoint.note, why])), **gauges)
     if stopped:
         return report
     applied = _number(status, "applied")
@@ -171,6 +178,21 @@ def show(console: Console, reports: list[ProcessReport]) -> None:
     _show_columns(console, reports, HEAD)
     if names := ", ".join(diverged_names(reports)):
         console.line(f'Diverged: {names}. See "Diverged replicas" in docs/RECOVERY.md.', "red")
+    if names := ", ".join(f"{each.role}-{each.id}" for each in reports if _low_on_space(each)):
+        console.line(f"Low disk space: {names}. A replica stops when its disk is full.", "yellow")
+    for each in reports:
+        offset = each.clock_offset_seconds or 0
+        if each.role == "catalog" and abs(offset) > _MAX_CLOCK_OFFSET_S:
+            console.line(
+                f"Cluster time is {abs(offset):,.0f} s {'behind' if offset > 0 else 'ahead of'} the"
+                ' wall clocks. See "Clock steps" in docs/OPERATIONS.md.',
+                "yellow",
+            )
+
+
+def _low_on_space(report: ProcessReport) -> bool:
+    free, size = report.disk_free_bytes, report.disk_size_bytes or 0
+    return free is not None and free < min(_LOW_FRACTION * size, _LOW_BYTES)
 
 
 def show_short(console: Console, reports: list[ProcessReport]) -> None:
@@ -213,8 +235,17 @@ def _row(report: ProcessReport) -> list[str]:
         _text(report.commit),
         _text(report.applied),
         _text(report.lag),
+        _free_space(report),
         report.note,
     ]
+
+
+def _free_space(report: ProcessReport) -> str:
+    free, size = report.disk_free_bytes, report.disk_size_bytes
+    if free is None or not size:
+        return ""
+    amount = f"{free / 2**30:.1f} GiB" if free >= 2**30 else f"{free // 2**20} MiB"
+    return f"{amount} ({100 * free // size}%)"
 
 
 def _leadership(report: ProcessReport) -> str:

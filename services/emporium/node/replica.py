@@ -17,6 +17,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
+from emporium.contracts._replica_gauges import PERIOD_MS
 from emporium.contracts.edition import Edition
 from emporium.http import web
 from emporium.http.health import Health, HealthServer
@@ -28,6 +29,7 @@ from emporium.net.connection_manager import build_connections
 from emporium.net.faults import FaultTable
 from emporium.net.frames import Peer
 from emporium.net.transport import Identity, StreamTransport
+from emporium.node import _gauges
 from emporium.node.disk_delay import DelayedJournal
 from emporium.node.driver import DrivenNode, Driver, DriverSettings
 from emporium.node.node import Node, Service
@@ -44,6 +46,7 @@ from emporium.ops.lifecycle import PROCESS, Lifecycle, leave_at_once
 from emporium.ops.telemetry import logs, tracing
 from emporium.ops.telemetry.activity_log import ActivityLog, open_log
 from emporium.ops.telemetry.metrics import ReplicaMetrics
+from emporium.ops.ticker import Ticker
 from emporium.replication import unsupported
 from emporium.replication.core import Core
 from emporium.replication.effects import Nominated, Request, ShutDown
@@ -114,6 +117,8 @@ class ReplicaHandle:
         self.starting = ""  # what is done before it runs
         self._changing = threading.Lock()
         self._waiters: set[Waiter] = set()
+        self._disk_space: dict[str, int] = {}
+        self._gauge_ticker = Ticker("gauges", self._update_gauges, clock)
         self._permits = RequestPermits(
             settings.waiters, settings.patience_ms, settings.waiting_requests, clock
         ).line()
@@ -211,7 +216,13 @@ class ReplicaHandle:
         found["lost_activity_lines"] = self._activity.dropped
         found["faults"] = faults = self.faults.describe()
         found["active_faults"] = len(faults)
-        return found
+        return found | self._disk_space
+
+    def _update_gauges(self) -> float:
+        self._disk_space = _gauges.disk_space(self.settings.data_dir)
+        if (running := self._running) is not None:
+            _gauges.report(self.status(), running.transport.server.streams())
+        return PERIOD_MS
 
     @property
     def serving(self) -> bool:
@@ -255,6 +266,7 @@ class ReplicaHandle:
         if self._running is None:
             try:
                 self._running = self._assemble()
+                self._disk_space = _gauges.disk_space(self.settings.data_dir)
             finally:
                 self.starting = ""
 
@@ -336,6 +348,7 @@ class ReplicaHandle:
 
     def close(self) -> None:
         """End the replica with its process."""
+        self._gauge_ticker.stop()
         self.shutdown()
         self._activity.close()
 
@@ -383,6 +396,7 @@ def build_replica(
     )
     health.start()
     lifecycle.on_stop(health.stop)
+    handle._gauge_ticker.start()  # noqa: SLF001 (first: copying rows may fill the disk)
     handle.start()
     threading.Thread(target=_copy_late, args=(handle,), name="late-rows", daemon=True).start()
     lifecycle.on_leave(handle.leave)

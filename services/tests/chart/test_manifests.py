@@ -283,7 +283,7 @@ def test_alerts_look_at_the_pods_of_their_own_release_alone() -> None:
             assert set(found) == {'{namespace="bookstore",cronjob="shop-backup"}'}
             continue
         claims = re.search(r'persistentvolumeclaim=~"([^"]*)"', alert["expr"])
-        assert bool(claims) is not bool(selectors)
+        assert claims or selectors
         if claims:
             assert re.fullmatch(claims[1], "data-shop-order-0")
             assert not re.fullmatch(claims[1], "data-shop-two-order-0")

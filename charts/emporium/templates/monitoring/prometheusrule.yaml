@@ -27,6 +27,8 @@
 {{- $mismatch := printf "emporium_ledger_mismatch{%s,role=\"order\"} == 1" $ns }}
 {{- /* The frontends' reports of slow disks, with the role and id of the disk's owner. */ -}}
 {{- $slowDisks := printf "max by (namespace, role, id) (label_replace(label_replace(max by (namespace, member) (emporium_slow_disk_seconds{%s,role=\"frontend\"}), \"role\", \"$1\", \"member\", \"(.+)-.+\"), \"id\", \"$1\", \"member\", \".+-(.+)\"))" $ns }}
+{{- /* The replicas' own figures, for volumes on which the kubelet reports nothing. */ -}}
+{{- $fullVolumes := printf "max by (namespace, persistentvolumeclaim) (label_replace(emporium_disk_free_bytes{%s,%s} / emporium_disk_size_bytes{%s,%s}, \"persistentvolumeclaim\", \"data-$1\", \"pod\", \"(.+)\")) < %v" $ns $groups $ns $groups $own.freeVolume }}
 {{- $rules := list
   (dict "name" "EmporiumNoLeader" "for" "30s" "severity" "critical"
     "expr" $noLeader
@@ -70,6 +72,9 @@
   (dict "name" "EmporiumClockAhead" "for" "1m" "severity" "warning"
     "expr" (printf "emporium_clock_ahead{%s} == 1" $ns)
     "summary" "The clock of {{ $labels.role }}-{{ $labels.id }} is more than 10 s ahead of its peers")
+  (dict "name" "EmporiumClockOffset" "for" "1m" "severity" "warning"
+    "expr" (printf "abs(emporium_clock_offset_seconds{%s,role=\"catalog\"}) > 10" $ns)
+    "summary" "Cluster time differs from the wall clocks by {{ $value | humanizeDuration }}")
   (dict "name" "EmporiumLedgerMismatch" "for" "30s" "severity" "critical"
     "expr" $mismatch
     "summary" "Catalog and order histories have diverged; purchases are rejected")
@@ -86,7 +91,7 @@
     "expr" (printf "increase(emporium_unsendable_messages_total{%s}[15m]) > 0" $ns)
     "summary" "{{ $labels.role }}-{{ $labels.id }} is dropping oversized or invalid messages")
   (dict "name" "EmporiumVolumeFull" "for" "5m" "severity" "warning"
-    "expr" (printf "kubelet_volume_stats_available_bytes{namespace=%q,persistentvolumeclaim=~\"data-%s-(catalog|order)-[0-9]+\"} / kubelet_volume_stats_capacity_bytes < %v" .Release.Namespace $name $own.freeVolume)
+    "expr" (printf "kubelet_volume_stats_available_bytes{namespace=%q,persistentvolumeclaim=~\"data-%s-(catalog|order)-[0-9]+\"} / kubelet_volume_stats_capacity_bytes < %v or on (namespace, persistentvolumeclaim) %s" .Release.Namespace $name $own.freeVolume $fullVolumes)
     "summary" "{{ $labels.persistentvolumeclaim }} is nearly full")
   (dict "name" "EmporiumBackupFails" "for" (printf "%ds" (add 600 (int .Values.backup.deadlineSeconds))) "severity" "warning"
     "expr" (printf "kube_cronjob_status_last_schedule_time{%s} > (kube_cronjob_status_last_successful_time{%s} or kube_cronjob_created{%s})" $cronjob $cronjob $cronjob)

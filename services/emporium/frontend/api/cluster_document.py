@@ -24,7 +24,11 @@ def cluster(dependencies: FrontendDependencies) -> Document:
         for role, leader in client.leaders().items()
     }
     divergence = dependencies.divergence()
-    replicas = [{**row, **divergence.flags(row)} for row in client.rows()]
+    gauges = dependencies.faults.gauges
+    replicas = [
+        {**row, **divergence.flags(row), **gauges(str(row["role"]), int(str(row["id"])))}
+        for row in client.rows()
+    ]
     limits = dependencies.limits
     clients = dependencies.controls.clients() if limits.controls else None
     now = datetime.fromtimestamp(dependencies.clock.stamp_ms() / 1000, UTC)

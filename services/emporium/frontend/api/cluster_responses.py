@@ -60,6 +60,12 @@ class Replica(Struct):
     ledger_mismatch: (
         Annotated[bool, Meta(description="Its orders contradict the catalog")] | UnsetType
     ) = UNSET
+    disk_free_bytes: Annotated[int, Meta(description="Available on its volume")] | UnsetType = UNSET
+    disk_size_bytes: int | UnsetType = UNSET
+    clock_offset_seconds: (
+        Annotated[float, Meta(description="Wall clock minus cluster time; 0 except on a leader")]
+        | UnsetType
+    ) = UNSET
 
 
 class Frontend(Struct):

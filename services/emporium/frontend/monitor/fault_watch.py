@@ -1,7 +1,8 @@
 """The faults in force at every process, and their beginnings and ends as changes of the history.
 
-Replicas report their link and disk faults themselves. Where the store runs under `emporium up`,
-its supervisor knows which processes are dead or paused, and who did that when.
+Replicas report their link and disk faults themselves, and the gauges that warn of a full disk or a
+clock step. Where the store runs under `emporium up`, its supervisor knows which processes are dead
+or paused, and who did that when.
 """
 
 from __future__ import annotations
@@ -10,6 +11,9 @@ import threading
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
+from msgspec.structs import asdict
+
+from emporium.contracts._replica_gauges import PERIOD_MS, ReplicaGauges
 from emporium.contracts.fault_requests import DiskAndLinkFaults, FaultsInForce, StreamFault
 from emporium.frontend.monitor.history import ObservedChange
 from emporium.ops.clock import SYSTEM, Clock
@@ -17,6 +21,7 @@ from emporium.ops.clock import SYSTEM, Clock
 EVERYBODY = "*"
 WRITES_PER_REPORT = 2
 """Reports accompany heartbeats, which wait for the disk."""
+_GAUGES_VALID_MS = 5 * PERIOD_MS
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,9 +50,12 @@ class FaultWatch:
         self._lock = threading.Lock()
         self._reports: dict[tuple[str, int], _Report] = {}
         self._states: dict[str, str] = {}
+        self._gauges: dict[tuple[str, int], tuple[ReplicaGauges, float]] = {}  # and when received
 
     def received(self, _role: str, _replica: int, record: object) -> None:
-        """Take a message of a replica in; others than FaultsInForce are ignored."""
+        """Take a message of a replica in; all but FaultsInForce and ReplicaGauges are ignored."""
+        if isinstance(record, ReplicaGauges):
+            self._gauges[_role, _replica] = record, self._clock.now_ms()
         if not isinstance(record, FaultsInForce):
             return
         who = (record.role, record.replica)
@@ -81,6 +89,15 @@ class FaultWatch:
         """The longest active disk delay of any replica; 0 if there is none."""
         with self._lock:
             return max((self._in_force(*who).disk_delay_ms for who in self._reports), default=0.0)
+
+    def gauges(self, role: str, replica: int) -> dict[str, object]:
+        """The fields that a replica has recently reported for its row of `/v1/cluster`."""
+        gauges, received = self._gauges.get((role, replica), (None, 0.0))
+        if gauges is None or self._clock.now_ms() - received > _GAUGES_VALID_MS:
+            return {}
+        if not gauges.disk_size_bytes:
+            return {"clock_offset_seconds": gauges.clock_offset_seconds}
+        return asdict(gauges)
 
     def of(self, role: str, replica: int) -> list[dict[str, object]]:
         """The faults of one process."""

@@ -1,0 +1,30 @@
+"""Measures a replica's disk space, and reports its gauges to the frontends."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from emporium.contracts._replica_gauges import GAUGES_VERSION, ReplicaGauges
+from emporium.net.streams import Stream
+
+
+def disk_space(directory: str) -> dict[str, int]:
+    """The status fields of the directory's file system; none if it cannot be measured. Blocks that
+    are reserved for root do not count as free. It may block, so no step or request calls it."""
+    try:
+        usage = shutil.disk_usage(directory)
+    except OSError:
+        return {}
+    if not 0 < usage.total < 2**62:  # some network file systems report no size, or "unlimited"
+        return {}
+    return {"disk_free_bytes": min(usage.free, usage.total), "disk_size_bytes": usage.total}
+
+
+def report(status: Mapping[str, Any], streams: Iterable[Stream]) -> None:
+    """Send the gauges of `status` to the frontends that know the record."""
+    gauges = ReplicaGauges(*(status.get(name, 0) for name in ReplicaGauges.__struct_fields__))
+    for stream in streams:
+        if stream.peer.role == "frontend" and stream.version >= GAUGES_VERSION:
+            stream.send(gauges)

@@ -1,0 +1,64 @@
+"""A replica's free space, from its file system to `/v1/cluster`."""
+
+import shutil
+from types import SimpleNamespace
+
+import pytest
+
+from emporium.contracts._replica_gauges import GAUGES_VERSION, ReplicaGauges
+from emporium.frontend.monitor.fault_watch import FaultWatch
+from emporium.net.frames import Peer
+from emporium.node import _gauges
+from emporium.ops.clock import ManualClock
+from emporium.replication import wire
+from tests.support.frontend import make_frontend
+
+STATUS = {"disk_free_bytes": 5, "disk_size_bytes": 9, "clock_offset_seconds": 1.5}
+
+
+def sent(status, role="frontend", version=GAUGES_VERSION):
+    """The records that a peer decodes."""
+    records = []
+    stream = SimpleNamespace(peer=Peer(role, 0), version=version, send=records.append)
+    _gauges.report(status, [stream])
+    return [wire.decode(wire.encode(each)) for each in records]
+
+
+def test_space_is_measured_where_the_directory_exists(tmp_path):
+    """A replica may start before its directory is created."""
+    found = _gauges.disk_space(str(tmp_path))
+    assert 0 < found["disk_free_bytes"] <= found["disk_size_bytes"]
+    assert _gauges.disk_space(str(tmp_path / "missing")) == {}
+
+
+@pytest.mark.parametrize("size", [0, 2**63 - 1])
+def test_a_file_system_without_a_size_is_unknown(monkeypatch, size):
+    """It would look full, or not fit the record."""
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(total=size, free=size))
+    assert _gauges.disk_space("data") == {}
+
+
+def test_only_frontends_that_know_the_record_get_it():
+    """An older frontend would close the stream."""
+    assert sent(STATUS) == [ReplicaGauges(5, 9, 1.5)]
+    assert sent(STATUS, version=GAUGES_VERSION - 1) == sent(STATUS, "order") == []
+
+
+def test_the_cluster_document_has_the_reported_fields():
+    """Unknown space is absent, not zero."""
+    shop = make_frontend()
+    for replica, status in enumerate((STATUS, {})):
+        shop.connections.tell(replica, *sent(status))
+    rows = shop.client.get("/v1/cluster").json["replicas"]
+    shown = [{name: row[name] for name in STATUS if name in row} for row in rows]
+    assert [each for each in shown if each] == [STATUS, {"clock_offset_seconds": 0}]
+
+
+def test_old_gauges_are_dropped():
+    """The replica may have been rolled back to a release that sends none."""
+    clock = ManualClock()
+    watch = FaultWatch(lambda _: None, 1_000, clock)
+    watch.received("order", 1, *sent(STATUS))
+    assert watch.gauges("order", 1) == STATUS
+    clock.advance(60_000)
+    assert watch.gauges("order", 1) == {}
