@@ -16,7 +16,8 @@ from emporium.http.malformed import RequestRefused
 
 REQUEST_LINE_BYTES: Final = 4_094
 HEADER_FIELDS: Final = 50
-HEADER_BYTES: Final = 4_096
+HEADER_BYTES: Final = 16 * 1024
+"""One header line. By default nginx passes 8 KiB, and a login proxy's cookies can fill them."""
 HEAD_BYTES: Final = 64 * 1024
 """The request line and all headers together."""
 SIZE_LINE_BYTES: Final = 256

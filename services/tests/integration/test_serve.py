@@ -126,7 +126,7 @@ def test_what_never_reaches_the_app_is_refused_in_the_editions_form(tmp_path: Pa
     requests = {
         413: ("POST", "orders", {"Content-Length": "2000000"}),
         414: ("GET", f"products/{'x' * 5_000}", {}),
-        431: ("GET", "products/Tux", {"X-Long": "x" * 5_000}),
+        431: ("GET", "products/Tux", {"X-Long": "x" * 17_000}),
     }
     with served(
         tmp_path,
@@ -246,7 +246,7 @@ def test_a_reload_or_another_worker_is_refused(replica: Served) -> None:
     ("lines", "status"),
     [
         (["GET /" + "x" * 5000 + " HTTP/1.1", "Host: a"], 414),
-        (["GET /pid HTTP/1.1", "Host: a", "X-Long: " + "x" * 5000], 431),
+        (["GET /pid HTTP/1.1", "Host: a", "X-Long: " + "x" * 17_000], 431),
         (["GET /pid HTTP/1.1", "Host: a", *(f"X-{n}: 1" for n in range(60))], 431),
         (["nonsense"], 400),
     ],

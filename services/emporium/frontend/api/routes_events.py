@@ -21,6 +21,9 @@ from emporium.http.validation import Parameter, string
 from emporium.ops import errors
 
 MAX_WAIT_S: Final = 60
+_MAX_SILENCE_S: Final = 30
+"""A longer `wait` is shortened. Proxies give up after 60 s of silence, and nginx then stops sending
+any request to the frontend. The rest of that time is for the read that may follow the wait."""
 _NUMBER: Final = re.compile(r"[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?")
 
 AFTER: Final = Parameter[str](
@@ -33,7 +36,7 @@ WAIT: Final = Parameter[float](
     "wait",
     "query",
     Annotated[float, Meta(ge=0, le=MAX_WAIT_S)],
-    "Seconds to wait if there is no event yet",
+    f"Seconds to wait if there is no event yet; a poll ends after {_MAX_SILENCE_S} at the latest",
     0,
 )
 
@@ -59,7 +62,7 @@ def parse_query(query: Mapping[str, str]) -> tuple[cursors.Cursor, float]:
     wait = query.get(WAIT.name, "0")
     if not _NUMBER.fullmatch(wait) or float(wait) > MAX_WAIT_S:
         raise errors.BadRequest(WAIT.name, f"wait must be from 0 to {MAX_WAIT_S} seconds")
-    return cursor, float(wait) * 1000
+    return cursor, min(float(wait), _MAX_SILENCE_S) * 1000
 
 
 def _feed_without_polls(dependencies: FrontendDependencies) -> EventFeed:

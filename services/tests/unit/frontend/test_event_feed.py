@@ -114,6 +114,15 @@ def test_malformed_parameters_are_named(bench):
     assert not bench.calls
 
 
+@pytest.mark.parametrize(("wait", "ms"), [("0.5", 500), ("30", 30_000), ("60", 30_000)])
+def test_a_poll_ends_long_before_a_proxy_gives_up(bench, wait, ms):
+    """After 60 s of silence, nginx marks the frontend as failed."""
+    empty = b'{"events": [], "next": "0"}'
+    with patch.object(EventFeed, "respond", return_value=empty) as respond:
+        assert bench.get(wait=wait).status_code == 200
+    assert respond.call_args.args[-1] == ms
+
+
 def test_a_store_below_level_3_has_no_feed(bench):
     """The request does not wait."""
     bench.failure = LevelTooLow(3)

@@ -57,7 +57,7 @@ def test_a_request_is_complete_only_at_its_last_byte(server, whole, body):
     ("data", "status"),
     [
         (b"GET /" + b"x" * 5_000, 414),
-        (GET[:-2] + b"X: " + b"x" * 5_000, 431),
+        (GET[:-2] + b"X: " + b"x" * 17_000, 431),
         (GET[:-2] + b"X: y\r\n" * 60, 431),
         (GET[:-2] + (b"X: " + b"x" * 4_000 + b"\r\n") * (HEAD_BYTES // 4_000 + 1), 431),
         (POST.replace(b"4", b"101"), 413),
@@ -104,6 +104,12 @@ def test_many_short_trailers_are_rejected(server):
 def test_an_ambiguous_length_is_rejected(server, line):
     """Only a single numeric Content-Length or a single chunked encoding is accepted."""
     assert rejection(server, b"POST / HTTP/1.1\r\nHost: a\r\n" + line + b"\r\n\r\n") == 400
+
+
+def test_cookies_of_8_kb_are_accepted(server):
+    """A login proxy sets them, and nginx passes four such lines by default."""
+    cookie = b"Cookie: a=" + b"x" * 8_190 + b"\r\n"
+    assert server.ask(GET[:-2] + cookie * 4 + b"\r\n").status == 200
 
 
 def test_a_length_with_leading_zeros_is_decimal(server):

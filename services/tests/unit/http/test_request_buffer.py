@@ -36,7 +36,7 @@ def refused(data: bytes, longest_body: int = 100) -> int:
     ("data", "status"),
     [
         (b"GET /" + b"x" * 5_000, 414),
-        (GET[:-2] + b"X: " + b"x" * 5_000, 431),
+        (GET[:-2] + b"X: " + b"x" * 17_000, 431),
         (GET[:-2] + b"X: y\r\n" * 60, 431),
         (GET[:-2] + (b"X: " + b"x" * 4_000 + b"\r\n") * 17, 431),
         (POST.replace(b"4", b"101"), 413),
