@@ -7,6 +7,8 @@ import math
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, wait
+from datetime import UTC
+from email.utils import parsedate_to_datetime
 from http import HTTPStatus
 from typing import Any, Self, TypeVar
 from urllib.parse import urljoin
@@ -14,9 +16,10 @@ from urllib.parse import urljoin
 import requests
 from requests.sessions import SessionRedirectMixin
 
-from emporium.client import addresses, connection_errors, responses
+from emporium.client import _start_frontend, addresses, connection_errors, responses
 from emporium.client.http_session import AbortableSession
 from emporium.client.responses import KEY_HEADER, HttpAnswer
+from emporium.ops.clock import SYSTEM
 
 CONNECT_TIMEOUT_S = 1.0
 ANSWER_TIMEOUT_S = 6.0
@@ -41,15 +44,16 @@ class FrontendPool:
         self,
         frontends: str | Sequence[str],
         *,
-        first: int = 0,
+        first: int | None = None,
         token: str = "",
         deadline_s: float | None = None,
         answer_timeout_s: float | None = None,
         retry_s: float = DEADLINE_S,
         direct: bool = False,
     ) -> None:
-        """`frontends` are base URLs or HOST:PORT, `first` is the index of the one to start with,
-        `token` is the operator, sell or read token. Raises ValueError.
+        """`frontends` are base URLs or HOST:PORT, `token` is the operator, sell or read token.
+        `first` is the index of the frontend to start with; by default it is random, but avoids
+        frontends that recently gave this process no response. Raises ValueError.
 
         `deadline_s` bounds each whole call; 0 means a single attempt. Without it, each request of
         a call is retried for `retry_s`. `answer_timeout_s` bounds each attempt. Without it, an
@@ -59,6 +63,8 @@ class FrontendPool:
         if not given:
             raise ValueError("frontends must contain at least one address")
         self._frontends = [addresses.base_url(frontend) for frontend in given]
+        if first is None:
+            first = _start_frontend.PROCESS.choose(self._frontends)
         self._current = first % len(self._frontends)
         self._authorization = f"Bearer {token}" if token else ""
         self._direct = direct
@@ -92,8 +98,10 @@ class FrontendPool:
 
     def next_frontend(self, answer: HttpAnswer | None) -> None:
         """Go on to the next frontend, with a pause after a whole round or where the answer asks for
-        one."""
+        one. A pause that would outlast the deadline is skipped."""
         self._current = (self._current + 1) % len(self._frontends)
+        if self._asks_too_much(answer):
+            return
         asked = answer is not None and "Retry-After" in answer.headers
         if (self._current == 0 or asked) and not self._single_attempt:
             time.sleep(min(_pause_s(answer), self._left_s()))
@@ -116,6 +124,9 @@ class FrontendPool:
         ends = min(self._call_ends, self._request_ends + self._extra_s)
         return max(0.0, ends - time.monotonic())
 
+    def _asks_too_much(self, answer: HttpAnswer | None) -> bool:
+        return (_retry_after_s(answer) or 0.0) > self._left_s()
+
     def _repeat(
         self,
         take: Callable[[HttpAnswer | None], Taken | None],
@@ -125,15 +136,27 @@ class FrontendPool:
         body: Mapping[str, Any] | None = None,
     ) -> tuple[Taken | None, str]:
         """Ask one frontend after the other until `take` makes something of an answer, or the time
-        is over. Returns that, or None and the last failure in words."""
+        is over. Returns that, or None and the last failure in words.
+
+        A frontend whose `Retry-After` exceeds the remaining time is not asked again. Queues and
+        rate limits are per frontend, so the others are still asked, but from then on only a
+        `Retry-After` that fits is a reason to repeat an attempt."""
         if not self._has_deadline:
             self._request_ends = time.monotonic() + self._retry_s
         failure = ""
-        while self._left_s():
+        given_up: set[int] = set()
+        while self._left_s() and len(given_up) < len(self._frontends):
+            while self._current in given_up:
+                self._current = (self._current + 1) % len(self._frontends)
             answer, reason = self._attempt(method, path, request_id, body)
             if (taken := take(answer)) is not None:
                 return taken, reason
-            if answer is not None or self._left_s() or not failure:
+            if self._asks_too_much(answer):
+                given_up.add(self._current)
+                failure = f"{reason} (Retry-After exceeds the remaining time)"
+            elif given_up and _retry_after_s(answer) is None:
+                given_up.add(self._current)
+            elif answer is not None or self._left_s() or not failure:
                 failure = reason  # an attempt that the deadline cut short explains nothing
             self.next_frontend(answer)
             if self._single_attempt:
@@ -153,11 +176,14 @@ class FrontendPool:
         self, method: str, path: str, request_id: str, body: Mapping[str, Any] | None
     ) -> tuple[HttpAnswer | None, str]:
         headers = {KEY_HEADER: request_id} if request_id else {}
+        frontend = self._frontends[self._current]
         try:
-            answer = self._call(method, self._frontends[self._current] + path, headers, body)
+            answer = self._call(method, frontend + path, headers, body)
         except requests.RequestException as error:
+            _start_frontend.PROCESS.record(frontend, responded=False)
             self._had_no_effect = connection_errors.never_sent(error)
             return None, connection_errors.describe(error)
+        _start_frontend.PROCESS.record(frontend, responded=True)
         self._had_no_effect = responses.did_nothing(answer)
         return answer, responses.describe(answer)
 
@@ -245,11 +271,16 @@ class FrontendPool:
             self._extra_s = max(0.0, min(limit_s, MAX_ANSWER_TIMEOUT_S) - ANSWER_TIMEOUT_S)
 
 
+def _retry_after_s(answer: HttpAnswer | None) -> float | None:
+    """None without a valid `Retry-After`. A proxy may send a date instead of seconds."""
+    text = "" if answer is None else answer.headers.get("Retry-After", "")
+    with contextlib.suppress(ValueError):
+        return seconds if math.isfinite(seconds := float(text)) else None
+    with contextlib.suppress(ValueError, OverflowError):
+        date = parsedate_to_datetime(text)
+        return date.replace(tzinfo=date.tzinfo or UTC).timestamp() - SYSTEM.stamp_ms() / 1000
+    return None
+
+
 def _pause_s(answer: HttpAnswer | None) -> float:
-    if answer is None:
-        return PAUSE_S
-    try:
-        retry_after = float(answer.headers.get("Retry-After", PAUSE_S))
-    except ValueError:
-        retry_after = PAUSE_S
-    return max(PAUSE_S, min(retry_after, MAX_RETRY_AFTER_S))
+    return max(PAUSE_S, min(_retry_after_s(answer) or 0.0, MAX_RETRY_AFTER_S))

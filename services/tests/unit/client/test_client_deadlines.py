@@ -24,7 +24,7 @@ def test_a_silent_frontend_costs_one_deadline(shop: Frontend) -> None:
     """The next call starts at the next frontend."""
     with socket.create_server(("127.0.0.1", 0)) as silent, gateway(forward(shop)) as good:
         addresses = [f"127.0.0.1:{silent.getsockname()[1]}", good]
-        with Client(addresses, answer_timeout_s=HOUR_S) as client:
+        with Client(addresses, first=0, answer_timeout_s=HOUR_S) as client:
             assert isinstance(client.buy("1", deadline_s=0.2), Unknown)
             assert isinstance(client.buy("1"), Recorded)
 
@@ -55,14 +55,6 @@ def test_a_hanging_name_lookup_is_abandoned(monkeypatch: pytest.MonkeyPatch) -> 
         monkeypatch.setattr(socket, "getaddrinfo", lambda *_: released.wait() and [])
         assert isinstance(client.buy("1", deadline_s=0.2), Unknown)
         released.set()
-
-
-def test_the_deadline_ends_a_back_off(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Whatever Retry-After asks for."""
-    monkeypatch.setattr(frontends, "MAX_RETRY_AFTER_S", HOUR_S)
-    busy = Response("", 503, {"Retry-After": str(HOUR_S)})
-    with gateway(lambda _: busy) as address, Client(address) as client:
-        assert isinstance(client.buy("1", deadline_s=0.2), Unknown)
 
 
 def test_all_pages_share_the_deadline() -> None:

@@ -105,7 +105,7 @@ def test_a_read_fails_over_from_a_gateway_without_a_route(shop: Frontend) -> Non
     with (
         gateway(respond(404)) as lost,
         gateway(forward(shop)) as good,
-        Client([lost, good]) as client,
+        Client([lost, good], first=0) as client,
     ):
         assert client.order(1) is None
         assert client.get("/v1/items/99")["status"] == 404
@@ -132,10 +132,13 @@ def test_a_refused_connection_leaves_no_doubt(shop: Frontend) -> None:
     with gateway(forward(shop)) as good:
         with gateway(respond(502)) as down:
             pass
-        with Client([down, good], deadline_s=3600) as client:
+        with Client([down, good], first=0, deadline_s=3600) as client:
             assert isinstance(client.buy("a b"), Refused)
             assert isinstance(client.buy("a b", request_id=KEY), Unknown)
-        with Client([down, good], token=TOKEN) as client, pytest.raises(StoreError) as raised:
+        with (
+            Client([down, good], first=0, token=TOKEN) as client,
+            pytest.raises(StoreError) as raised,
+        ):
             client.change("a b", restock=1)
         assert raised.type is RejectedError
 

@@ -1,0 +1,45 @@
+"""Chooses the frontend at which a new client starts.
+
+A paused frontend accepts connections, so it costs each client a whole attempt. Chance spreads
+separate processes over the frontends, and the clients of one process share what they have found.
+"""
+
+from __future__ import annotations
+
+import secrets
+import time
+from collections.abc import Callable, Sequence
+from typing import Final
+
+AVOID_S: Final = 30.0
+MAX_REMEMBERED: Final = 1_024
+
+
+class StartChooser:
+    """Remembers the frontends that did not respond. It has no lock, which a fork could copy while
+    it is held; a race between threads costs one attempt."""
+
+    def __init__(self, now_s: Callable[[], float] = time.monotonic) -> None:
+        self._now_s = now_s
+        self._avoided_until: dict[str, float] = {}
+
+    def choose(self, urls: Sequence[str]) -> int:
+        """The index of a random frontend, if possible of one that is not avoided."""
+        now, avoided = self._now_s(), self._avoided_until
+        usable = [index for index, url in enumerate(urls) if avoided.get(url, now) <= now]
+        chosen = secrets.choice(usable or range(len(urls)))
+        if urls[chosen] in avoided:  # other clients stay away until this client has a response
+            avoided[urls[chosen]] = now + AVOID_S
+        return chosen
+
+    def record(self, url: str, *, responded: bool) -> None:
+        """Take in the result of an attempt."""
+        if responded:
+            self._avoided_until.pop(url, None)
+            return
+        if len(self._avoided_until) >= MAX_REMEMBERED:
+            self._avoided_until.clear()
+        self._avoided_until[url] = self._now_s() + AVOID_S
+
+
+PROCESS: Final = StartChooser()
