@@ -240,12 +240,12 @@ def test_confirm_and_cancel_survive_a_leader_kill(
     with shopping(browser, store, action) as page:
         fill_cart(page, f"{action}-a")
         page.locator(HOLD).click()
-        page.route(f"**/{action}", lambda route: route.abort())
+        page.route(f"**/{action}?*", lambda route: route.abort())
         page.locator(f'{RECEIPT} [name="{action}"]').click()
         page.wait_for_selector(f'{RECEIPT}[data-retrying="{action}"]')
         page.reload()
         with killed(store, store.leader(role)):
-            page.unroute(f"**/{action}")
+            page.unroute(f"**/{action}?*")
             page.locator("#tab-cart").click()
             order_is(page, state)
     assert last_order(store)["state"] == state
