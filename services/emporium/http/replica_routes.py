@@ -24,6 +24,7 @@ from flask import Blueprint, Response
 
 from emporium.contracts.activity import FaultHookCalled
 from emporium.http import web
+from emporium.http._nulls import without_nulls
 from emporium.http.digest_response import digest_response
 from emporium.ops import errors
 from emporium.ops.deprecated_names import status_with_aliases
@@ -127,7 +128,7 @@ def blueprint(
     def set_fault() -> Response:
         web.require_operator(limits)
         web.parameters()
-        for rule in _rules(web.json_body(*_FAULT_FIELDS)):
+        for rule in _rules(without_nulls(web.json_body(*_FAULT_FIELDS))):
             try:
                 replica.faults.set_from_json(rule)
             except ValueError as error:

@@ -274,7 +274,7 @@ def test_faults_are_set_shown_and_cleared() -> None:
 def test_a_disk_delay_needs_no_peer() -> None:
     """It reaches the fault table."""
     client, replica, _ = make(faults=True)
-    assert client.post("/v1/faults", json={"disk_delay_ms": 400}).status_code == 200
+    assert client.post("/v1/faults", json={"disk_delay_ms": 400, "to": None}).status_code == 200
     assert replica.faults.rules == [{"disk_delay_ms": 400}]
 
 
