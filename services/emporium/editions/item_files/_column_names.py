@@ -7,7 +7,7 @@ from collections.abc import Collection
 from itertools import islice
 from typing import Final
 
-from emporium.editions.item_files.amounts import readings
+from emporium.editions.item_files.amounts import CURRENCY, readings
 
 SAMPLE: Final = 200  # distinct values that decide what a column holds
 MEASURE: Final = (
@@ -19,15 +19,17 @@ NOT_MONEY: Final = re.compile(
     r"|order|qty|quantity|count|stock|inventory|units|sold|held|limit|level|reorder|rating|reviews?"
     r"|score|version|weight|grams?|kg|lbs?|oz|length|width|height|depth|size|volume|dimensions?"
     r"|option|attribute|variation|age|abv|margin|profit|percent|aisle|bin|shelf|phone|gewicht|poids"
-    r"|peso|measure|name)\b"
+    r"|peso|measure|name|seats|duration|minutes|room)\b"
 )
 _PRICE: Final = re.compile(
-    r"price\b|prices\b|preis|\b(prix|precio|prezzo|preço|cena|hinta|retail|sell|selling|pvp|vk)\b"
-    r"|prijs|pris\b"
+    r"price\b|prices\b|preis|\b(prix|precio|prezzo|preço|cena|hinta|pvp|vk)\b|prijs|pris\b"
+    # "Retail EUR" is a price, but "Retail barcode" and "Sell by" are not.
+    rf"|\b(retail|sell|selling)($| ({CURRENCY}|(in|ex)(c|cl\w*)?|net|gross|each|per|at|for)\b)"
 )
 _ABOUT_A_PRICE: Final = re.compile(
     r"\b(type|mode|show|hide|id|code|rules?|measure|currency|date|enabled|includes)\b"
 )
+_NEUTRAL: Final = "price prix precio product item variant unit online web in de".split()
 # (role, words, whether the name must also mention a price). The first match counts.
 _ROLES: Final = tuple(
     (role, re.compile(pattern), needs_price)
@@ -89,6 +91,14 @@ def price_role(name: str) -> str:
         role for role, named, needs in _ROLES if (is_price or not needs) and named.search(words)
     )
     return next(matches, "")
+
+
+def is_plain_sale(name: str, price_name: str) -> bool:
+    """Whether the name of a sale price adds only a word such as "sale" to that of the price. "Last
+    sale price" is another kind of price, and a "Reduced price" can be a concession."""
+    words = set(words_of(re.sub(CURRENCY, "", name)).split())
+    added = words - {*words_of(price_name).split(), *_NEUTRAL}
+    return len(added) <= 1 and "reduced" not in added
 
 
 def is_nonzero(text: str) -> bool:

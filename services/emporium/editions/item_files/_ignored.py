@@ -21,7 +21,7 @@ from emporium.editions.item_files._status import (
     truth_of,
     word_of,
 )
-from emporium.editions.item_files.amounts import CURRENCY
+from emporium.editions.item_files.amounts import CURRENCY, readings
 from emporium.editions.item_files.columns import may_mean_discounted, may_mean_limit
 from emporium.editions.item_files.sheet import Sheet
 
@@ -36,9 +36,14 @@ _AVAILABILITY: Final = re.compile(
     r"|draft|discontinued|deleted|sellable|live|pre ?order"
     r"|expir(y|es|ation)|(release|launch) date)\b"
 )
-_NEGATIVE: Final = re.compile(
-    r"\b(un\w+|inactive|disabled|hidden|archived|draft|dis\w+|deleted|pre)"
+_ABOUT_AVAILABILITY: Final = re.compile(
+    rf"{_AVAILABILITY.pattern}( (code|id|date|at|on|from|to|until|in .*|for .*))*$"
 )
+_SWITCH: Final = re.compile(rf"{_AVAILABILITY.pattern}|\b(show|display|hide|sell|online)\b")
+_NEGATIVE: Final = re.compile(
+    r"\b(un\w+|inactive|disabled|hidden|hide|archived|draft|discontinued|deleted|pre|not\b)"
+)
+_YEAR: Final = re.compile(r"(?<![0-9])[0-9]{4}(?![0-9])")
 _NOT_FOR_SALE: Final = "it could mean that an item is not for sale"
 _QUANTITY: Final = re.compile(r"\b(stock|inventory|quantity|qty|on hand)\b")
 _OTHER_SUBJECT: Final = re.compile(
@@ -66,7 +71,8 @@ def _advice(sheet: Sheet, name: str, texts: list[str]) -> str:
         is_set = any(is_nonzero(text) or truth_of(text) for text in texts)
         return f'if it is per customer, pass --column limit_per_customer="{name}"' * is_set
     if _could_change_price(sheet, name, texts):
-        return "it could change the price"
+        hint = " (see --apply-discounts)" * (price_role(name) == "sale")
+        return "" if _is_stock_value(sheet, name) else f"it could change the price{hint}"
     is_about_item = not _OTHER_SUBJECT.search(words)
     has_stock = "stock" in sheet.fields or sheet.options.stock is not None
     if not has_stock and is_about_item and _QUANTITY.search(words) and holds_amounts(texts):
@@ -95,10 +101,25 @@ def _could_change_price(sheet: Sheet, name: str, texts: list[str]) -> bool:
     )
 
 
+def _is_stock_value(sheet: Sheet, name: str) -> bool:
+    """Whether the column is a total, the price times the stock."""
+    if price_role(name) not in {"", "other"} or _CHANGES_PRICE.search(words_of(name)):
+        return False
+    indexes = (sheet.fields["price"], sheet.fields.get("stock"), sheet.header.index(name))
+    rows = ([readings(sheet.cell(row, at).text) for at in indexes] for row in sheet.rows[:SAMPLE])
+    matches = [
+        any(price[mark] * stock.get(mark, 0) == value.get(mark) for mark in price)
+        for price, stock, value in rows
+        if price and value
+    ]
+    return bool(matches) and all(matches)
+
+
 def _is_doubtful(words: str, text: str) -> bool:
     word = word_of(text)
-    if not text or not _AVAILABILITY.search(words):
-        return word in INACTIVE or word in SOLD_OUT
-    if (truth := truth_of(text)) is not None:
+    if (truth := truth_of(text)) is not None and _SWITCH.search(words):
         return truth == bool(_NEGATIVE.search(words))
-    return word not in ACTIVE and word not in IN_STOCK
+    if not text or not _ABOUT_AVAILABILITY.search(words):  # such as "Active ingredient"
+        return word in INACTIVE or word in SOLD_OUT
+    is_publication_date = "published" in words.split() and _YEAR.search(text)
+    return word not in ACTIVE and word not in IN_STOCK and not is_publication_date

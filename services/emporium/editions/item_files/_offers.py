@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import html
+import html.entities
 import re
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
@@ -11,7 +12,7 @@ from emporium.editions.item_files._column_names import is_nonzero, price_role
 from emporium.editions.item_files._ignored import warn_about_unused
 from emporium.editions.item_files._prices import Prices
 from emporium.editions.item_files._status import SOLD_OUT, UNKNOWN, Status, word_of
-from emporium.editions.item_files.drafts import CellError, Draft
+from emporium.editions.item_files.drafts import CellError, Draft, FileCell
 from emporium.editions.item_files.ids import ids_of
 from emporium.editions.item_files.sheet import Sheet, SheetRow
 from emporium.editions.item_files.shop_values import is_published
@@ -24,6 +25,7 @@ class Offers:
 
     def __init__(self, sheet: Sheet, *, is_shop: bool = False, zero_is_free: bool = False) -> None:
         self._sheet = sheet
+        self._shifted = set(sheet.report.invalid)  # no other rows are invalid yet
         self._prices = Prices(sheet, zero_is_free=zero_is_free)
         published = (sheet.keys.get(key) for key in ("published", "publishedononlinestore"))
         self._published = [at for at in published if is_shop and at in sheet.unused()]
@@ -52,6 +54,11 @@ class Offers:
         """Whether the row is inactive, which is then reported under the ids of its `names`. The
         `product` is its parent, or a sibling that fills its empty cells. Raises CellError."""
         report = self._sheet.report
+        if product.line in self._shifted:
+            cause = (
+                f"the row takes values from its product on line {product.line}, which is invalid"
+            )
+            raise CellError(FileCell("", row.line, ""), cause)
         cell = self._status.find("inactive", row, product)
         if cell is None and is_parent and product is not row:
             cell = self._status.find("inactive", product, product)
@@ -93,5 +100,10 @@ class Offers:
 
 
 def without_entities(text: str) -> str:
-    """The text with its HTML entities decoded. "Cut&copy" has no entity."""
-    return re.sub(r"&#?\w{1,10};", lambda match: html.unescape(match[0]), text).strip()
+    """The text with its HTML entities decoded. "Cut&copy" and "&notes;" have no entity."""
+
+    def decoded(match: re.Match[str]) -> str:
+        is_known = match[1].startswith("#") or match[1] in html.entities.html5
+        return html.unescape(match[0]) if is_known else match[0]
+
+    return (re.sub(r"&(#?\w{1,10};)", decoded, text) if "&" in text else text).strip()

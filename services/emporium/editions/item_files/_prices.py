@@ -6,7 +6,12 @@ import re
 from decimal import ROUND_HALF_UP, Decimal
 from typing import Final
 
-from emporium.editions.item_files._column_names import is_nonzero, price_role, words_of
+from emporium.editions.item_files._column_names import (
+    is_nonzero,
+    is_plain_sale,
+    price_role,
+    words_of,
+)
 from emporium.editions.item_files._status import truth_of
 from emporium.editions.item_files.amounts import CURRENCY, price_of, readings
 from emporium.editions.item_files.drafts import NO_CELL, CellError, Draft, FileCell
@@ -62,7 +67,15 @@ class Prices:
         elif self._is_chosen and not sheet.options.apply_discounts:
             return
         else:
-            self._sales = [at for at, role in roles.items() if role == "sale"]
+            self._sales = [
+                at
+                for at, role in roles.items()
+                if role == "sale"
+                and (
+                    sheet.options.apply_discounts
+                    or is_plain_sale(sheet.header[at], sheet.header[price])
+                )
+            ]
             self._surcharges = self._named(_SURCHARGE)
             self._modes = self._named(_MODE)
             # Beside a list price, a discount usually explains the selling price.
@@ -92,7 +105,7 @@ class Prices:
         name, texts = self._sheet.header[index], self._sheet.distinct(index)
         plain = [text for text in texts if is_nonzero(text) and not _unit_of(text)]
         unit = _unit_of(name)
-        fractions = plain and all(min(readings(text).values(), default=1) < 1 for text in plain)
+        fractions = plain and all(min(readings(text).values(), default=2) <= 1 for text in plain)
         if self._modes or not plain or (unit and not (unit == "percent" and fractions)):
             self._discounts[index] = unit
 

@@ -14,20 +14,24 @@ from emporium.editions.item_files.sheet import Sheet, SheetRow
 
 # Spreadsheets translate true and false.
 _YES: Final = frozenset(
-    "1 true yes y wahr vrai verdadero vero waar verdadeiro ja oui sí si sim on x".split()
+    "1 true t yes y wahr vrai verdadero vero waar verdadeiro ja oui sí si sim on x".split()
 )
-_NO: Final = frozenset("0 false no n falsch faux falso onwaar nein non nee não off".split())
-ACTIVE: Final = frozenset(
-    "active enabled published publish public visible live online listed forsale onsale available"
-    " approved current both catalog search catalogsearch notvisibleindividually aktiv actif activo"
-    " attivo actief ativo veröffentlicht publié publicado".split()
+_NO: Final = frozenset("0 false f no n falsch faux falso onwaar nein non nee não off".split())
+# These words mean a status wherever they are, also as the name of a column.
+_FOR_SALE: Final = frozenset(
+    "active enabled published visible listed forsale available aktiv actif activo attivo actief"
+    " ativo veröffentlicht publié publicado disponible lieferbar".split()
+)
+ACTIVE: Final = _FOR_SALE | frozenset(
+    "publish public live online onsale approved current both catalog search catalogsearch"
+    " notvisibleindividually".split()
 )
 INACTIVE: Final = frozenset(
     "draft archived archive hidden inactive disabled unpublished notpublished notactive notvisible"
     " invisible private pending pendingreview proposed rejected trash deleted removed discontinued"
     " deactivated retired obsolete expired ended paused suspended offline unavailable notavailable"
-    " notforsale inaktiv entwurf archiviert inactif brouillon archivé inactivo borrador archivado"
-    " inattivo bozza inactief inativo".split()
+    " notforsale cancelled canceled inaktiv entwurf archiviert gesperrt nichtlieferbar inactif"
+    " brouillon archivé inactivo borrador archivado inattivo bozza inactief inativo".split()
 )
 IN_STOCK: Final = frozenset("instock lowstock limitedavailability unlimited".split())
 SOLD_OUT: Final = frozenset(
@@ -38,16 +42,17 @@ _WORDS: Final = ACTIVE | INACTIVE | IN_STOCK | SOLD_OUT
 _FILLER: Final = re.compile(r"\b(product|item|variant|listing|post|is|the)\b| ")
 _KINDS: Final = {
     "positive": re.compile(
-        r"(publish(ing)?|publication|sales?)?status|statut|estado|active|enabled|visible|online"
-        r"|published(ononlinestore)?|.*visibility|listed|sellable|saleable|saleok|canbesold|forsale"
-        r"|available(for(sale|order|purchase))?|allowpurchases|purchasable|aktiv|actif|activo"
+        r"(publish(ing)?|publication|sales?)?status|statut|estado|online|publishedononlinestore"
+        r"|.*visibility|sellable|saleable|saleok|canbesold|availablefor(sale|order|purchase)"
+        rf"|allowpurchases|purchasable|{'|'.join(_FOR_SALE)}"
     ),
     "negative": re.compile(
-        "archived|hidden|draft|inactive|disabled|discontinued|deleted|unpublished|notforsale"
+        "archived|hidden|hide|draft|inactive|disabled|discontinued|deleted|unpublished|notforsale"
     ),
     "in stock": re.compile("instock|(stock|inventory)status|availability(status)?"),
     "sold out": re.compile("soldout|outofstock|sold"),
 }
+_DIGIT: Final = re.compile("[0-9]")
 _MAX_LENGTH: Final = 60
 UNKNOWN: Final = "unknown"
 
@@ -86,7 +91,7 @@ class Status:
             meanings = {text: _meaning(kind, text, codes) for text in texts}
             if kind == "positive" and texts and all(map(truth_of, texts)):
                 meanings[""] = UNKNOWN  # an empty checkbox, or the default
-            if not _holds_counts(kind, meanings):
+            if not _holds_counts(bare, meanings):
                 self._meanings[index] = meanings
         sheet.used.update(self._meanings)
         if used := [sheet.header[at] for at, meanings in self._meanings.items() if meanings]:
@@ -101,18 +106,24 @@ class Status:
         return None
 
 
-def _holds_counts(kind: str, meanings: dict[str, str]) -> bool:
-    """Such as the units available or sold, or the year in which a book was published."""
-    if not all(readings(text.lstrip("'-")) for text in meanings if text):
+def _holds_counts(name: str, meanings: dict[str, str]) -> bool:
+    """Such as the units available or sold, or the date on which a book was published."""
+    numbers = {text for text in meanings if _DIGIT.search(text)}
+    if not numbers or any(meanings[text] != UNKNOWN for text in meanings.keys() - numbers):
         return False
-    return kind == "sold out" or any(text and meanings[text] == UNKNOWN for text in meanings)
+    if name == "sold":
+        return all(map(readings, numbers))
+    return any(meanings[text] == UNKNOWN for text in numbers)
 
 
 def _holds_statuses(texts: list[str]) -> bool:
+    """Pairs such as online and offline, or public and private, can also describe what is sold."""
     if not all(word_of(text) in _WORDS for text in texts):
         return False
     words = set(map(word_of, texts))
-    return bool(words & (ACTIVE | IN_STOCK) and words & (INACTIVE | SOLD_OUT))
+    return bool(
+        words & (_FOR_SALE | IN_STOCK | {"publish", "onsale"}) and words & (INACTIVE | SOLD_OUT)
+    )
 
 
 def _meaning(kind: str, text: str, codes: tuple[str, ...]) -> str:

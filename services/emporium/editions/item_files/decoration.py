@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 from decimal import Decimal
+from functools import cache
 from typing import Final
 
 from emporium.editions.item_files.amounts import readings
@@ -48,10 +49,11 @@ class _Sums:
     def __init__(self, sheet: Sheet) -> None:
         self.rows: list[SheetRow] = []
         self._sheet, self._counted = sheet, 0
+        self._readings = cache(readings)  # most prices and quantities repeat
         self._sums = {mark: [Decimal(0)] * 3 for mark in ".,"}
 
     def _numbers(self, row: SheetRow) -> list[dict[str, Decimal]]:
-        return [readings(self._sheet.field(row, field).text) for field in ("price", "stock")]
+        return [self._readings(self._sheet.field(row, each).text) for each in ("price", "stock")]
 
     def match(self, row: SheetRow) -> bool:
         """Whether the row's stock is the sum and its price the sum, mean or value of the stock. One

@@ -54,6 +54,9 @@ class _Table:
     def _name(self, row: SheetRow) -> FileCell:
         """The source of the row's id."""
         item = self._sheet.field(row, "id")
+        header = self._sheet.header
+        if not item.text and self._is_ours and (header[0], header[-1]) == ("name", "id"):
+            item = self._sheet.cell(row, 0)  # a row added to an export that protects its ids
         if item.text.strip().lower() in {"", "-", "n/a"} and "title" in self._sheet.fields:
             title = self._named(row)
             return title.holding(title.text.strip() or self._titles[row.line])

@@ -76,6 +76,7 @@ class Sheet:
         self.keys = {key_of(name): index for index, name in enumerate(self.header)}
         self.fields: dict[str, int] = {}
         self.used: set[int] = set()  # the columns of the fields, and those that a rule reads
+        self._shifted: set[int] = set()  # the lines of rows whose values are in the wrong columns
         self._distinct: dict[int, list[str]] = {}
         self.rows: list[SheetRow] = []
         self.empty_lines: set[int] = set()
@@ -112,6 +113,7 @@ class Sheet:
         self.used.update(self.fields.values())
         self.report.columns = {field: self.header[at] for field, at in self.fields.items()}
         self._check_long_rows()
+        self._shifted = set(self.report.invalid)
         self._check_currency_column()
         if "price" not in self.fields:
             self.report.warnings[
@@ -125,9 +127,11 @@ class Sheet:
         return [at for at, name in enumerate(self.header) if name and at not in self.used]
 
     def distinct(self, index: int) -> list[str]:
-        """A column's different values as they are written, without the empty one."""
+        """A column's different values as they are written, without the empty one. Rows whose
+        values are shifted do not count."""
         if index not in self._distinct:
-            texts = dict.fromkeys(row.cells[index] for row in self.rows if index < len(row.cells))
+            rows = (row for row in self.rows if row.line not in self._shifted)
+            texts = dict.fromkeys(row.cells[index] for row in rows if index < len(row.cells))
             self._distinct[index] = list(filter(None, texts))
         return self._distinct[index]
 
@@ -154,7 +158,9 @@ class Sheet:
         if index is None:
             return FileCell("", row.line, "")
         text = row.cells[index] if index < len(row.cells) else ""
-        return FileCell(from_spreadsheet(_BREAKS.sub(" ", text)), row.line, self.header[index])
+        if "'" in text or not text.isprintable():  # rare, and large files have millions of cells
+            text = from_spreadsheet(_BREAKS.sub(" ", text))
+        return FileCell(text, row.line, self.header[index])
 
     def _values(self, index: int) -> tuple[str, ...]:
         return tuple(row.cells[index] if index < len(row.cells) else "" for row in self.rows)

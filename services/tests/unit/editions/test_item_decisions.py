@@ -54,6 +54,11 @@ def error_of(text, **options):
         ("Price;Discount", "6;25%"),
         ("Price;Discount %;Discounted price", "6;25;4.50"),
         ("MRP;Discount %;Selling price", "6;25;4.50"),
+        ("Price;Sell by;Retail barcode", "4.50;2031;4006381333931"),
+        ("Cost;Seats;Duration", "4.50;50;90"),
+        ("Price;Online Sale Price (EUR)", "6;4.50"),
+        ("Price incl. VAT;Sale price incl. VAT", "6;4.50"),
+        ("Precio;Precio de oferta", "6;4.50"),
     ],
 )
 def test_the_price_is_what_the_shop_charges(header, cells):
@@ -122,6 +127,11 @@ def test_an_impossible_discount_is_an_error(cell):
         ("Available for sale [Main]", "Y", "N"),
         ("Online Item Visibility", "visible", "hidden"),
         ("Lifecycle", "Active", "Discontinued"),
+        ("is_published", "t", "f"),
+        ("Hide", "", "yes"),
+        ("Publicado", "1", "0"),
+        ("Disponible", "oui", "non"),
+        ("Status", "On sale", "Cancelled"),
     ],
 )
 def test_an_inactive_row_is_not_sold(column, active, inactive):
@@ -141,6 +151,8 @@ def test_an_inactive_row_is_not_sold(column, active, inactive):
         ("sku,price,Status\na,1,7\nb,1,draft", ["a"]),
         ("sku,price,Available for sale [A],Available for sale [B]\na,1,Y,N", ["a"]),
         ("sku,price,Published\na,1,1984", ["a"]),
+        ("sku,price,Format\na,1,Online\nb,1,Offline", ["a", "b"]),
+        ("sku,price,Tour\na,1,Public\nb,1,Private", ["a", "b"]),
         ("sku,price,Type\na,1,Product\nb,1,Video", ["a", "b"]),
         ("sku,name,price,Parent\na,Kite,9,\nb,Reel,1,a", ["a", "b"]),
     ],
@@ -184,6 +196,18 @@ def test_an_import_can_consist_of_inactive_rows():
         ("Visibility in catalog", "hidden", True),
         ("Available from", "2031-01-01", True),
         ("Enabled Main Street", "N", True),
+        ("Show in store", "no", True),
+        ("Do not sell", "x", True),
+        ("Sold", "2020-01-02", True),
+        ("Reduced price", "4", True),
+        ("Last sale price", "4", True),
+        ("Sale price excl. VAT", "4", True),
+        ("Total", "6.00", True),
+        ("Total", "5.00", False),
+        ("Show", "Hamlet", False),
+        ("Active ingredient", "Vitamin B12", False),
+        ("Published", "1984", False),
+        ("published_at", "2020-01-02", False),
         ("Enabled Main Street", "Y", False),
         ("Discount", "0", False),
         ("Cost", "2.50", False),
@@ -206,6 +230,7 @@ def test_an_ignored_column_that_could_matter_is_named(column, cell, warns):
         "inventory\nA,1,InStock\nB,1,OutOfStock",
         "availability\nA,1,in_stock\nB,1,out of stock",
         "qty,is_in_stock\nA,1,9,1\nB,1,9,0",
+        "qty,Sold out\nA,1,9,0\nB,1,9,1",
     ],
 )
 def test_a_sold_out_item_gets_no_stock(rows):
@@ -316,3 +341,47 @@ def test_a_long_report_is_bounded_and_accounts_for_every_row():
 def test_some_faults_cannot_be_skipped(text):
     """No valid row, two currencies, or a quotation mark that swallows rows."""
     assert error_of(text, skip_invalid=True)
+
+
+def test_an_unclear_sale_price_applies_on_request():
+    """A reduced price can also be a concession."""
+    text = "ticket,price,reduced price\nA,10,\nB,8,6"
+    assert values(text, "price", apply_discounts=True) == [1000, 600]
+    assert values(text, "price", columns={"price": "reduced price"}) == [1000, 600]
+
+
+def test_fractions_up_to_one_are_not_percentages():
+    """0.25 beside 1 could mean 25% beside 100%."""
+    assert values("name,price,discount rate\nA,10,0.25\nB,10,1", "price") == [1000, 1000]
+
+
+def test_one_sold_unit_is_not_sold_out():
+    """The column holds counts, even with a placeholder among them."""
+    found = parsed("name,price,stock,Sold\nA,5,9,1\nB,5,9,-\nC,5,9,12")
+    assert [item.stock for item in found.items] == [9, 9, 9]
+    assert not found.warnings
+
+
+def test_text_that_only_starts_like_an_entity_stays():
+    """HTML has an entity &not, which needs no semicolon."""
+    assert values("sku,name,price\na,Pens &notes; ink,1", "title") == ["Pens &notes; ink"]
+
+
+@pytest.mark.parametrize(
+    ("text", "prices"),
+    [
+        ("name,price,stock,active\nA,1,1,1\nB,2,1,0\nC,4,50,7,1", {"A": 100}),
+        ("name,price,stock,discount\nA,2,1,50%\nC,4,50,7,10%", {"A": 100}),
+        ("sku,name,option,price,stock\nA,Hat,,1,1\nC,Coat,,4,50,7\nS,,S,,1", {"A": 100}),
+    ],
+    ids=["status", "discount", "parent"],
+)
+def test_a_skipped_row_with_shifted_values_affects_no_other(text, prices):
+    """Its values are in the wrong columns."""
+    assert {each.item: each.price for each in parsed(text, skip_invalid=True).items} == prices
+
+
+def test_a_row_added_to_an_export_needs_only_a_name():
+    """The last column exists only to protect some ids."""
+    text = "name,title,topic,price,stock,id\n17,Kite,t,1,1,'0017\nK-2,Reel,t,1,1,\n,Bag,t,1,1,"
+    assert values(text, "item") == ["0017", "K-2", "Bag"]
