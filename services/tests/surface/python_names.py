@@ -16,7 +16,8 @@ def collect(root):
     services = root / "services"
     for path in (services / "emporium").rglob("*.py"):
         module = ".".join(path.relative_to(services).with_suffix("").parts)
-        if module.startswith(("emporium.compat.", "emporium.migrations.")):
+        is_private = path.stem[0] == "_" and path.stem[1] != "_"
+        if is_private or module.startswith(("emporium.compat.", "emporium.migrations.")):
             continue
         subject = ("python", module.removesuffix(".__init__"))
         text = path.read_text("utf-8")
