@@ -193,13 +193,14 @@ class OrderService:
     def seen(self, context: Context, seen: Seen) -> None:
         """Take a heartbeat of the catalog in: perhaps a newer leader, always a newer stamp."""
         self._notice_leadership(context)
-        if self.watch.observe(seen.heartbeat, context.now):
+        is_newer = self.watch.observe(seen.heartbeat, context.now)
+        self._catalog_time.observe(seen.heartbeat, context.now)
+        if is_newer:
             self._look_again(context)
 
     def tick(self, context: Context) -> None:
         """Deadlines, retries, the ledger."""
         self._notice_leadership(context)
-        self._catalog_time.reached(context.now)
         self._pending.tick(context)
         for in_flight in self._in_flight.due(context.now):
             self._take(context, in_flight)

@@ -9,7 +9,7 @@ from emporium.contracts.order_requests import OrderMissing, Purchase
 from emporium.order.service import OrderService
 from emporium.order.state_machine import OrderState
 from emporium.order.submissions import RESUBMIT_MS
-from tests.support.fake_context import FakeContext, Replica
+from tests.support.fake_context import FakeContext, Replica, heartbeat
 from tests.support.wired_shop import WiredShop, cancel, cart, confirm, key
 
 pytestmark = pytest.mark.parametrize("sold", [True, False], ids=["sold", "recorded"])
@@ -67,6 +67,15 @@ def test_a_purchase_that_waited_for_the_catalog_is_still_new(sold):
     store.lost = ()
     store.wait(1_000)
     assert not store.replies[0].repeated
+
+
+def test_purchases_are_new_after_the_catalog_has_lost_its_unlogged_time(sold):
+    """After a backward clock step, a restarted catalog resumes behind its last heartbeat."""
+    store = WiredShop(sold=sold)
+    store.wait(15_000)
+    store.catalog.context.clock -= 14_000
+    store.orders.see(heartbeat(epoch=2, stamp=store.catalog.context.clock))
+    assert not store.ask(purchase()).repeated
 
 
 @pytest.mark.parametrize("order", [1, -1], ids=["cart first", "purchase first"])
