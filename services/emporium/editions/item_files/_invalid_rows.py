@@ -5,17 +5,15 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Mapping
 from itertools import groupby
-from typing import TYPE_CHECKING, Final
-
-if TYPE_CHECKING:
-    from emporium.editions.item_files.drafts import CellError
+from typing import Any, Final
 
 MAX_MESSAGES: Final = 100
 MAX_RANGES: Final = 1000
 
 
-def messages(name: str, invalid: Mapping[int, CellError]) -> list[str]:
-    """A message for each of the first rows. The others are listed by column, after an example."""
+def messages(name: str, invalid: Mapping[int, Any]) -> list[str]:
+    """A message for each of the first rows. The others are listed by column, after an example.
+    `invalid` has a `CellError` for each line."""
     lines = sorted(invalid)
     report = [f"{name}:{invalid[line]}" for line in lines[:MAX_MESSAGES]]
     by_column = defaultdict(list)
