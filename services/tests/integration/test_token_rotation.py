@@ -28,7 +28,7 @@ def test_no_order_fails_while_the_sell_token_is_rotated():
         outcomes, done = [], threading.Event()
 
         def order(frontends, token):
-            with Client(frontends, token=token) as client:
+            with Client(frontends, token=token, first=0) as client:
                 return client.place_order({"ticket": 1})
 
         def sell():
