@@ -55,7 +55,7 @@ def add_item_options(parser: argparse.ArgumentParser) -> None:
         action="append",
         default=[],
         metavar="NAME",
-        help="read the item file as if it lacked this column; repeatable",
+        help="read the item file as if it lacked this column; repeatable (default: none)",
     )
     parser.add_argument(
         "--apply-discounts",
