@@ -33,7 +33,7 @@ def test_an_integer_may_have_a_zero_fraction(quantity):
 @pytest.mark.parametrize(
     ("lines", "field"),
     [
-        (None, "lines"),
+        ("none", "lines"),
         ([], "lines"),
         ([LINE, 1], "lines[1]"),
         ([LINE | {"\ud800": 1}], "lines[0].\ud800"),
