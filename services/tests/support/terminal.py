@@ -90,7 +90,8 @@ class Terminal:
 
     def up(self, command: str) -> str:
         """Run `emporium up …` as in a second terminal, until the store answers."""
-        self.run(f"({command.strip()}) >~/up.log 2>&1 &")
+        # Emptied first, or the wait below could find the message of an earlier `up`.
+        self.run(f": >~/up.log; ({command.strip()}) >>~/up.log 2>&1 &")
         return self.run(
             f"for _ in $(seq {READY_S * 5}); do"
             f" grep -q '{READY}' ~/up.log && break; sleep 0.2; done;"
