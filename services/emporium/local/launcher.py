@@ -22,7 +22,7 @@ from typing import IO, Any, cast
 
 import emporium
 from emporium.contracts.roles import GROUPS, ROLES
-from emporium.local import lost_data, ports, processes
+from emporium.local import _forks, lost_data, ports, processes
 from emporium.local.errors import LocalError
 from emporium.local.event_file import add_event
 from emporium.local.folder import FORMAT, StoreFolder, directory_identity, read_run_file, write_json
@@ -33,7 +33,8 @@ from emporium.ops import files
 from emporium.ops.telemetry import logs
 from emporium.replication import levels, unsupported
 
-SERVE = (sys.executable, "-m", "emporium.http.serve")
+_SERVE_MODULE = "emporium.http.serve"
+SERVE = (sys.executable, "-m", _SERVE_MODULE)
 GRACE_S = 10.0
 """For a graceful stop: 3 s of an open frontend, 2 s of a leadership transfer, and some room."""
 START_GATE = ("/bin/sh", "-c", 'read -r _ && exec "$@" </dev/null', "emporium")
@@ -45,6 +46,8 @@ KILL_WAIT_S = 5.0  # until a killed process has ended
 LOG_BYTES, LOGS_KEPT = 8 * 1024 * 1024, 2  # of each process: size of a file, number of older ones
 TAIL_LINES = 12  # of a log, when a process dies at its start
 
+_Child = subprocess.Popen[bytes] | _forks.Fork
+
 
 class Launcher:
     """The processes of the store in `folder`."""
@@ -54,7 +57,7 @@ class Launcher:
         self.folder = folder
         self.plan = plan
         self.command = tuple(command or SERVE)
-        self.children: dict[str, subprocess.Popen[bytes]] = {}
+        self.children: dict[str, _Child] = {}
         self._prepared = False
         self._started: dict[
             str, ProcessKey
@@ -255,7 +258,7 @@ class Launcher:
                 None if name in self.killed_on_purpose() else self._start(self.plan.endpoint(name))
             )
 
-    def _start(self, endpoint: Endpoint) -> ProcessKey:
+    def _start(self, endpoint: Endpoint, forks: _forks.ForkServer | None = None) -> ProcessKey:
         if not self._prepared and read_run_file(self.folder.run_file) is None:
             raise _no_store(self.folder)
         if self._prepared and not self.folder.secret_file.exists():
@@ -270,7 +273,7 @@ class Launcher:
         self.folder.make_scoped_tokens()  # an earlier release may have started the store
         if self.unsupported_data(endpoint.name):  # separates that message from the new run
             self.log_event(endpoint.name, "starting again after unsupported data")
-        child = self._spawn(endpoint)
+        child = self._spawn(endpoint, forks)
         gate = cast("IO[bytes]", child.stdin)
         try:
             key = processes.key_of(child.pid)
@@ -292,25 +295,33 @@ class Launcher:
         return key
 
     def start_all(self) -> None:
-        """Start every process of the plan, after `begin`."""
+        """Start every process of the plan, after `prepare`. Where possible they are forks, which
+        share their imports. A process that starts later is executed, so that it runs the code that
+        is installed then."""
+        forks = None
+        if self.command == (sys.executable, "-m", _SERVE_MODULE) and self.plan.endpoints:
+            forks = _forks.server_for(self.environment(self.plan.endpoints[0]))
         for endpoint in self.plan.endpoints:
-            self.start(endpoint.name)
+            with self.folder.locked(), shielded():
+                self._start(endpoint, forks)
 
-    def _spawn(self, endpoint: Endpoint) -> subprocess.Popen[bytes]:
+    def _spawn(self, endpoint: Endpoint, forks: _forks.ForkServer | None) -> _Child:
         """A process that waits behind its gate. Raises LocalError."""
         try:
             if endpoint.role in GROUPS:
                 self.folder.replica(endpoint.name).mkdir(parents=True, exist_ok=True, mode=0o700)
             if endpoint.role == "catalog":
                 lost_data.require_rejoin(self.folder, endpoint.name)
+            environ = self.environment(endpoint)
             with self.folder.log(endpoint.name).open("ab") as log:
-                return subprocess.Popen(
+                fork = forks and forks.fork(endpoint.role, self.folder.root, environ, log.fileno())
+                return fork or subprocess.Popen(
                     [*START_GATE, *self.command, endpoint.role],
                     bufsize=0,
                     stdin=subprocess.PIPE,
                     stdout=log,
                     stderr=subprocess.STDOUT,
-                    env=self.environment(endpoint),
+                    env=environ,
                     cwd=self.folder.root,
                     start_new_session=True,
                 )
@@ -334,21 +345,29 @@ class Launcher:
 
     def exit_reason(self, name: str) -> str:
         """How a process ended, as far as it is known: only the parent gets the exit code."""
+        code = self._exit_code(name)
+        if code is None:
+            return "exited"
+        if code >= 0:
+            return f"exited with code {code}"
+        with contextlib.suppress(ValueError):
+            return f"was killed by {signal.Signals(-code).name}"
+        return f"was killed by signal {-code}"
+
+    def _exit_code(self, name: str) -> int | None:
         child = self.children.get(name)
         key = self.keys().get(name)
-        if child is None or child.returncode is None or (key and key.pid != child.pid):
-            return "exited"
-        if child.returncode >= 0:
-            return f"exited with code {child.returncode}"
-        with contextlib.suppress(ValueError):
-            return f"was killed by {signal.Signals(-child.returncode).name}"
-        return f"was killed by signal {-child.returncode}"
+        if child is None or (key and key.pid != child.pid):
+            return None
+        if key and not processes.runs(key):  # the fork server reports it a moment later
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                child.wait(KILL_WAIT_S)
+        return child.returncode
 
     def last_words(self, name: str) -> str:
         """Why a process ended itself, as its log says; empty when a signal ended it, or when it was
         no child of this program."""
-        child = self.children.get(name)
-        if child is None or (child.returncode or 0) <= 0:
+        if (self._exit_code(name) or 0) <= 0:
             return ""
         lines = reversed(last_lines(self.folder.log(name), TAIL_LINES))
         return next(filter(None, (logs.message_in(line, "lifecycle") for line in lines)), "")

@@ -133,11 +133,11 @@ class Up:
     def stop(self) -> int:
         """Stop the replicas gracefully, but kill the frontends to skip their 3 s drain period.
         Returns the exit code."""
-        children = psutil.Process(self.process.pid).children()
+        children = psutil.Process(self.process.pid).children(recursive=True)
         self.process.terminate()
         for child in children:
             with contextlib.suppress(psutil.Error, OSError):
-                if child.cmdline()[-1:] == ["frontend"]:
+                if " ".join(child.cmdline()).rstrip().endswith(" frontend"):
                     os.killpg(child.pid, signal.SIGKILL)
         return self.ends()
 

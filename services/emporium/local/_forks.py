@@ -1,0 +1,161 @@
+"""Starts the processes of a store as forks of `http._fork_server`, which imports the roles once.
+
+This is only an optimization, for Linux: whenever it fails, the launcher executes the role instead.
+A program keeps its fork server until it ends, so that further stores start without any import.
+"""
+
+from __future__ import annotations
+
+import atexit
+import contextlib
+import json
+import selectors
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import weakref
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+
+from emporium.local import processes
+from emporium.ops.config.setting_kinds import PREFIX
+
+# Longer than the command line of any role, which a fork writes over it.
+COMMAND: Final = (sys.executable, "-P", "-m", "emporium.http._fork_server")
+RESPONSE_S: Final = 30.0
+
+
+class Gate:
+    """A fork runs its role after a write, and exits if the gate is closed first."""
+
+    def __init__(self, channel: socket.socket) -> None:
+        """The channel stays open for the exit code."""
+        self._channel = channel
+
+    def write(self, data: bytes) -> None:
+        """Let the fork run."""
+        self._channel.send(data)
+
+    def close(self) -> None:
+        """End the fork's input."""
+        self._channel.shutdown(socket.SHUT_WR)
+
+
+class Fork:
+    """A child of the fork server, with the members of `Popen` that watch and stop a process."""
+
+    def __init__(self, channel: socket.socket) -> None:
+        """Takes over the channel of a request. Raises OSError when the server does not fork."""
+        weakref.finalize(self, channel.close)
+        channel.settimeout(RESPONSE_S)
+        word, _, number = channel.recv(32).partition(b" ")
+        if word != b"pid":
+            raise ChildProcessError
+        channel.settimeout(0)
+        self._channel = channel
+        self._key = processes.key_of(int(number))
+        self.pid = self._key.pid
+        self.stdin = Gate(channel)
+        self.returncode: int | None = None
+
+    def poll(self) -> int | None:
+        """The exit code, once the server has reported it. A server that was killed never does."""
+        with contextlib.suppress(OSError):
+            if report := self._channel.recv(32, socket.MSG_PEEK):  # other threads may poll too
+                self.returncode = int(report.removeprefix(b"exit "))
+        return self.returncode
+
+    def wait(self, timeout: float | None = None) -> int | None:
+        """Wait for the server's report. Raises TimeoutExpired."""
+        with selectors.PollSelector() as selector:
+            selector.register(self._channel, selectors.EVENT_READ)
+            if not selector.select(timeout):
+                raise subprocess.TimeoutExpired(str(self.pid), timeout or 0)
+        return self.poll()
+
+    def send_signal(self, number: int) -> None:
+        """Signal the process unless it has ended."""
+        processes.signal_leader(self._key, signal.Signals(number))
+
+    def terminate(self) -> None:
+        """Send SIGTERM."""
+        self.send_signal(signal.SIGTERM)
+
+    def kill(self) -> None:
+        """Send SIGKILL."""
+        self.send_signal(signal.SIGKILL)
+
+
+class ForkServer:
+    """A running fork server."""
+
+    def __init__(self, inherited: Mapping[str, str]) -> None:
+        """Start it in this environment. Raises OSError."""
+        self._requests, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
+        with theirs:
+            self._process = subprocess.Popen(
+                COMMAND,
+                stdin=theirs.fileno(),
+                stdout=subprocess.DEVNULL,
+                stderr=subprocess.DEVNULL,  # the executed role will report the same error
+                env=inherited,
+                cwd="/",
+                start_new_session=True,
+            )
+        self._requests.settimeout(RESPONSE_S)
+        self._ready = False
+
+    def ready(self) -> bool:
+        """Wait for its imports. False if it has ended or does not respond."""
+        with contextlib.suppress(OSError):
+            self._ready = self._ready or bool(self._requests.recv(32))
+        return self._ready and self._process.poll() is None
+
+    def fork(self, role: str, directory: Path, environ: Mapping[str, str], log: int) -> Fork | None:
+        """A process of the role behind its gate, or None if the server fails."""
+        settings = {name: text for name, text in environ.items() if name.startswith(PREFIX)}
+        request = json.dumps([role, str(directory.absolute()), settings]).encode()
+        channel, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
+        try:
+            with theirs:
+                socket.send_fds(self._requests, [request], [log, theirs.fileno()])
+            return Fork(channel)
+        except OSError:
+            channel.close()
+            return None
+
+    def close(self) -> None:
+        """End the server. Its forks go on."""
+        self._requests.close()
+        self._process.kill()
+        self._process.wait()
+
+
+_servers: dict[frozenset[tuple[str, str]], ForkServer] = {}
+_mutex = threading.Lock()
+
+
+def server_for(environ: Mapping[str, str]) -> ForkServer | None:
+    """A ready server for processes whose environment differs from this one only in its settings.
+    None if there can be no such server."""
+    if not processes.LINUX:  # the system libraries of macOS do not support a fork without exec
+        return None
+    inherited = {name: text for name, text in environ.items() if not name.startswith(PREFIX)}
+    key = frozenset(inherited.items())
+    with _mutex, contextlib.suppress(OSError):
+        if key not in _servers:
+            _servers[key] = ForkServer(inherited)
+        if _servers[key].ready():
+            return _servers[key]
+        _servers.pop(key).close()
+    return None
+
+
+@atexit.register
+def close_servers() -> None:
+    """End this program's fork servers."""
+    while _servers:
+        _servers.popitem()[1].close()
