@@ -12,6 +12,9 @@ from hypothesis import settings as hypothesis_settings
 TESTS = Path(__file__).parent
 MARK_OF_FOLDER = {"integration": "local", "simulation": "simulation"}
 
+collect_ignore = ["browser"]
+"""`make test-page` installs their driver and names the directory, which overrides this list."""
+
 # The same examples in every run: a test fails for a reason in the change, not by luck. Times are
 # no verdict on a machine that runs something else besides.
 hypothesis_settings.register_profile("emporium", derandomize=True, deadline=None, database=None)
@@ -36,10 +39,26 @@ def _no_settings_from_outside(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.delenv(name)
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+@pytest.hookimpl(tryfirst=True)
+def pytest_fixture_setup() -> None:
+    """Keep the environment equal in all tests, so that their stores share one fork server."""
+    os.environ.pop("PYTEST_CURRENT_TEST", None)
+
+
+pytest_pyfunc_call = pytest_fixture_setup
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Add `--reverse`."""
+    parser.addoption("--reverse", action="store_true", help="run each file's tests last to first")
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Mark by directory. Integration tests go first, because they take longest."""
     for item in items:
         for folder, mark in MARK_OF_FOLDER.items():
             if item.path.parent == TESTS / folder:
                 item.add_marker(mark)
+    if config.getoption("--reverse"):
+        items.reverse()
     items.sort(key=lambda item: not item.get_closest_marker("local"))

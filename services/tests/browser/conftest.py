@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib
 from collections.abc import Iterator
 
 import pytest
@@ -14,9 +15,8 @@ from tests.support.fake_ui import FakeFrontend, serve
 @pytest.fixture(scope="session")
 def browser() -> Iterator[Browser]:
     """Chromium without a window. `make test-page` installs what drives it."""
-    sync_api = pytest.importorskip("playwright.sync_api", reason="`make test-page` installs it")
-    if CHROMIUM is None:
-        pytest.skip("there is no chromium on the PATH")
+    sync_api = importlib.import_module("playwright.sync_api")
+    assert CHROMIUM, "there is no chromium on the PATH"
     with sync_api.sync_playwright() as driver:
         started = Browser(driver)
         yield started
