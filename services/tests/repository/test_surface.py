@@ -1,14 +1,18 @@
-"""Nothing disappears from the public surface."""
+"""Nothing disappears from the public surface, and no internal name joins it."""
+
+import hashlib
+import re
 
 import pytest
 
+from tests.support import repository
 from tests.surface import compare, python_names, snapshot
 
 
 @pytest.mark.local
 def test_nothing_has_disappeared():
     """The only missing entries are those in unavailable.txt."""
-    missing = compare.missing(snapshot.read(snapshot.SNAPSHOT))
+    missing = compare.missing(compare.promised())
     expected = snapshot.leaves(snapshot.read(snapshot.UNAVAILABLE))
     if lost := missing - expected:
         advice = "Restore these names or add aliases (see docs/CONTRIBUTING.md):"
@@ -16,6 +20,42 @@ def test_nothing_has_disappeared():
     if stale := expected - missing:
         advice = "These names are not missing; remove them from unavailable.txt:"
         pytest.fail(f"{advice}\n{snapshot.render(stale)}", pytrace=False)
+
+
+def test_new_public_names_belong_to_the_api():
+    """Any other name would have to keep working after the next release."""
+    if names := compare.undeclared():
+        advice = (
+            "These public names are new and not part of the Python API. Start each with an"
+            " underscore, or define it in a module whose name does. If it is a parameter, give it"
+            " a default. If it is meant for users, declare it in services/tests/surface/api.txt"
+            " and docs/COMPATIBILITY.md, and run `make surface`:"
+        )
+        pytest.fail(f"{advice}\n{snapshot.render(names)}", pytrace=False)
+
+
+def test_the_closed_lists_do_not_grow():
+    """A new name needs an underscore or a declaration, not an entry in one of these files."""
+    released = snapshot.render(snapshot.read(snapshot.RELEASED)).encode()
+    assert hashlib.sha256(released).hexdigest()[:16] == "b23612775a9e1998", "restore released.txt"
+    assert len(snapshot.read(snapshot.UNPROMISED)) <= 54, "never add to unpromised.txt"
+
+
+def test_the_snapshot_has_no_internal_python_names():
+    """An entry there would exempt the name from the rule."""
+    modules = {entry[1] for entry in snapshot.read(snapshot.SNAPSHOT) if entry[0] == "python"}
+    internal = modules - {module for _, module, _ in compare.declared()}
+    repository.refuse(internal, "These modules are in snapshot.txt, but not in api.txt:")
+
+
+def test_the_declared_api_exists_and_is_documented():
+    """api.txt and the manual name the same modules."""
+    manual = (repository.ROOT / "docs/COMPATIBILITY.md").read_text("utf-8")
+    section = manual.partition("\n## Python API\n")[2].partition("\n## ")[0]
+    declared = compare.declared()
+    modules = {module.removesuffix(".__main__") for _, module, _ in declared}
+    assert set(re.findall(r"`(emporium(?:\.[a-z]\w*)*)`", section)) == modules
+    assert all(name == "*" or python_names.exists(module, name) for _, module, name in declared)
 
 
 @pytest.mark.parametrize(

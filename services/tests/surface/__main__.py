@@ -1,4 +1,7 @@
-"""Add the public surface of the current code to the snapshot. Nothing is ever removed."""
+"""Add the public surface of the current code to the snapshot. Nothing is ever removed.
+
+Of the Python names, only those of the current code's declared API (api.txt) are added.
+"""
 
 import argparse
 import sys
@@ -6,7 +9,7 @@ import sys
 from emporium_tools.errors import ToolError
 from emporium_tools.releases import checkout
 from tests.support.repository import ROOT
-from tests.surface import compare, snapshot
+from tests.surface import compare, python_api, snapshot
 
 
 def main():
@@ -19,7 +22,8 @@ def main():
     except (ToolError, ValueError) as error:
         sys.exit(f"surface: {error}")
     for name, root in (sources | {"current code": ROOT}).items():
-        added = compare.additions(recorded, root)
+        api = python_api.collect(compare.declared()) if root == ROOT else set()
+        added = (compare.observe(root) | api) - recorded
         recorded |= added
         sys.stdout.write(f"{name}: {len(added)} new entries\n")
     text = snapshot.HEADER + snapshot.render(recorded)

@@ -7,8 +7,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-from tests.support.repository import ROOT
-from tests.surface import deployment, python_names
+from emporium.ops.config.settings import RECORDS, settings_of
+from tests.support.repository import PACKAGE, ROOT, SERVICES
+from tests.surface import deployment, python_api, python_names, snapshot
 from tests.surface.snapshot import roots, with_parents
 
 
@@ -35,14 +36,18 @@ def missing(recorded):
     return roots({e for e in unseen if e[0] != "python" or not python_names.exists(*e[1:])})
 
 
-def additions(recorded, root):
-    """The new entries of a checkout. A module with several paths lists each name only once."""
+def promised():
+    """The entries that must keep working."""
+    return snapshot.read(snapshot.RELEASED) | snapshot.read(snapshot.SNAPSHOT)
 
-    def identity(entry):
-        kind, subject, *names = entry
-        module = kind == "python" and names and python_names.module_of(subject)
-        return (module, *names) if module else entry
 
-    known = set(map(identity, recorded))
-    found = observe(root) | with_parents(python_names.collect(root))
-    return with_parents(entry for entry in found if identity(entry) not in known) - recorded
+def declared():
+    """The declaration of the Python API."""
+    return snapshot.leaves(snapshot.read(snapshot.API))
+
+
+def undeclared():
+    """The new public Python names outside the declared API."""
+    known = {e for e in promised() | snapshot.read(snapshot.UNPROMISED) if e[0] == "python"}
+    settings = {name for record in RECORDS.values() for name in settings_of(record)}
+    return python_api.undeclared(SERVICES / PACKAGE, known, declared(), settings)

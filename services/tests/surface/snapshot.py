@@ -1,4 +1,4 @@
-"""The text format of snapshot.txt and unavailable.txt.
+"""The text format of the .txt files in this directory.
 
 An entry is a path in a tree, such as `("cli", "emporium up", "--cache", "off")`. It is written as
 
@@ -13,6 +13,9 @@ import textwrap
 from pathlib import Path
 
 SNAPSHOT = Path(__file__).with_name("snapshot.txt")
+API = Path(__file__).with_name("api.txt")
+RELEASED = Path(__file__).with_name("released.txt")
+UNPROMISED = Path(__file__).with_name("unpromised.txt")
 UNAVAILABLE = Path(__file__).with_name("unavailable.txt")
 HEADER = "# The public surface. `make surface` adds to this file; see docs/CONTRIBUTING.md.\n"
 

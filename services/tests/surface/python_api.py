@@ -1,0 +1,89 @@
+"""The declared Python API, and the rule that no other public name may be added.
+
+`declared` holds the innermost entries of api.txt: a module with a name, `*` or `__main__`.
+"""
+
+import dataclasses
+import inspect
+from pathlib import Path
+
+from tests.surface import python_names
+from tests.surface.python_names import PROGRAM, is_public, lookup
+from tests.surface.snapshot import roots, with_parents
+
+
+def collect(declared):
+    """The entries of the API under their declared paths, with inherited members."""
+    found = set()
+    for module, name in _exports(declared):
+        entry = ("python", module, name)
+        found |= {entry, *_contents(lookup(module, name), entry)}
+    return with_parents(found)
+
+
+def undeclared(package, known, declared, settings):
+    """The public names in a package's directory that are neither known nor API, without children.
+
+    `settings` are the field names of the settings, which any class `...Settings` may gain.
+    """
+    modules = {entry[1]: python_names.module_of(entry[1]) for entry in known if len(entry) == 2}
+    # The record lists a name once, although its module may have several paths.
+    old = {(modules[module], *names) for _, module, *names in known}
+    api = collect(declared)
+    exported = [(name, lookup(module, name)) for module, name in _exports(declared)]
+    open_classes = {cls for _, value in exported if inspect.isclass(value) for cls in value.__mro__}
+
+    def is_allowed(entry, kind):
+        _, module, *names = entry
+        if not names:
+            return entry in known or entry in api
+        path = (python_names.module_of(module), *names)
+        if path in old or kind == "optional":
+            return True
+        if kind == "required":  # only a new function may have new required parameters
+            return path[:-1] not in old
+        if len(names) == 1:
+            value = lookup(module, *names)
+            is_exported = any(name == names[0] and each is value for name, each in exported)
+            return entry in api or (is_exported and names != [PROGRAM])
+        cls, member = lookup(module, *names[:-1]), names[-1]
+        return (
+            lookup(module, names[0]) in open_classes
+            or member == "__init__"
+            or any(python_names.has_member(base, member) for base in cls.__bases__)
+            or (cls.__name__.endswith("Settings") and member in settings)
+        )
+
+    found = python_names.definitions(package)
+    return roots({entry for entry, kind in found if not is_allowed(entry, kind)})
+
+
+def _exports(declared):
+    """Pairs of module and name. `*` is a module's `__all__`, or else its public definitions."""
+    for _, module, name in declared:
+        if name != "*":
+            yield module, name
+        elif names := vars(lookup(module)).get("__all__"):
+            yield from ((module, each) for each in names)
+        else:
+            found = python_names.of_file(Path(lookup(module).__file__), module)
+            yield from (entry[1:] for entry, _ in found if len(entry) == 3)
+
+
+def _contents(value, entry):
+    """The members of a class or the parameters of a function, including generated fields."""
+    if inspect.isclass(value):
+        package = entry[1].partition(".")[0]
+        ours = [cls for cls in value.__mro__ if cls.__module__.partition(".")[0] == package]
+        names = {name for cls in ours for name in (*vars(cls), *inspect.get_annotations(cls))}
+        if dataclasses.is_dataclass(value):
+            names.discard("__init__")  # it only repeats the fields
+        for name in filter(is_public, names):
+            yield (*entry, name)
+            member = getattr(value, name, None)
+            if not inspect.isclass(member) or member.__qualname__.endswith(f".{name}"):
+                yield from _contents(member, (*entry, name))
+    elif inspect.isfunction(value) or inspect.ismethod(value):
+        for name, each in inspect.signature(value).parameters.items():
+            if is_public(name) and each.kind in {each.POSITIONAL_OR_KEYWORD, each.KEYWORD_ONLY}:
+                yield (*entry, name)
