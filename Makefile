@@ -9,6 +9,7 @@ READY := $(VENV)/installed
 PARALLEL = -n $(WORKERS) --dist loadfile --no-loadscope-reorder
 PYTEST = $(RUN) -m pytest $(PARALLEL)
 PAGE_TESTS ?= not long
+REPOSITORY_TESTS := services/tests/repository
 REGULAR := not long and not acceptance
 
 # Tests start hundreds of processes, each of which would compile the package again.
@@ -118,8 +119,8 @@ check: $(READY) ## Check lint, formatting, types, dead code, imports and links
 	echo "== mypy"; $(BIN)/mypy || failed="$$failed types"; \
 	echo "== vulture"; $(BIN)/vulture || failed="$$failed dead-code"; \
 	echo "== import-linter"; $(BIN)/lint-imports --no-cache --no-logo || failed="$$failed imports"; \
-	echo "== repository"; $(PYTEST) -q -m "$(REGULAR)" services/tests/repository \
-	  || failed="$$failed repository"; \
+	if [ -n "$(REPOSITORY_TESTS)" ]; then echo "== repository"; \
+	  $(PYTEST) -q -m "$(REGULAR)" $(REPOSITORY_TESTS) || failed="$$failed repository"; fi; \
 	if [ -n "$$failed" ]; then echo "make check: failed:$$failed"; exit 1; fi; \
 	echo "make check: passed"
 
@@ -150,7 +151,7 @@ test-long: $(READY) ## Run the tests that `make test` omits: more modes, sizes a
 	@$(PYTEST) -m "long or acceptance" $(TESTS) $(ARGS)
 
 .PHONY: test-full
-test-full: ## Run everything in CI, plus all long repetitions
+test-full: ## Run everything in CI, plus the long tests and the full deployment suites
 	@.ci/run --full
 
 LOWEST_TESTS := unit/frontend unit/client unit/http integration/test_traces.py \
