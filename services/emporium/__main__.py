@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import gc
+import importlib
 import signal
 import sys
 
@@ -12,8 +14,14 @@ def main() -> int:
     default = signal.getsignal(signal.SIGINT) is signal.default_int_handler
     if default:
         signal.signal(signal.SIGINT, signal.SIG_DFL)
-    from emporium.cli import main as cli  # noqa: PLC0415 (the import takes the time)
+    gc.disable()  # imports leave little garbage, and looking for it takes a sixth of their time
+    from emporium.cli import commands  # noqa: PLC0415 (the imports take the time)
+    from emporium.cli import main as cli  # noqa: PLC0415
 
+    if module := commands.MODULE_OF.get("".join(sys.argv[1:2])):
+        importlib.import_module(f"emporium.cli.{module}")
+    gc.freeze()
+    gc.enable()
     if default:
         signal.signal(signal.SIGINT, signal.default_int_handler)
     return cli.main()

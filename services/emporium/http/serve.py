@@ -110,13 +110,13 @@ class RoleServer(BaseApplication):  # type: ignore[misc]
         found = self.found
         logs.configure(found.role, found.replica, found.log_level)
         sys.setswitchinterval(SWITCH_INTERVAL_S)
+        gc.set_threshold(GC_ALLOCATIONS)
         try:
             tracing.configure(found.role, found.replica, os.environ)
             application = importlib.import_module(STARTER).build(found)
             # What is here lives as long as the process. To look for garbage in it would stop all
             # threads for 40 ms, now and then.
             gc.freeze()
-            gc.set_threshold(GC_ALLOCATIONS)
             return application
         except Unsupported as error:
             leave_at_once(unsupported.explain(error), FatalError.exit_code)
@@ -127,6 +127,7 @@ class RoleServer(BaseApplication):  # type: ignore[misc]
 
     def run(self) -> None:
         """Serve until stopped."""
+        gc.freeze()  # a collection in the worker would copy the pages that it shares
         OneWorkerArbiter(self).run()
 
 
