@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import signal
 from pathlib import Path
@@ -14,6 +15,9 @@ MARK_OF_FOLDER = {"integration": "local", "simulation": "simulation"}
 
 collect_ignore = ["browser"]
 """`make test-page` installs their driver and names the directory, which overrides this list."""
+
+# At the default of 700 allocations, garbage collection takes a third of the time to load the tests.
+gc.set_threshold(20_000)
 
 # The same examples in every run: a test fails for a reason in the change, not by luck. Times are
 # no verdict on a machine that runs something else besides.
@@ -62,3 +66,4 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if config.getoption("--reverse"):
         items.reverse()
     items.sort(key=lambda item: not item.get_closest_marker("local"))
+    gc.freeze()  # what has been loaded lives as long as the process

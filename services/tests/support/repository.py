@@ -122,6 +122,10 @@ class Module:
 
     def imports(self) -> list[Import]:
         """Everything that it imports, wherever in the file: `from a import b` is a and a.b."""
+        return list(self._imports)
+
+    @cached_property
+    def _imports(self) -> list[Import]:
         found = []
         for node in ast.walk(self.tree):
             if isinstance(node, ast.Import):
@@ -134,6 +138,10 @@ class Module:
 
     def calls(self) -> list[Call]:
         """Every use of a dotted or built-in name, with the imported names resolved."""
+        return list(self._calls)
+
+    @cached_property
+    def _calls(self) -> list[Call]:
         known = self._imported_names()
         found = []
         for node in ast.walk(self.tree):
