@@ -16,9 +16,9 @@ from tests.support.in_process import run_here
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(300)]
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def store():
-    """A store with four orders, one in each state. Only the last test adds orders."""
+    """A store with four orders, one in each state."""
     with LocalCluster.fresh({"frontend": 1, "catalog": 3, "order": 1}, cache_mode="off") as cluster:
         write_json(cluster.folder.store_file, {"edition": "bookstore", "catalog": 3, "order": 1})
         assert not has_sales(cluster.folder)

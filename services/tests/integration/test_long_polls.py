@@ -11,6 +11,7 @@ from emporium import Client, CursorInvalidError, Order
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.folder import write_json
 from emporium.local.readiness import status_of
+from tests.support.shared_store import repaired
 from tests.support.up_process import run_apart
 from tests.support.waiting import eventually
 
@@ -23,7 +24,7 @@ TIMEOUT_S = 45  # less than the polls' wait, so an expired poll cannot pass for 
 
 @pytest.fixture(scope="module")
 def cluster():
-    """The last tests kill the order leader and stop frontend 0."""
+    """The shared store. Tests kill the order leader or stop frontend 0."""
     counts = {"frontend": 2, "catalog": 1, "order": 3}
     with LocalCluster.fresh(counts, items=ITEMS, cache_mode="off") as running:
         yield running
@@ -32,6 +33,7 @@ def cluster():
 @pytest.fixture
 def store(cluster):
     """A client of frontend 1. Polls use its cursors at frontend 0."""
+    repaired(cluster.launcher)
     with Client(cluster.frontends()[1:]) as client:
         yield client
 

@@ -29,6 +29,7 @@ from emporium.lab.bench import (
 )
 from emporium.lab.bench.throughput import Effort
 from emporium.lab.workload import generator
+from tests.support.shared_store import repaired
 
 pytestmark = pytest.mark.slow
 
@@ -49,6 +50,7 @@ def uncached_store():
 @pytest.fixture
 def _small(uncached_store, monkeypatch: pytest.MonkeyPatch) -> None:
     """Use stores with one replica in each group, and share the one without a cache."""
+    repaired(uncached_store.launcher)
     start = systems_under_test.store
     monkeypatch.setattr(
         systems_under_test,
@@ -114,8 +116,7 @@ def test_evaluate_writes_its_document(console: Console, tmp_path: Path, monkeypa
 def test_bench_measures_costs_overload_and_viewers(
     console: Console, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Of one store: a buy takes a sync of each leader, up to eight clients buy, and nine look.
-    The viewers benchmark kills the only catalog replica, so this test uses the store last."""
+    """Of one store: a buy takes a sync of each leader, up to eight clients buy, and nine look."""
     monkeypatch.setattr(bench, "QUICK_COST_BUYS", 20)
     monkeypatch.setattr(process_costs, "IDLE_S", 0.3)
     monkeypatch.setattr(process_costs, "WARM_BUYS", 20)

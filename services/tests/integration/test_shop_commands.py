@@ -10,12 +10,13 @@ from emporium import Client, Recorded, Unknown
 from emporium.cli.main import main
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
+from tests.support.shared_store import repaired
 from tests.support.up_process import Up, config_text
 from tests.support.waiting import eventually
 
 
 @pytest.fixture(scope="module")
-def store(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Launcher]:
+def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Launcher]:
     """Two frontends and one replica in each group."""
     root = tmp_path_factory.mktemp("shop")
     (root / "config").write_text(config_text({"frontend": 2, "catalog": 1, "order": 1}))
@@ -24,6 +25,14 @@ def store(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Launcher]:
     assert launcher
     yield launcher
     up.close(list(launcher.keys().values()))
+    for child in launcher.children.values():
+        child.wait(10)
+
+
+@pytest.fixture
+def store(shared: Launcher) -> Launcher:
+    """The shared store, with all its processes."""
+    return repaired(shared)
 
 
 def run(store: Launcher, *words: str) -> int:
@@ -38,7 +47,7 @@ def test_a_new_price_is_charged_and_shown(
     assert run(store, "price", "1", "25.5") == 0
     with Client(store.plan.endpoint("frontend-0").address) as client:
         assert isinstance(client.buy("1"), Recorded)
-    assert run(store, "orders") == 0
+    assert run(store, "orders", "--last", "1") == 0
     assert capsys.readouterr().out.split().count("25.50") == 2
     assert run(store, "restock", "99", "1") == 1
     error = capsys.readouterr().err

@@ -16,6 +16,7 @@ from emporium.lab.workload.store import Store
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.readiness import status_of
+from tests.support.shared_store import repaired
 from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.slow
@@ -37,8 +38,8 @@ def cluster() -> Iterator[LocalCluster]:
 
 @pytest.fixture
 def store(cluster: LocalCluster) -> Launcher:
-    """The shared store. Tests kill one catalog replica, and the last test stops the frontend."""
-    return cluster.launcher
+    """The shared store. Tests kill a catalog replica or stop the frontend."""
+    return repaired(cluster.launcher)
 
 
 class Viewer:
@@ -144,8 +145,7 @@ def test_a_slow_viewer_is_dropped_and_comes_back(store: Launcher) -> None:
     with viewers(frontend, OTHERS, takes=2_048) as slow:
         for each in slow:
             each.sees(b"event: cluster\ndata: ")
-        if store.state("catalog-2") != "dead":
-            store.kill("catalog-2", signal.SIGKILL)
+        store.kill("catalog-2", signal.SIGKILL)
         gone = "the slow viewers' end"
         eventually(lambda: (status_of(frontend) or {}).get("viewers") == 0, gone, timeout_s=60)
         again = ASK.replace(b"\r\n\r\n", b"\r\nLast-Event-ID: 0\r\n\r\n")
