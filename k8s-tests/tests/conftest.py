@@ -119,6 +119,13 @@ def cluster(settings: Settings, steps: Steps, request: pytest.FixtureRequest) ->
 
 
 @pytest.fixture
+def full(settings: Settings) -> None:
+    """Skip the test in `make e2e`, before it creates a namespace."""
+    if not settings.full:
+        pytest.skip("e2e-full only: requires further installations")
+
+
+@pytest.fixture
 def empty(cluster: Cluster, settings: Settings, request: pytest.FixtureRequest) -> Iterator[Shop]:
     """An empty namespace that is named after the test's file."""
     if settings.names:

@@ -10,7 +10,6 @@ from emporium.client.http_client import Recorded
 from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium_e2e.client import wait_until
 from emporium_e2e.cluster import PREVIOUS_RELEASE
-from emporium_e2e.settings import Settings
 from emporium_e2e.steps import Steps
 from emporium_e2e.workload import CHART, READY_S, RELEASE, STORE, Shop
 from emporium_tools.releases import checkout
@@ -60,10 +59,9 @@ def test_the_secret_survives_repeated_applies(empty: Shop, steps: Steps) -> None
         assert len(empty.orders()) == 2
 
 
-def test_a_released_secret_is_kept_and_rotated(empty: Shop, settings: Settings) -> None:
+@pytest.mark.usefixtures("full")
+def test_a_released_secret_is_kept_and_rotated(empty: Shop) -> None:
     """The previous chart rendered the Secret itself."""
-    if not settings.full:
-        pytest.skip("e2e-full only: requires another installation and a rollout")
     released = checkout(PREVIOUS_RELEASE) / "charts" / "emporium"
     persistent = "--set=catalog.persistence.enabled=true"
     with empty.evidence_of_failure():

@@ -107,13 +107,6 @@ def terraform(store: Shop, tmp_path: Path) -> Terraform:
     return root
 
 
-@pytest.fixture
-def full(settings: Settings) -> None:
-    """Skip the test in `make e2e`."""
-    if not settings.full:
-        pytest.skip("e2e-full only: requires further installations")
-
-
 def volumes(shop: Shop) -> set[str]:
     """The PersistentVolumes of the store's StorageClass."""
     return {
