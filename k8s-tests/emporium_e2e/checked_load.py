@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 from typing import cast
 
+from emporium.client.orders import BUY, SELL
 from emporium.lab.checkers.history import REFUSED
 from emporium.lab.cluster.fault_injection import REPORT
 from emporium.lab.cluster.port import Cluster, HttpCluster, Member
@@ -25,7 +26,7 @@ from emporium.ops.config import settings
 # Slow enough to leave CPU time for the rollouts.
 LOAD = LoadSettings(buy_pause_s=0.1, read_pause_s=0.1)
 HELD_ITEM = "seat"
-"""An item that a test may hold meanwhile. The linearizability check does not model holds."""
+"""An item that a test may hold meanwhile, outside the history of the load."""
 
 
 class DnsCluster(HttpCluster):
@@ -69,7 +70,7 @@ def main(max_downtime_s: float) -> int:
     reasons = {
         each.reason
         for each in context.recorder.operations()
-        if each.outcome == REFUSED and each.item != SCARCE_ITEM
+        if each.outcome == REFUSED and each.kind in (BUY, SELL) and each.item != SCARCE_ITEM
     }
     context.check("no purchase of a stocked item is rejected", not reasons, ", ".join(reasons))
     ran = any("linearizable" in each.name for each in result.checks)
@@ -77,6 +78,7 @@ def main(max_downtime_s: float) -> int:
     findings = result.checks + result.evidence
     for each in findings:
         print("ok" if each.passed else "FAILED", each.name, each.detail, sep="  ")
+    print("checked", result.figures.get("checked", "nothing"))
     print(result.error, end="")
     return 0 if all(each.passed for each in findings) and not result.error else 1
 

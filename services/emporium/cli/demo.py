@@ -8,6 +8,7 @@ a deadline.
 
 from __future__ import annotations
 
+import textwrap
 import time
 from functools import partial
 from pathlib import Path
@@ -22,7 +23,7 @@ from emporium.lab.report.results import PASSED, Report, ScenarioResult
 from emporium.lab.scenarios import runner
 from emporium.lab.scenarios.context import Options, ScenarioContext
 from emporium.lab.scenarios.items import scenario_items
-from emporium.lab.scenarios.post_run_checks import StoreAudit
+from emporium.lab.scenarios.post_run_checks import _KINDS, StoreAudit
 from emporium.local.errors import LocalError
 from emporium.local.layout import DEFAULT_COUNTS
 
@@ -150,6 +151,9 @@ def _show_failback(
 
 def _verdict(console: Console, result: ScenarioResult, path: Path) -> int:
     console.title("5  Check the client history against every replica")
+    if kinds := result.figures.get(_KINDS):
+        console.line(textwrap.fill(f"{kinds}.", 96, initial_indent="   ", subsequent_indent="   "))
+        console.line()
     findings = result.evidence + result.checks
     width = max((len(found.name) for found in findings), default=0)
     for found in findings:

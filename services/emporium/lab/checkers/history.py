@@ -12,14 +12,15 @@ import dataclasses
 import json
 import threading
 import time
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 from emporium.client.orders import BUY, READ, RESTOCK, SELL
 
 OK, REFUSED, UNKNOWN = "ok", "refused", "unknown"
-KINDS = (READ, BUY, SELL, RESTOCK)
+KINDS = (READ, BUY, SELL, RESTOCK, "confirm", "cancel", "retry")
 OUTCOMES = (OK, REFUSED, UNKNOWN)
 
 
@@ -47,6 +48,9 @@ class Operation:
     cached: bool = False
     repeated: bool = False
     reason: str = ""  # of a refusal or an unknown outcome
+    # For the shop checker: the arguments of a write, and the fields of the client's result.
+    _request: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
+    _response: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
 
     def __post_init__(self) -> None:
         """Refuse impossible records with ValueError."""
@@ -88,9 +92,10 @@ class Recorder:
 
 def write(path: Path, operations: Iterable[Operation]) -> None:
     """Write a history, one JSON object per line."""
+    names = [each.name for each in dataclasses.fields(Operation)]
     with path.open("w", encoding="utf-8") as file:
         for operation in operations:
-            file.write(json.dumps(dataclasses.asdict(operation)) + "\n")
+            file.write(json.dumps({name: getattr(operation, name) for name in names}) + "\n")
 
 
 def read(path: Path) -> list[Operation]:

@@ -18,7 +18,7 @@ import heapq
 import math
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import accumulate, islice
 
 from msgspec import structs
@@ -55,15 +55,18 @@ def check(
     model: ShopModel | None = None,
     complete_after: int | None = None,
     restock: AutomaticRestock | None = None,
+    start: int = 0,
+    foreign: Callable[[Event], bool] = lambda _: False,
 ) -> Finding:
     """Check `calls` against the whole feed, read after the last call.
 
-    `model` is an empty model with other than the default settings. With `complete_after`, the
-    history has every write after that many events, and the events have their keys. Then each of
-    those events must come from a call, an expiry, or the automatic `restock`.
+    `model` has other than the default settings, or has already replayed the beginning of the feed.
+    The first `start` events precede every call. With `complete_after`, the history has every write
+    after that many events, and the events have their keys. Then each of those events must come from
+    a call, an expiry or the automatic `restock`, or be `foreign`: the write of another client.
     """
     model = model or ShopModel()
-    for position, event in enumerate(events, 1):
+    for position, event in enumerate(events, len(model.events) + 1):
         try:
             model.apply(event)
         except IllegalEventError as error:
@@ -71,9 +74,10 @@ def check(
     history = _History(model)
     problems = list(history.match(calls))
     if complete_after is not None and not problems:
-        problems += history.unrequested(complete_after, restock)
-    problems = problems or list(islice(history.linearize(), SHOWN))
-    detail = "\n".join(problems[:SHOWN]) or f"{len(calls)} requests, {len(model.events)} events"
+        problems += history.unrequested(complete_after, restock, foreign)
+    problems = problems or list(islice(history.linearize(start), SHOWN))
+    summary = f"{len(calls)} requests, {len(model.events) - start} events"
+    detail = "\n".join(problems[:SHOWN]) or summary
     return Finding(NAME, passed=not problems, detail=detail)
 
 
@@ -114,7 +118,9 @@ class _History:
             if problem := self._match_write(write, retries):
                 yield f"{problem}: {'; '.join(map(str, retries[:SHOWN]))}"
 
-    def unrequested(self, after: int, restock: AutomaticRestock | None) -> Iterator[str]:
+    def unrequested(
+        self, after: int, restock: AutomaticRestock | None, foreign: Callable[[Event], bool]
+    ) -> Iterator[str]:
         """Find events without a cause."""
         for position, event in enumerate(self._model.events[after:], after + 1):
             subject = event.subject
@@ -125,15 +131,15 @@ class _History:
                 automatic = old.stock + old.held < restock.below and subject == restocked
             else:
                 automatic = False
-            if not automatic and position not in self._requested:
+            if not automatic and position not in self._requested and not foreign(event):
                 yield f"event {position}: no request could have caused it: {event}"
 
-    def linearize(self) -> Iterator[str]:
+    def linearize(self, start: int) -> Iterator[str]:
         """Give every response a position."""
         positions = range(1, len(self._model.events) + 1)
         earliest = list(accumulate((self._requested.get(at, -math.inf) for at in positions), max))
         pending: list[tuple[int, int]] = []  # return time and position
-        low = self._model.legacy
+        low = max(self._model.legacy, start)
         for call in sorted(self._observations, key=lambda call: call.invoked):
             while pending and pending[0][0] < call.invoked:
                 low = max(low, heapq.heappop(pending)[1])

@@ -75,7 +75,7 @@ class ScenarioContext(FaultRunner):
         self.log = ClientLog(output / "client_log")
         self.load: Load | None = None
         self.all_answered = False  # whether the load must get an answer to every call
-        self.items_with_holds: set[str] = set()  # exempt from the linearizability check
+        self.items_with_holds: set[str] = set()  # used by clients outside the history
         self.memory = {} if memory is None else memory  # the killed replicas as they were, by name
 
     # --- findings ---
@@ -112,11 +112,17 @@ class ScenarioContext(FaultRunner):
         return Store(self.cluster.frontends(), token=self.cluster.operator_token())
 
     def start_load(self) -> Load:
-        """Start the background load and wait for its first purchases. Its clients also sell where
-        the store's edition lets them. Raises StoreError."""
+        """Start the background load and wait for its first purchases. Its clients also sell, and
+        use carts, holds and cancellations, where the store lets them. Raises StoreError."""
         frontends = self.cluster.frontends()
         sells = bool(shop_of(edition_of(frontends)).side)
-        self.load = Load(frontends, self.recorder, self.options.load, sells=sells)
+        self.load = Load(
+            frontends,
+            self.recorder,
+            self.options.load,
+            sells=sells,
+            operator_token=self.cluster.operator_token,
+        )
         self.load.start()
         self.load.wait_acknowledged(self.options.before, self.options.load_s, since=0)
         return self.load

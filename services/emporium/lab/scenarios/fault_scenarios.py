@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import contextlib
 import threading
+from typing import Any
 
-from emporium.client.http_client import PurchaseOutcome, Recorded, Refused
+from emporium.client.http_client import Order, OrderOutcome, PurchaseOutcome, Recorded, Refused
 from emporium.client.orders import BUY
 from emporium.contracts.roles import GROUPS
+from emporium.lab.checkers._order_operations import operation
+from emporium.lab.checkers.history import now_ns
 from emporium.lab.cluster.port import CUT, LOSE_DISK, PAUSE, DeadlinePassedError, MemberStatus
 from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.items import LOAD_ITEMS
+from emporium.lab.scenarios.post_run_checks import _has_carts
 from emporium.lab.workload.store import Store
 from emporium.ops.random_ids import new_request_id
 
@@ -86,6 +90,13 @@ def retry_storm(context: ScenarioContext) -> None:
     request_id, item = new_request_id(), LOAD_ITEMS[0]
     gate = threading.Barrier(STORM_CLIENTS)
     results: list[PurchaseOutcome] = []
+    cart: dict[str, Any] = {
+        "lines": [(each, 1) for each in LOAD_ITEMS[:2]],
+        "customer": "storm",
+        "hold_seconds": None,
+    }
+    cart_key = new_request_id() if _has_carts(context) else ""
+    carts: list[OrderOutcome] = []
 
     def client(number: int) -> None:
         store = Store(
@@ -96,6 +107,12 @@ def retry_storm(context: ScenarioContext) -> None:
         )
         gate.wait(10)
         results.extend(store.buy(item, 1, BUY, request_id) for _ in range(STORM_CALLS))
+        if cart_key:
+            gate.wait(context.options.load_s)
+            invoked = now_ns()
+            outcome = store.place_order(**cart, request_id=cart_key)
+            context.recorder.record(operation(store.name, BUY, cart, invoked, outcome))
+            carts.append(outcome)
         store.close()
 
     threads = [threading.Thread(target=client, args=(n,)) for n in range(STORM_CLIENTS)]
@@ -108,6 +125,10 @@ def retry_storm(context: ScenarioContext) -> None:
     context.check("all requests return the same order", len(numbers) == 1, f"{numbers}")
     calls = STORM_CLIENTS * STORM_CALLS
     context.check("all requests succeed", len(bought) == calls, f"{len(bought)} of {calls}")
+    if cart_key:
+        placed = [each.number for each in carts if isinstance(each, Order)]
+        same = len(placed) == STORM_CLIENTS and len(set(placed)) == 1
+        context.check("all requests for a cart return the same order", same, f"{placed}")
     repeats = sum(result.repeated for result in bought)
     context.evidence(
         "retries are deduplicated", repeats >= calls // 2, f"{repeats} of {calls} requests"

@@ -46,7 +46,6 @@ def run(context: ScenarioContext) -> None:
     leaders = [context.settled_primary(role) for role in GROUPS]
     connect = partial(_connect, context, context.cluster.operator_token())
     crowd = Crowd(f"ticket-{new_suffix()}", connect, context.recorder)
-    context.items_with_holds.add(crowd.item)
     customers = [Customer(number) for number in range(CUSTOMERS)]
     consumer = FeedConsumer()
     with connect(0) as store, connect(1) as reader, ThreadPoolExecutor() as pool:
@@ -66,7 +65,8 @@ def run(context: ScenarioContext) -> None:
 
 def _connect(context: ScenarioContext, token: str, first: int) -> Client:
     frontends = context.cluster.frontends()
-    return Store(frontends, first=first, token=token, retry_s=context.options.load_s)
+    recorder, retry_s = context.recorder, context.options.load_s
+    return Store(frontends, first=first, recorder=recorder, token=token, retry_s=retry_s)
 
 
 def _kill_leaders(

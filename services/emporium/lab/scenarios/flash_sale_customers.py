@@ -11,7 +11,8 @@ from typing import Final
 from emporium.client.http_client import Client, Line, Order, Refused, StoreError, Unknown
 from emporium.client.orders import BUY
 from emporium.lab.checkers import history
-from emporium.lab.checkers.history import Operation, Recorder
+from emporium.lab.checkers._order_operations import CONFIRM, operation
+from emporium.lab.checkers.history import Recorder
 
 LIMIT: Final = 2
 PRICE: Final = 4_500
@@ -96,7 +97,11 @@ class Crowd:
     def pay(self, client: Client, customer: Customer) -> None:
         """Confirm the customer's hold, if there is an unpaid hold."""
         if customer.order is not None and customer.payment is None:
-            customer.payment = _decided(client.confirm(customer.order.number))
+            order, invoked = customer.order, history.now_ns()
+            outcome = client.confirm(order.number, order.request_id)
+            request = {"lines": order.lines, "number": order.number}
+            self._recorder.record(operation(customer.name, CONFIRM, request, invoked, outcome))
+            customer.payment = _decided(outcome)
             self._exceed_limit(client, customer)
 
     def _exceed_limit(self, client: Client, customer: Customer) -> None:
@@ -107,22 +112,10 @@ class Crowd:
         seconds = ABANDONED_HOLD_S if customer.abandons else PAYMENT_HOLD_S
         invoked = history.now_ns()
         lines = [Line(self.item, quantity, PRICE)]
-        outcome = _decided(client.place_order(lines, customer.name, seconds))
-        self._recorder.record(
-            Operation(
-                process=customer.name,
-                kind=BUY,
-                item=self.item,
-                invoked=invoked,
-                returned=history.now_ns(),
-                outcome=history.OK if isinstance(outcome, Order) else history.REFUSED,
-                request_id=outcome.request_id,
-                quantity=quantity,
-                number=outcome.number if isinstance(outcome, Order) else 0,
-                reason="" if isinstance(outcome, Order) else outcome.reason,
-            )
-        )
-        return outcome
+        outcome = client.place_order(lines, customer.name, seconds)
+        request = {"lines": lines, "customer": customer.name, "hold_seconds": seconds}
+        self._recorder.record(operation(customer.name, BUY, request, invoked, outcome))
+        return _decided(outcome)
 
 
 def _decided(outcome: Order | Refused | Unknown) -> Order | Refused:

@@ -1,6 +1,8 @@
 """The checks after each scenario: the load has stopped, the replicas become equal, and their state
 is checked."""
 
+# ruff: noqa: SLF001 (members that are shared within the lab, but are not public API)
+
 from __future__ import annotations
 
 import contextlib
@@ -9,8 +11,11 @@ from collections.abc import Sequence
 from emporium.admin.digests import AutomaticRestock, Digest
 from emporium.admin.findings import Finding
 from emporium.client.orders import READ, Order
+from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.roles import GROUPS
 from emporium.lab.checkers import conservation, linearizability
+from emporium.lab.checkers._order_operations import Tally
+from emporium.lab.checkers._shop_feed import ShopFeed, plain_part
 from emporium.lab.checkers.history import Operation
 from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError
 from emporium.lab.scenarios.context import ScenarioContext
@@ -23,6 +28,8 @@ FEWEST_DIGESTS = 2
 SHOWN_VIOLATIONS = 3
 CHECKED = "orders"
 """The figure of a result whose store was checked."""
+_KINDS = "checked"
+"""The figure with the number of orders of each kind."""
 
 
 class StoreAudit:
@@ -32,6 +39,7 @@ class StoreAudit:
     def __init__(self) -> None:
         """Start without known orders."""
         self._known: dict[int, Order] = {}
+        self._feed = ShopFeed()
 
     def digests(self, context: ScenarioContext) -> list[Digest]:
         """The digest of every replica once all are equal; after the deadline, as they are."""
@@ -88,6 +96,9 @@ def stock_before(context: ScenarioContext, audit: StoreAudit) -> tuple[dict[str,
     if not digests:
         raise FaultInjectionError("no catalog replica returned a digest")
     best = max(digests, key=lambda digest: digest.applied)
+    if _has_carts(context):
+        with context.operator() as store:
+            audit._feed.begin(store)
     return {item: counts["stock"] for item, counts in best.inventory.items()}, best.length
 
 
@@ -105,10 +116,52 @@ def check_store(
     context.result.checks += conservation.check_all(digests, orders, history)
     new = [order for order in orders if order.number > ordered]
     rule = next((digest.restock for digest in digests if digest.restock), None)
-    history = [each for each in history if each.item not in context.items_with_holds]
-    plain = [order for order in new if order.item not in context.items_with_holds]
-    context.result.checks.append(reads_linearizable(history, initial, plain, rule))
+    shared, carts = context.items_with_holds, _has_carts(context)
+    plain = plain_part(history, shared)
+    later = {each.request_id for each in history} - {each.request_id for each in plain}
+    items = {each.item for each in (plain if carts else new)} - shared
+    counted = [each for each in new if each.item in items and each.request_id not in later]
+    finding = reads_linearizable(plain, initial, counted, rule)
+    if finding.passed and carts:
+        with context.operator() as store:
+            whole = audit._feed.check(store, history, orders, rule, shared)
+        finding = Finding(finding.name, whole.passed, whole.detail)
+    context.result.checks.append(finding)
+    _report_kinds(context, Tally(history), carts=carts)
     context.result.figures[CHECKED] = len(new)
+
+
+def _has_carts(context: ScenarioContext) -> bool:
+    """Whether the replicas report the feature level of carts and the feed."""
+    return any(each.feature_level >= EVENTS_LEVEL for each in context.replicas("catalog"))
+
+
+def _is_mixed(context: ScenarioContext) -> bool:
+    """Whether there is a load that places every kind of order if it can."""
+    return context.load is not None and context.load._operator_token is not None
+
+
+def _wait_for_every_kind(context: ScenarioContext) -> None:
+    """A short run can end before its first hold expires, or just after an upgrade."""
+    if _is_mixed(context) and _has_carts(context):
+        with contextlib.suppress(DeadlinePassedError):  # the evidence will show it
+            context.cluster.wait_until(
+                lambda: not Tally(context.recorder.operations()).missing(),
+                context.options.settle_s,
+                "every kind of order has succeeded",
+            )
+
+
+def _report_kinds(context: ScenarioContext, tally: Tally, *, carts: bool) -> None:
+    text = str(tally)
+    if _is_mixed(context) and carts:
+        missing = ", ".join(tally.missing())
+        detail = f"no {missing}" if missing else "plain purchases, carts, holds and cancellations"
+        context.evidence("every kind of order succeeded", not missing, detail)
+    elif _is_mixed(context):
+        text += f" (carts, holds and cancellations require feature level {EVENTS_LEVEL})"
+    if text:
+        context.result.figures[_KINDS] = text
 
 
 def reads_linearizable(
@@ -117,8 +170,8 @@ def reads_linearizable(
     orders: Sequence[Order],
     restock: AutomaticRestock | None = None,
 ) -> Finding:
-    """The finding of the linearizability checker on the history of all clients. `restock`: the
-    store's automatic one."""
+    """The finding of the checker of stock counters on a history without carts and cancellations.
+    `restock`: the store's automatic one."""
     violations = linearizability.check(history, initial, orders, restock=restock)
     reads = sum(operation.kind == READ for operation in history)
     detail = f"{len(history)} operations, including {reads} reads"

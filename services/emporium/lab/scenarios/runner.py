@@ -25,7 +25,14 @@ from emporium.lab.scenarios import (
     purchase_scenarios,
 )
 from emporium.lab.scenarios.context import NotPossibleError, Options, ScenarioContext
-from emporium.lab.scenarios.post_run_checks import CHECKED, StoreAudit, check_store, stock_before
+from emporium.lab.scenarios.post_run_checks import (
+    _KINDS,
+    CHECKED,
+    StoreAudit,
+    _wait_for_every_kind,
+    check_store,
+    stock_before,
+)
 from emporium.lab.scenarios.timed_faults import latency
 from emporium.lab.workload import customers
 
@@ -213,6 +220,7 @@ def run(
         play(context, scenario, audit, f"history-{scenario.number:02}.jsonl")
         report.results.append(result)
         progress(_line(result))
+        _show_kinds(result, progress)
         report.write(output_dir, "scenarios")
     keep_logs(cluster, output_dir / "operation_logs")
     return report
@@ -227,6 +235,11 @@ def _line(result: ScenarioResult) -> str:
     if bad or result.error:
         parts.append("; ".join([*bad, *result.error.splitlines()[:1]]))
     return ", ".join(parts)
+
+
+def _show_kinds(result: ScenarioResult, progress: Progress) -> None:
+    if kinds := result.figures.get(_KINDS):
+        progress(f"   checked {kinds}")
 
 
 def keep_logs(cluster: Cluster, folder: Path) -> None:
@@ -253,6 +266,8 @@ def play(
     if before:
         try:
             _attempt(context, lambda: act(context, scenario))
+            if not result.error:
+                _attempt(context, lambda: _wait_for_every_kind(context))
         finally:  # an interrupt must stop the load too
             _attempt(context, lambda: finish(context))
         if result.error:

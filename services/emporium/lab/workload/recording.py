@@ -1,9 +1,10 @@
 """The background load: clients that buy and read items while a scenario breaks the store.
 
-Buyers buy 1 to 10 pieces of an item of the topic `load` (and sometimes of the scarce one), each
-purchase under its own request id until its outcome is known. Where customers may sell, a share of
-the purchases is sales back. Readers read the same items. All operations are recorded. The choice of
-items, sides and quantities is seeded; the answers aren't.
+Buyers order 1 to 10 units of items of the topic `load` (and sometimes of the scarce one), each
+order under its own idempotency key until its outcome is known. `_buyer` has the mix of plain
+purchases, carts, holds and cancellations. Where customers may sell, a share of the plain purchases
+is sales back. Readers read the same items. All operations are recorded. The choice of items, sides
+and quantities is seeded; the answers aren't.
 """
 
 from __future__ import annotations
@@ -12,22 +13,23 @@ import random
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from functools import partial
 
-from emporium.client.http_client import Recorded, StoreError, Unknown
+from emporium.client.http_client import StoreError
 from emporium.client.orders import BUY, SELL
-from emporium.lab.checkers.history import Recorder
+from emporium.lab.checkers.history import REFUSED, UNKNOWN, Operation, Recorder
 from emporium.lab.cluster.port import wait_until
 from emporium.lab.downtime import Downtime
 from emporium.lab.scenarios.items import LOAD_ITEMS, SCARCE_ITEM
+from emporium.lab.workload._buyer import Buyer, Shopping, StoreFeatures
 from emporium.lab.workload.engine import Behavior, Iteration, LoadEngine
 from emporium.lab.workload.store import ClientLog, Store
 
 SCARCE_SHARE = 0.02
 JOIN_S = 45.0
-"""Above the longest purchase: its deadline and one answer."""
+"""Above the longest purchase: its deadline and one answer, and then the buyer's open holds."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,13 +73,17 @@ class Load:
         log: ClientLog | None = None,
         *,
         sells: bool = False,
+        operator_token: Callable[[], str] | None = None,
     ) -> None:
-        """Prepare the clients; `start` runs them. `sells`: customers may sell."""
+        """Prepare the clients; `start` runs them. `sells`: customers may sell. With a function
+        that returns the current `operator_token`, buyers also place carts and holds and cancel
+        orders, as soon as the store supports that."""
         self.settings = settings or LoadSettings()
         self.errors: list[str] = []
         self._frontends = list(frontends)
         self._recorder = recorder
         self._log = log
+        self._operator_token = operator_token
         self._sell_share = self.settings.sell_share if sells else 0.0
         self._engine = LoadEngine[None](self.settings.seed, self._failed)
         self._gap_lock = threading.Lock()
@@ -85,14 +91,28 @@ class Load:
         self._running = False
 
     def start(self) -> None:
-        """Start all clients."""
+        """Start all clients. Raises StoreError."""
+        settings = self.settings
+        shopping = Shopping(
+            partial(self._connect, "buyer", None),
+            self._record,
+            self._choose,
+            settings.quantities,
+            self._sell_share,
+            self._operator_token or str,
+            StoreFeatures(self._frontends) if self._operator_token else None,
+        )
         self._downtime, self._running = Downtime(time.monotonic()), True
-        for role, act, clients, pause_s in (
-            ("buyer", self._buy, self.settings.buyers, self.settings.buy_pause_s),
-            ("reader", self._read, self.settings.readers, self.settings.read_pause_s),
-        ):
-            behavior = Behavior(partial(self._session, role, act), pause_s, jitter=True)
-            self._engine.start(behavior, clients, role)
+        # Confirmations and cancellations are sent during the pause, to keep the rate of orders.
+        buying = Behavior(
+            partial(self._buying, shopping),
+            settings.buy_pause_s,
+            jitter=True,
+            keep_rate=shopping.features is not None,
+        )
+        self._engine.start(buying, settings.buyers, "buyer")
+        reading = Behavior(self._reading, settings.read_pause_s, jitter=True)
+        self._engine.start(reading, settings.readers, "reader")
 
     def stop(self) -> None:
         """Let every client finish its call. A client that doesn't end is an error."""
@@ -118,22 +138,27 @@ class Load:
         )
 
     @contextmanager
-    def _session(
-        self,
-        role: str,
-        act: Callable[[Store, random.Random], None],
-        number: int,
-        chance: random.Random,
+    def _buying(
+        self, shopping: Shopping, number: int, chance: random.Random
     ) -> Iterator[Iteration]:
-        with Store(
+        with closing(Buyer(number, chance, shopping)) as buyer:
+            yield partial(buyer.shop, lambda: not self._running)
+
+    @contextmanager
+    def _reading(self, number: int, chance: random.Random) -> Iterator[Iteration]:
+        with self._connect("reader", self._recorder, number) as store:
+            yield partial(self._read, store, chance)
+
+    def _connect(self, role: str, recorder: Recorder | None, number: int, token: str = "") -> Store:
+        return Store(
             self._frontends,
             name=f"{role}{number}",
             first=number,
-            recorder=self._recorder,
+            recorder=recorder,
             log=self._log,
+            token=token,
             retry_s=self.settings.deadline_s,
-        ) as store:
-            yield partial(act, store, chance)
+        )
 
     def _failed(self, name: str, error: Exception) -> None:
         self.errors.append(f"{name}: {type(error).__name__}: {error}")
@@ -142,16 +167,16 @@ class Load:
     def _choose(chance: random.Random) -> str:
         return SCARCE_ITEM if chance.random() < SCARCE_SHARE else chance.choice(LOAD_ITEMS)
 
-    def _buy(self, store: Store, chance: random.Random) -> None:
-        item, quantity = self._choose(chance), chance.randint(*self.settings.quantities)
-        side = SELL if chance.random() < self._sell_share else BUY
-        result = store.buy(item, quantity=quantity, side=side)
-        if isinstance(result, Recorded):
+    def _record(self, write: Operation) -> None:
+        self._recorder.record(write)
+        if write.acknowledged:
             self._mark_gap()
-            self._engine.record(acknowledged=1, sold_back=side == SELL, repeated=result.repeated)
-        else:
-            unknown = isinstance(result, Unknown)
-            self._engine.record(unknown=unknown, refused=not unknown)
+            sold = write.kind == SELL
+            self._engine.record(acknowledged=1, sold_back=sold, repeated=write.repeated)
+        elif write.kind in (BUY, SELL):
+            self._engine.record(unknown=write.outcome == UNKNOWN, refused=write.outcome == REFUSED)
+        elif not write.reason.startswith("401 "):  # a response, during the rotation of a token
+            self._engine.record(unknown=write.outcome == UNKNOWN)
 
     def _read(self, store: Store, chance: random.Random) -> None:
         try:

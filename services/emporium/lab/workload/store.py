@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
+import msgspec
 import requests
 
 from emporium.client import connection_errors, responses
@@ -25,11 +26,10 @@ from emporium.client.http_client import (
     Recorded,
     Refused,
     StoreError,
-    Unknown,
 )
 from emporium.client.orders import BUY, READ
-from emporium.lab.checkers import history
-from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation, Recorder
+from emporium.lab.checkers import _order_operations, history
+from emporium.lab.checkers.history import OK, Operation, Recorder
 
 
 class ClientLog:
@@ -111,24 +111,11 @@ class Store(Client):
     def _record_purchase(
         self, outcome: PurchaseOutcome, invoked: int, item: str, quantity: int, side: str
     ) -> None:
-        if self._recorder is None:
-            return
-        known = not isinstance(outcome, Unknown)
-        self._recorder.record(
-            Operation(
-                process=self.name,
-                kind=side,
-                item=item,
-                invoked=invoked,
-                returned=history.now_ns() if known else None,
-                outcome=_outcome(outcome),
-                request_id=outcome.request_id,
-                quantity=quantity,
-                number=outcome.number if isinstance(outcome, Recorded) else 0,
-                repeated=isinstance(outcome, Recorded) and outcome.repeated,
-                reason="" if isinstance(outcome, Recorded) else outcome.reason,
+        if self._recorder is not None:
+            request = {"item": item, "quantity": quantity, "side": side}
+            self._recorder.record(
+                _order_operations.operation(self.name, side, request, invoked, outcome)
             )
-        )
 
     def lookup(
         self, item: str, read: ReadLevel | float = "linearizable", deadline_s: float | None = None
@@ -136,7 +123,8 @@ class Store(Client):
         """As `Client.lookup`; the operation is the try that was answered."""
         if not isinstance(read, str):  # in release c35b047, the second argument was the deadline
             return self.lookup(item, deadline_s=read)
-        return self._record_read(super().lookup(item, read, deadline_s))
+        found = super().lookup(item, read, deadline_s)
+        return self._record_read(found, msgspec.to_builtins(found))
 
     def lookup_book(self, item: str, deadline_s: float | None = None) -> ReadItem:
         """Read an item through the bookstore's `/lookup`. Raises as `lookup`."""
@@ -149,9 +137,9 @@ class Store(Client):
             read = ReadItem(number, title, topic, cents, int(book["stock"]), -1, cached)
         except (KeyError, TypeError, ValueError) as error:
             raise StoreError(f"item {item}: invalid response {body}: {error}") from error
-        return self._record_read(read)
+        return self._record_read(read, {})  # the route omits fields of the item
 
-    def _record_read(self, read: ReadItem) -> ReadItem:
+    def _record_read(self, read: ReadItem, response: Mapping[str, Any]) -> ReadItem:
         if self._recorder is not None:
             self._recorder.record(
                 Operation(
@@ -164,6 +152,7 @@ class Store(Client):
                     stock=read.stock,
                     commit_index=read.commit_index,
                     cached=read.cached,
+                    _response=response,
                 )
             )
         return read
@@ -189,9 +178,3 @@ class Store(Client):
         if self._log is not None:
             self._log.write(f"{self.name}: Get response {answer.content}")
         return answer
-
-
-def _outcome(outcome: PurchaseOutcome) -> str:
-    if isinstance(outcome, Recorded):
-        return OK
-    return REFUSED if isinstance(outcome, Refused) else UNKNOWN

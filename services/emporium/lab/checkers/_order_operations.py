@@ -1,0 +1,106 @@
+"""Order writes as operations of a history, and the number of orders of each kind in it."""
+
+# ruff: noqa: SLF001 (the fields of `Operation` for this module are not public API)
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+
+import msgspec
+
+from emporium.client.http_client import Order, Recorded, Refused, Unknown
+from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED
+from emporium.lab.checkers import history
+from emporium.lab.checkers.history import Operation
+
+CONFIRM: Final = "confirm"
+CANCEL: Final = "cancel"
+RETRY: Final = "retry"
+"""An acknowledged order that is sent again under its key. It does not count as a purchase."""
+
+PLAIN: Final = "plain purchases"
+CARTS: Final = "carts"
+HOLDS: Final = "holds"
+RETRIES: Final = "retries"
+LATER_STATES: Final = {
+    PLAIN: (CANCELLED,),
+    CARTS: (CANCELLED,),
+    HOLDS: (CONFIRMED, CANCELLED, EXPIRED),
+    RETRIES: (),
+}
+
+Outcome = Order | Recorded | Refused | Unknown
+
+
+def operation(
+    process: str, kind: str, request: Mapping[str, Any], invoked: int, outcome: Outcome
+) -> Operation:
+    """A write that has just returned. `request` has the arguments of `Client.buy` or
+    `Client.place_order`, and the order's `number` for a confirmation or cancellation. As in an
+    order, several lines have no `item`, unless a rejection names it."""
+    lines = lines_of(request)
+    item = lines[0][0] if len(lines) == 1 else ""
+    if isinstance(outcome, Order | Recorded):
+        result, number, repeated, reason = history.OK, outcome.number, outcome.repeated, ""
+    else:
+        result, number, repeated, reason = history.UNKNOWN, 0, False, outcome.reason
+    if isinstance(outcome, Refused):
+        result, item = history.REFUSED, item or outcome.item
+    return Operation(
+        process=process,
+        kind=kind,
+        item=item,
+        invoked=invoked,
+        returned=None if isinstance(outcome, Unknown) else history.now_ns(),
+        outcome=result,
+        request_id=outcome.request_id,
+        quantity=sum(line[1] for line in lines),
+        number=number,
+        repeated=repeated,
+        reason=reason,
+        _request=request,
+        _response=msgspec.to_builtins(outcome),
+    )
+
+
+def lines_of(request: Mapping[str, Any]) -> list[tuple[Any, ...]]:
+    """The item, the quantity and possibly the price of each line, for either form of an order."""
+    return list(request.get("lines") or [(request["item"], request["quantity"])])
+
+
+class Tally:
+    """The acknowledged orders of a history by kind, and by the states that clients saw later."""
+
+    def __init__(self, operations: Iterable[Operation]) -> None:
+        kinds: dict[str, str] = {}
+        states: dict[str, set[str]] = defaultdict(set)
+        self._counts: Counter[tuple[str, str]] = Counter()
+        for each in operations:
+            request = each._request
+            if each.acknowledged:
+                cart = HOLDS if request.get("hold_seconds") else CARTS
+                kinds[each.request_id] = cart if "lines" in request else PLAIN
+            states[each.request_id].add(each._response.get("state", ""))
+            self._counts[RETRIES, ""] += each.kind == RETRY and each.outcome == history.OK
+        for key, kind in kinds.items():
+            self._counts.update((kind, state) for state in {"", *states[key]})
+
+    def missing(self) -> list[str]:
+        """The kinds and states that no order has."""
+        return [
+            f"{state} {kind}".strip()
+            for kind, states in LATER_STATES.items()
+            for state in ("", *states)
+            if not self._counts[kind, state]
+        ]
+
+    def __str__(self) -> str:
+        """For example "9 plain purchases, 5 holds (3 confirmed, 2 expired)"."""
+        parts = []
+        for kind, states in LATER_STATES.items():
+            later = [f"{n:,} {state}" for state in states if (n := self._counts[kind, state])]
+            if count := self._counts[kind, ""]:
+                parts.append(f"{count:,} {kind}" + (f" ({', '.join(later)})" if later else ""))
+        return ", ".join(parts)

@@ -1,0 +1,217 @@
+"""Gives the shop checker what HTTP clients saw of a real store: their history, and the feed."""
+
+# ruff: noqa: SLF001 (the fields of `Operation` for this module are not public API)
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+from datetime import datetime
+from itertools import takewhile
+from typing import Any
+
+import msgspec
+
+from emporium.admin.digests import AutomaticRestock
+from emporium.admin.findings import Finding
+from emporium.client import feed
+from emporium.client.http_client import Client, Order
+from emporium.client.orders import READ, RESTOCK
+from emporium.contracts import shop_requests as requests
+from emporium.contracts.catalog_requests import QueryItem, QueryTopic
+from emporium.contracts.events import CANCELLED, CONFIRMED, ItemState
+from emporium.contracts.limits import LINEARIZABLE
+from emporium.contracts.order_requests import Purchase
+from emporium.lab.checkers import shop
+from emporium.lab.checkers._order_operations import CANCEL, CONFIRM, lines_of
+from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation, now_ns
+from emporium.lab.checkers.shop_history import Call, Event, Page, SeenOrder
+from emporium.lab.checkers.shop_model import ShopModel
+
+Fields = Mapping[str, Any]
+
+
+class ShopFeed:
+    """The feed of one store. Successive runs read and replay each event only once."""
+
+    def __init__(self) -> None:
+        self._model = ShopModel()
+        self._pending: list[Event] = []  # read, but not yet in the model
+        self._cursor = ""
+        self._start = 0  # the number of events before the current run
+
+    def begin(self, client: Client) -> None:
+        """Note where a run begins. Raises StoreError."""
+        self._read(client)
+        self._start = len(self._model.events) + len(self._pending)
+
+    def check(
+        self,
+        client: Client,
+        history: Sequence[Operation],
+        orders: Sequence[Order],
+        restock: AutomaticRestock | None,
+        shared_items: Collection[str],
+    ) -> Finding:
+        """Check the history, all `orders` and all items of a store at rest against its feed.
+
+        Clients outside the history may place and settle their own orders, and change the
+        `shared_items` and the items that the history does not use. Raises StoreError.
+        """
+        items = tuple(_item(msgspec.to_builtins(each)) for each in client.items())
+        self._read(client)
+        keys = {order.number: order.request_id for order in orders}
+        final = {order.number: _order(msgspec.to_builtins(order)) for order in orders}
+        now = now_ns()
+        every_order = requests.ListOrders(0, 0, LINEARIZABLE)
+        calls = [
+            *(call for each in history if (call := _call(each, final))),
+            Call("audit", now, now, every_order, Page(tuple(final.values()))),
+            Call("audit", now, now, QueryTopic("", LINEARIZABLE), Page(items)),
+        ]
+        own_keys = {each.request_id for each in history if each.request_id}
+        own_items = {item for each in history for item in _items(each)} - {*shared_items}
+        own_items -= {each.item for each in history if each.kind == RESTOCK}
+
+        def foreign(event: Event) -> bool:
+            if isinstance(event.subject, SeenOrder):
+                return event.key not in own_keys
+            return event.type == "item.created" or event.subject.item not in own_items
+
+        model, replayed = self._model, len(self._model.events)
+        if not replayed:
+            model.legacy = _legacy(self._pending)
+        events = (
+            replace(each, key=keys.get(each.subject.number, ""))
+            if isinstance(each.subject, SeenOrder)
+            else each
+            for each in self._pending
+        )
+        finding = shop.check(
+            calls,
+            events,
+            model=model,
+            complete_after=max(self._start, model.legacy),
+            restock=restock,
+            start=self._start,
+            foreign=foreign,
+        )
+        del self._pending[: len(model.events) - replayed]
+        return finding
+
+    def _read(self, client: Client) -> None:
+        while True:
+            events, self._cursor = client.read_events(self._cursor)
+            if not events:
+                return
+            self._pending += map(_event, events)
+
+
+def plain_part(history: Sequence[Operation], shared_items: Collection[str]) -> list[Operation]:
+    """What the checker of stock counters can judge, even without a feed: each item's operations up
+    to the last moment without an open request before its first cart or cancellation."""
+    end = dict.fromkeys(shared_items, -math.inf)
+    for each in history:
+        if "lines" in each._request or each.kind == CANCEL:
+            for item in _items(each):
+                end[item] = min(end.get(item, math.inf), each.invoked)
+    for each in sorted(history, key=lambda each: -each.invoked):
+        returned = math.inf if each.returned is None else each.returned
+        if each.item in end and each.invoked < end[each.item] <= returned:
+            end[each.item] = each.invoked
+    return [each for each in history if each.item and each.invoked < end.get(each.item, math.inf)]
+
+
+def _items(operation: Operation) -> Iterator[str]:
+    yield from (line[0] for line in operation._request.get("lines", [(operation.item,)]))
+
+
+def _legacy(events: Sequence[Event]) -> int:
+    """The number of events that describe an upgraded store before feature level 3. Its first events
+    have the time of the last earlier write, and those of a new store have no time."""
+    upgraded = events[0].at if events else 0
+    old = takewhile(lambda each: each.at <= upgraded and not each.previous, events)
+    return sum(1 for _ in old) if upgraded else 0
+
+
+def _call(operation: Operation, final: Mapping[int, SeenOrder]) -> Call | None:
+    """None if the operation tells nothing about the shop."""
+    fields, key = operation._request, operation.request_id
+    request: QueryItem | requests.SettleOrder | requests.PlaceOrder | Purchase
+    response: Page | SeenOrder | requests.Rejection | None
+    if operation.kind == READ and operation._response:
+        request = QueryItem(operation.item, LINEARIZABLE)
+        response = Page((_item(operation._response),))
+    elif operation.kind in (CONFIRM, CANCEL):
+        if operation.reason == "unauthorized":
+            return None
+        number = fields["number"]
+        request = requests.SettleOrder(
+            key, number, CONFIRMED if operation.kind == CONFIRM else CANCELLED
+        )
+        response = _settled(operation, final.get(number))
+    elif "lines" in fields:
+        hold_seconds = fields["hold_seconds"] or 0
+        request = requests.PlaceOrder(key, _lines(fields), fields["customer"], hold_seconds)
+        response = _placed(operation)
+    elif fields:
+        request = Purchase(fields["item"], fields["quantity"], fields["side"], key, forwarded=False)
+        response = _placed(operation)
+    else:
+        return None
+    returned = operation.invoked if operation.returned is None else operation.returned
+    return Call(operation.process, operation.invoked, returned, request, response)
+
+
+def _placed(operation: Operation) -> SeenOrder | requests.Rejection | None:
+    seen = operation._response
+    if operation.outcome == REFUSED:
+        values = (seen[name] for name in ("available", "price", "limit") if seen[name] is not None)
+        line = -1 if seen["line"] is None else seen["line"]
+        return requests.Rejection(seen["reason"], line, next(values, 0))
+    return _order(seen) if operation.number else None  # the bookstore's `/buy` shows no order
+
+
+def _settled(operation: Operation, final: SeenOrder | None) -> SeenOrder | Page | None:
+    """A rejection shows only the order's state, so the `final` order supplies the rest."""
+    if operation.outcome == UNKNOWN:
+        return None
+    if operation.outcome == OK:
+        return _order(operation._response)
+    state = operation._response["state"]
+    return replace(final, state=state) if final and state else Page(())
+
+
+def _event(event: feed.Event) -> Event:
+    fields = msgspec.to_builtins(event.order or event.item)
+    subject = _order(fields) if event.order else _item(fields)
+    return Event(event.type, _ms(event.at), subject, event.previous_state or "")
+
+
+def _order(fields: Fields) -> SeenOrder:
+    """From an `Order` or a `Recorded`."""
+    return SeenOrder(
+        fields["number"],
+        "" if fields["state"] == "unknown" else fields["state"],
+        _lines(fields)
+        if "lines" in fields
+        else (requests.CartLine(fields["item"], fields["quantity"], fields["price"]),),
+        fields.get("customer", ""),
+        fields["side"],
+        _ms(fields.get("expires_at")),
+    )
+
+
+def _lines(fields: Fields) -> tuple[requests.CartLine, ...]:
+    return tuple(requests.CartLine(*line) for line in lines_of(fields))
+
+
+def _item(fields: Fields) -> ItemState:
+    """From a `ReadItem`, in which None stands for an attribute's default."""
+    names = ItemState.__struct_fields__
+    return ItemState(**{name: fields[name] for name in names if fields.get(name) is not None})
+
+
+def _ms(time: str | None) -> int:
+    return round(datetime.fromisoformat(time).timestamp() * 1000) if time else 0

@@ -1,0 +1,200 @@
+"""One buyer of the background load: the orders that it places, and what it does with them later.
+
+A buyer follows its plans in turn, so every kind of order occurs early in a run. The later steps of
+an order wait for a random time, so that failovers fall between them.
+"""
+
+from __future__ import annotations
+
+import itertools
+import random
+import threading
+import time
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any, Final
+
+from emporium.client.http_client import Client, Order, Recorded, Refused, StoreError, Unknown
+from emporium.client.orders import BUY, SELL
+from emporium.contracts.events import EVENTS_LEVEL
+from emporium.lab.checkers._order_operations import CANCEL, CONFIRM, RETRY, Outcome, operation
+from emporium.lab.checkers.history import Operation, now_ns
+from emporium.lab.scenarios.items import LOAD_ITEMS
+
+SHORT_HOLD_S: Final = 1
+LONG_HOLD_S: Final = 3_600
+MAX_LINES: Final = 3
+MAX_STEP_DELAY_S: Final = 0.2
+LEVEL_POLL_S: Final = 0.5
+CLOSE_S: Final = 10.0
+"""The deadline of each request after the load has stopped."""
+
+
+@dataclass(frozen=True, slots=True)
+class Plan:
+    """A kind of order, and the requests that follow its acknowledgement."""
+
+    cart: bool = False
+    hold_s: int | None = None
+    steps: tuple[str, ...] = ()
+
+
+PLAIN: Final = Plan()
+PLANS: Final = (
+    Plan(cart=True, hold_s=SHORT_HOLD_S, steps=(CONFIRM,)),  # too late
+    Plan(steps=(CANCEL, RETRY)),
+    Plan(cart=True, steps=(CANCEL,)),
+    Plan(cart=True, hold_s=LONG_HOLD_S, steps=(CANCEL, CONFIRM)),
+    Plan(cart=True, hold_s=LONG_HOLD_S, steps=(RETRY, CONFIRM)),
+    PLAIN,
+    Plan(cart=True, steps=(RETRY,)),
+    PLAIN,
+    Plan(cart=True, hold_s=LONG_HOLD_S, steps=(CONFIRM, CANCEL)),
+    PLAIN,
+    Plan(cart=True),
+    PLAIN,
+)
+
+
+class StoreFeatures:
+    """What the store reports that buyers may do. All threads may use it."""
+
+    def __init__(self, frontends: Sequence[str]) -> None:
+        """Raises StoreError."""
+        self._frontends = frontends
+        self._lock = threading.Lock()
+        self._polled = time.monotonic()
+        self._cluster = self._read(None)
+        self.needs_token = bool(self._cluster.get("access", {}).get("ordering_needs_token"))
+
+    def has_carts(self) -> bool:
+        """An upgrade can enable carts at any time, so one caller at a time asks again."""
+        if not self._enabled() and self._lock.acquire(blocking=False):
+            try:
+                if time.monotonic() >= self._polled + LEVEL_POLL_S:
+                    with suppress(StoreError):
+                        self._cluster = self._read(LEVEL_POLL_S)
+                    self._polled = time.monotonic()
+            finally:
+                self._lock.release()
+        return self._enabled()
+
+    def _enabled(self) -> bool:
+        return (self._cluster.get("feature_level") or 0) >= EVENTS_LEVEL
+
+    def _read(self, deadline_s: float | None) -> dict[str, Any]:
+        with Client(self._frontends, direct=True) as client:
+            return client.get("/v1/cluster", deadline_s)
+
+
+@dataclass(slots=True)
+class _OpenOrder:
+    """An order with requests to come. The first step places it."""
+
+    request: dict[str, Any]
+    steps: list[str]
+    key: str = ""  # the client generates it
+    number: int = 0
+    due: float = 0.0
+
+
+@dataclass(frozen=True, slots=True)
+class Shopping:
+    """What all buyers of a load share."""
+
+    connect: Callable[[int, str], Client]  # from the first frontend and a token
+    record: Callable[[Operation], None]
+    choose: Callable[[random.Random], str]  # an item
+    quantities: tuple[int, int]
+    sell_share: float
+    operator_token: Callable[[], str]
+    features: StoreFeatures | None  # None: only plain purchases
+
+
+class Buyer:
+    """It uses a token only where the store requires one."""
+
+    def __init__(self, number: int, chance: random.Random, shopping: Shopping) -> None:
+        self._number, self._name = number, f"buyer{number}"
+        self._chance = chance
+        self._shopping = shopping
+        self._plans = itertools.cycle(PLANS)
+        self._open: list[_OpenOrder] = []
+        self._clients: dict[str, Client] = {}  # by token
+
+    def shop(self, stopping: Callable[[], bool]) -> None:
+        """Place one order, and send the requests that are due for earlier ones."""
+        features = self._shopping.features
+        order = self._new_order(next(self._plans) if features and features.has_carts() else PLAIN)
+        self._open.append(order)
+        self._step(order)
+        now = time.monotonic()
+        for each in [each for each in self._open if each.due < now and each is not order]:
+            if not stopping():
+                self._step(each)
+
+    def close(self) -> None:
+        """Cancel the holds that may be open, so that nothing expires while the store is checked."""
+        try:
+            for order in self._open:
+                if order.number and order.request.get("hold_seconds"):
+                    outcome = self._send(order, CANCEL, CLOSE_S)
+                    if isinstance(outcome, Unknown):
+                        break
+        finally:
+            for client in self._clients.values():
+                client.close()
+
+    def _new_order(self, plan: Plan) -> _OpenOrder:
+        chance, shopping = self._chance, self._shopping
+        item, quantity = shopping.choose(chance), chance.randint(*shopping.quantities)
+        request: dict[str, Any]
+        if plan.cart:
+            others = [each for each in LOAD_ITEMS if each != item]
+            more = chance.sample(others, chance.randrange(0 if plan.hold_s else 1, MAX_LINES))
+            lines = [(each, chance.randint(*shopping.quantities)) for each in more]
+            lines.insert(chance.randint(0, len(lines)), (item, quantity))
+            request = {"lines": lines, "customer": self._name, "hold_seconds": plan.hold_s}
+        else:  # a sale to the store cannot be cancelled
+            side = SELL if chance.random() < shopping.sell_share and not plan.steps else BUY
+            request = {"item": item, "quantity": quantity, "side": side}
+        return _OpenOrder(request, [request.get("side", BUY), *plan.steps])
+
+    def _step(self, order: _OpenOrder) -> None:
+        """Send the order's next request. It is sent again later if its outcome is unknown."""
+        outcome = self._send(order, order.steps[0])
+        order.due = time.monotonic() + self._chance.uniform(0, MAX_STEP_DELAY_S)
+        if isinstance(outcome, Unknown):
+            return
+        del order.steps[0]
+        if not order.number and isinstance(outcome, Order | Recorded):
+            order.number = outcome.number
+            if order.request.get("hold_seconds") == SHORT_HOLD_S:
+                order.due += SHORT_HOLD_S
+        if not order.steps or (isinstance(outcome, Refused) and not order.number):
+            self._open.remove(order)
+
+    def _send(self, order: _OpenOrder, kind: str, deadline_s: float | None = None) -> Outcome:
+        request, features = order.request, self._shopping.features
+        cart = "lines" in request  # its key is a credential, unlike the key of a plain purchase
+        needs_token = (features and features.needs_token) or (kind == CANCEL and not cart)
+        client = self._client(self._shopping.operator_token() if needs_token else "")
+        invoked = now_ns()
+        outcome: Outcome
+        if kind in (CONFIRM, CANCEL):
+            settle = client.confirm if kind == CONFIRM else client.cancel
+            outcome = settle(order.number, order.key, deadline_s)
+            request = request | {"number": order.number}
+        elif cart:
+            outcome = client.place_order(**request, request_id=order.key)
+        else:
+            outcome = client.buy(**request, request_id=order.key)
+        order.key = order.key or outcome.request_id
+        self._shopping.record(operation(self._name, kind, request, invoked, outcome))
+        return outcome
+
+    def _client(self, token: str) -> Client:
+        if token not in self._clients:
+            self._clients[token] = self._shopping.connect(self._number, token)
+        return self._clients[token]
