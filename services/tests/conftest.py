@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import os
 import signal
+from itertools import groupby
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,13 @@ from hypothesis import settings as hypothesis_settings
 
 TESTS = Path(__file__).parent
 MARK_OF_FOLDER = {"integration": "local", "simulation": "simulation"}
+
+LONGEST = (
+    *("test_rolling_upgrade.py", "test_scenarios_local.py", "test_measures.py", "test_lessons.py"),
+    *("test_group_size.py", "test_package.py", "test_readme.py", "test_flash_sale.py"),
+    *("test_real_store.py", "test_modes.py", "test_token_rotation.py"),
+)
+"""Integration files that would keep one worker busy after the others have finished."""
 
 collect_ignore = ["browser"]
 """`make test-page` installs their driver and names the directory, which overrides this list."""
@@ -57,13 +65,20 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--reverse", action="store_true", help="run each file's tests last to first")
 
 
+def _rank(item: pytest.Item) -> int:
+    if not item.get_closest_marker("local"):
+        return len(LONGEST) + 1
+    return LONGEST.index(item.path.name) if item.path.name in LONGEST else len(LONGEST)
+
+
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Mark by directory. Integration tests go first, because they take longest."""
+    """Mark by directory, and put the longest files first, so that the workers end together."""
     for item in items:
         for folder, mark in MARK_OF_FOLDER.items():
             if item.path.parent == TESTS / folder:
                 item.add_marker(mark)
     if config.getoption("--reverse"):
-        items.reverse()
-    items.sort(key=lambda item: not item.get_closest_marker("local"))
+        files = groupby(items, lambda item: item.path)
+        items[:] = [item for _, tests in files for item in reversed(list(tests))]
+    items.sort(key=_rank)
     gc.freeze()  # what has been loaded lives as long as the process

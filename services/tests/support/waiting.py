@@ -12,15 +12,17 @@ T = TypeVar("T")
 def eventually(
     fact: Callable[[], T], what: str, timeout_s: float = 60.0, every_s: float = 0.01
 ) -> T:
-    """The first true value of `fact`. Raises AssertionError, naming `what`, after `timeout_s`."""
-    deadline = time.monotonic() + timeout_s
+    """The first true value of `fact`. Raises AssertionError, naming `what`, after `timeout_s`.
+    A long wait checks less often, and leaves the CPU to what it waits for."""
+    began = time.monotonic()
+    deadline = began + timeout_s
     while True:
         value = fact()
         if value:
             return value
         if time.monotonic() >= deadline:
             raise AssertionError(f"not within {timeout_s:g} s: {what}; last seen: {value!r}")
-        time.sleep(every_s)
+        time.sleep(max(every_s, min(0.1, (time.monotonic() - began) / 10)))
 
 
 def never(fact: Callable[[], object], what: str, for_s: float, every_s: float = 0.01) -> None:
