@@ -8,7 +8,6 @@ a deadline.
 
 from __future__ import annotations
 
-import textwrap
 import time
 from functools import partial
 from pathlib import Path
@@ -152,7 +151,7 @@ def _show_failback(
 def _verdict(console: Console, result: ScenarioResult, path: Path) -> int:
     console.title("5  Check the client history against every replica")
     if kinds := result.figures.get(_KINDS):
-        console.line(textwrap.fill(f"{kinds}.", 96, initial_indent="   ", subsequent_indent="   "))
+        console.line(f"   {kinds}".replace("), ", ")\n   "))
         console.line()
     findings = result.evidence + result.checks
     width = max((len(found.name) for found in findings), default=0)

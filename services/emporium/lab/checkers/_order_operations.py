@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
@@ -71,29 +71,31 @@ def lines_of(request: Mapping[str, Any]) -> list[tuple[Any, ...]]:
 
 
 class Tally:
-    """The acknowledged orders of a history by kind, and by the states that clients saw later."""
+    """The acknowledged orders of a history by kind, and by the last state that clients saw."""
 
     def __init__(self, operations: Iterable[Operation]) -> None:
         kinds: dict[str, str] = {}
-        states: dict[str, set[str]] = defaultdict(set)
+        states: dict[str, list[str]] = {}
         self._counts: Counter[tuple[str, str]] = Counter()
         for each in operations:
             request = each._request
             if each.acknowledged:
                 cart = HOLDS if request.get("hold_seconds") else CARTS
                 kinds[each.request_id] = cart if "lines" in request else PLAIN
-            states[each.request_id].add(each._response.get("state", ""))
+            if state := each._response.get("state"):
+                states.setdefault(each.request_id, []).append(state)
             self._counts[RETRIES, ""] += each.kind == RETRY and each.outcome == history.OK
         for key, kind in kinds.items():
-            self._counts.update((kind, state) for state in {"", *states[key]})
+            self._counts.update((kind, state) for state in ("", *states.get(key, [])[-1:]))
+        self._seen = {(kind, state) for key, kind in kinds.items() for state in states.get(key, [])}
 
     def missing(self) -> list[str]:
-        """The kinds and states that no order has."""
+        """The kinds and states that no order has ever had."""
         return [
             f"{state} {kind}".strip()
             for kind, states in LATER_STATES.items()
             for state in ("", *states)
-            if not self._counts[kind, state]
+            if not self._counts[kind, state] and (kind, state) not in self._seen
         ]
 
     def __str__(self) -> str:

@@ -56,8 +56,9 @@ class ShopFeed:
     ) -> Finding:
         """Check the history, all `orders` and all items of a store at rest against its feed.
 
-        Clients outside the history may place and settle their own orders, and change the
-        `shared_items` and the items that the history does not use. Raises StoreError.
+        Clients outside the history may place and settle their own orders, and write items. They may
+        change the stock only of `shared_items` and of items that the history does not use. Raises
+        StoreError.
         """
         items = tuple(_item(msgspec.to_builtins(each)) for each in client.items())
         self._read(client)
@@ -74,12 +75,15 @@ class ShopFeed:
         own_items = {item for each in history for item in _items(each)} - {*shared_items}
         own_items -= {each.item for each in history if each.kind == RESTOCK}
 
-        def foreign(event: Event) -> bool:
+        model, replayed = self._model, len(self._model.events)
+
+        def foreign(position: int) -> bool:
+            event = model.events[position - 1]
             if isinstance(event.subject, SeenOrder):
                 return event.key not in own_keys
-            return event.type == "item.created" or event.subject.item not in own_items
+            old = model.items.get(event.subject.item, position - 1)
+            return old is None or old.stock == event.subject.stock or old.item not in own_items
 
-        model, replayed = self._model, len(self._model.events)
         if not replayed:
             model.legacy = _legacy(self._pending)
         events = (

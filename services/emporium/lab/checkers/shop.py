@@ -56,14 +56,15 @@ def check(
     complete_after: int | None = None,
     restock: AutomaticRestock | None = None,
     start: int = 0,
-    foreign: Callable[[Event], bool] = lambda _: False,
+    foreign: Callable[[int], bool] = lambda _: False,
 ) -> Finding:
     """Check `calls` against the whole feed, read after the last call.
 
     `model` has other than the default settings, or has already replayed the beginning of the feed.
     The first `start` events precede every call. With `complete_after`, the history has every write
     after that many events, and the events have their keys. Then each of those events must come from
-    a call, an expiry or the automatic `restock`, or be `foreign`: the write of another client.
+    a call, an expiry or the automatic `restock`, unless `foreign` says that another client may have
+    caused the event at that position.
     """
     model = model or ShopModel()
     for position, event in enumerate(events, len(model.events) + 1):
@@ -119,7 +120,7 @@ class _History:
                 yield f"{problem}: {'; '.join(map(str, retries[:SHOWN]))}"
 
     def unrequested(
-        self, after: int, restock: AutomaticRestock | None, foreign: Callable[[Event], bool]
+        self, after: int, restock: AutomaticRestock | None, foreign: Callable[[int], bool]
     ) -> Iterator[str]:
         """Find events without a cause."""
         for position, event in enumerate(self._model.events[after:], after + 1):
@@ -131,7 +132,7 @@ class _History:
                 automatic = old.stock + old.held < restock.below and subject == restocked
             else:
                 automatic = False
-            if not automatic and position not in self._requested and not foreign(event):
+            if not automatic and position not in self._requested and not foreign(position):
                 yield f"event {position}: no request could have caused it: {event}"
 
     def linearize(self, start: int) -> Iterator[str]:

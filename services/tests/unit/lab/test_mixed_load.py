@@ -178,17 +178,32 @@ def test_reads_before_an_upgrade_are_checked(tmp_path):
 
 
 def test_other_clients_may_use_the_store_meanwhile(tmp_path):
-    """Their items and orders have no requests in the history."""
+    """Their items, orders and prices have no requests in the history."""
 
     def another_client(context):
         with context.operator() as client:
             client.create_item("seat", price=1, stock=5)
             client.change("seat", restock=1)
+            client.change(LOAD_ITEMS[0], price=800)
             client.cancel(client.place_order({"seat": 2}, hold_seconds=600).number)
 
     with store() as cluster:
         report = play(cluster, tmp_path, another_client)
     assert report.passed, report.to_text()
+
+
+def test_stock_from_nowhere_fails_the_run(tmp_path):
+    """No request in the history explains the restock."""
+
+    def read_and_restock(context):
+        with context.store() as client:
+            client.lookup(LOAD_ITEMS[0])
+        with cluster.store.lock:
+            cluster.shop.operate(wired_shop.edit(LOAD_ITEMS[0], restock=1))
+
+    with store() as cluster:
+        (result,) = play(cluster, tmp_path, read_and_restock).results
+    assert not findings(result)[HISTORY].passed
 
 
 def loses_a_cart():
