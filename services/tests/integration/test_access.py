@@ -269,7 +269,7 @@ def fill(frontend, token):
         ("/v1/orders", PLAIN, PLAIN_KEY),
     ):
         status, text = send(frontend, "POST", path, body, token, key)
-        assert status == 201, text
+        assert status in (200, 201), text  # 200: the frontend retried after a stall
 
 
 @pytest.mark.parametrize(

@@ -19,6 +19,8 @@ from tests.support import contract
 from tests.support.waiting import eventually
 
 COUNTS = {"frontend": 1, "catalog": 1, "order": 1}
+PATIENT = (("REQUEST_TIMEOUT_MS", "20000"), ("FAILURE_TIMEOUT_MS", "10000"))
+"""A frontend that takes a stalled replica for dead retries, which turns a 201 into a 200."""
 
 
 def unique():
@@ -77,9 +79,8 @@ class Api:
 @pytest.fixture(scope="module")
 def api():
     """One store for the module; each test creates its own items."""
-    settings = (("REQUEST_TIMEOUT_MS", "20000"),)
     with LocalCluster.fresh(
-        COUNTS, cache_mode="frontend", faults=False, settings=settings
+        COUNTS, cache_mode="frontend", faults=False, settings=PATIENT
     ) as cluster:
         yield Api(cluster)
 
@@ -216,7 +217,7 @@ def test_the_largest_requests_fit_and_larger_ones_name_the_limit(api):
 @pytest.mark.acceptance
 def test_a_plain_purchase_stays_readable_without_the_catalog():
     """Only a local read still has a state."""
-    with LocalCluster.fresh(COUNTS, cache_mode="off") as cluster:
+    with LocalCluster.fresh(COUNTS, cache_mode="off", settings=PATIENT) as cluster:
         api = Api(cluster)
         order = api(201, "POST orders", line("1"))
         assert api(200, "GET orders/1") == order  # now the order group has recorded it
@@ -256,7 +257,7 @@ def test_released_replicas_serve_existing_requests_and_reject_new_ones(tmp_path)
     """Only the frontend runs this code, as during a rolling upgrade."""
     unknown = ("-u", "EMPORIUM_SELL_TOKEN_FILE", "-u", "EMPORIUM_READ_TOKEN_FILE")
     released = ("env", *unknown, f"PYTHONPATH={checkout('b93e8d8') / 'services'}", *SERVE)
-    plan = temporary_plan(COUNTS, cache_mode="off")
+    plan = temporary_plan(COUNTS, cache_mode="off", settings=PATIENT)
     launcher = Launcher(StoreFolder(tmp_path / "data"), plan, released)
     try:
         launcher.prepare()

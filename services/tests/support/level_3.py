@@ -33,8 +33,7 @@ def call(send, request, status=200, body=None, key=""):
         return responses[-1].status_code != 503
 
     eventually(answered, request)
-    retried_creation = status == 201 and len(responses) > 1
-    allowed = (200, 201) if retried_creation else (status,)
+    allowed = (200, 201) if status == 201 else (status,)  # the frontend may have retried too
     assert responses[-1].status_code in allowed, (request, responses[-1].text)
     return responses[-1].json()
 
