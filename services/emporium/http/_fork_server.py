@@ -41,7 +41,6 @@ def fork_on_request(requests: socket.socket) -> str:
             own.enter_context(each)
         own.callback(signal.set_wakeup_fd, -1)
         own.callback(signal.signal, signal.SIGCHLD, signal.SIG_DFL)
-        own.callback(lambda: [each.close() for each in channels.values()])
         requests.send(b"ready")
         while True:
             if exits in select.select([requests, exits], [], [])[0]:
@@ -57,6 +56,8 @@ def fork_on_request(requests: socket.socket) -> str:
                 break
             os.close(log)
             channels[pid] = channel
+    for each in channels.values():
+        each.close()
     _become(role, directory, settings, log)
     with channel:
         channel.send(b"pid %d" % os.getpid())
