@@ -5,14 +5,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from emporium.contracts._attribute_kinds import EXTENDED_LEVEL
+from emporium.contracts._attributes import ITEM_ATTRIBUTES
+from emporium.contracts._extended import item_values
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.events import EVENTS_LEVEL
 from emporium.ledger.json_text import BadState, dump
 from emporium.replication import levels, unsupported
 
 DATA_KEYS = {"level", "items", "ledger_chain", "sells_within_stock"}
 _ITEM_KEYS = ("item", "title", "topic", "price", "stock")
-_ITEM_DEFAULTS = {"on_sale": True, "limit_per_customer": 0}  # from feature level 3 on
+_OWN_ATTRIBUTES = [each for each in ITEM_ATTRIBUTES if each.level < EXTENDED_LEVEL]
+_LATER_NAMES = [each.name for each in ITEM_ATTRIBUTES if each.level >= EXTENDED_LEVEL]
 
 
 def data_set(
@@ -36,18 +39,19 @@ def sells_within_stock_of(plain: dict[str, Any]) -> bool:
 
 
 def _first_item(item: InitialItem) -> dict[str, Any]:
-    details = [name for name, default in _ITEM_DEFAULTS.items() if getattr(item, name) != default]
-    return {name: getattr(item, name) for name in (*_ITEM_KEYS, *details)}
+    values = item_values(item)
+    changed = [each.name for each in ITEM_ATTRIBUTES if values[each.name] != each.default]
+    return {name: getattr(item, name) for name in _ITEM_KEYS} | {n: values[n] for n in changed}
 
 
 def first_row(item: dict[str, Any], level: int) -> list[Any]:
     """An item of a data set, for `Inventory.load`. Raises BadState, Unsupported."""
     stock, price = item["stock"], item["price"]
-    unsupported.check_keys(
-        "item", item, (*_ITEM_KEYS, *(_ITEM_DEFAULTS if level >= EVENTS_LEVEL else ()))
-    )
+    allowed = [each.name for each in ITEM_ATTRIBUTES if each.level <= level]
+    unsupported.check_keys("item", item, (*_ITEM_KEYS, *allowed))
     if type(stock) is not int or type(price) is not int or price < 0:
         raise BadState(f"item {item['item']}: price and stock must be non-negative integers")
     names = [str(item["item"]), str(item["title"]), str(item["topic"])]
-    details = [item.get(name, default) for name, default in _ITEM_DEFAULTS.items()]
-    return [*names, price, stock, 0, 0, 0, stock, 0, *details]
+    own = [item.get(each.name, each.default) for each in _OWN_ATTRIBUTES]
+    later = {name: item[name] for name in _LATER_NAMES if name in item}
+    return [*names, price, stock, 0, 0, 0, stock, 0, *own, later]

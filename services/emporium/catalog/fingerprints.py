@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from emporium.catalog.inventory import text_hash
 from emporium.catalog.outcomes import Fingerprint
+from emporium.contracts._extended import extension
 from emporium.contracts.catalog_requests import BUY, ChangeItem, TakeStock
 from emporium.contracts.shop_limits import summed
 from emporium.contracts.shop_requests import (
@@ -38,9 +39,12 @@ def fingerprint_of(request: KeyedRequest) -> Fingerprint:
         return ("items", f"{text_hash(dump(request)):x}")
     quantities = sorted(summed(request.lines).items())
     prices = sorted({(line.item, line.price) for line in request.lines if line.price != ANY_PRICE})
-    if len(quantities) == 1 and not (prices or request.customer or request.hold_seconds):
+    terms: Fingerprint = (prices, request.customer, request.hold_seconds)
+    if attributes := extension(request):
+        terms += (dump(attributes),)
+    if len(quantities) == 1 and not any(terms):
         return ("take", *quantities[0], BUY)  # an upgraded client may retry in the other form
-    return ("cart", quantities, prices, request.customer, request.hold_seconds)
+    return ("cart", quantities, *terms)
 
 
 def ranked(rejection: Rejection, cart: PlaceOrder) -> Rejection:

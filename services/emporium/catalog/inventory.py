@@ -13,9 +13,13 @@ from bisect import bisect_left, insort
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from msgspec import Struct
+from msgspec.structs import replace
 
+from emporium.catalog._item import Item as Item  # noqa: PLC0414 - released here
+from emporium.catalog._item import stored_attributes
 from emporium.catalog.search import SearchIndex
+from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
+from emporium.contracts._extended import edited_values, extended, extension, split
 from emporium.contracts.audit_requests import MAX_PAGE_ITEMS, ItemCounts, ItemCountsPage
 from emporium.contracts.catalog_requests import ItemDetails, ItemView
 from emporium.contracts.events import ItemState
@@ -35,9 +39,9 @@ _COLUMNS = (
     *("item", "title", "topic", "price", "initial", "restocked", "sold_back", "bought"),
     *("held", "on_sale", "limit_per_customer"),
 )
+_ATTRIBUTES = "attributes"  # a further column, while any item has some
 _BYTES_AROUND = 120  # per item in addition to its texts, whose characters may be escaped
 _ITEM_FIELDS = 9  # see `Item.row`
-_DEFAULT_DETAILS = (0, True, 0)  # held, on_sale, limit_per_customer
 _DIGEST_BYTES = 16
 _MAX_UNHASHED = 256
 _MODULUS = 1 << (8 * _DIGEST_BYTES)
@@ -58,46 +62,6 @@ def add_hash(total: int, number: int) -> int:
     return (total + number) % _MODULUS
 
 
-class Item(Struct, gc=False):
-    """One item and its history in pieces; `price` in cents."""
-
-    item: str
-    title: str
-    topic: str
-    price: int
-    initial: int
-    restocked: int
-    sold_back: int
-    bought: int
-    stock: int
-    hash: int = 0
-    place: int = 0  # position in the data set
-    held: int = 0
-    on_sale: bool = True
-    limit_per_customer: int = 0
-
-    def row(self) -> list[Any]:
-        """The item for a snapshot. Default details are omitted, as they are below level 3."""
-        details = (self.held, self.on_sale, self.limit_per_customer)
-        return [
-            self.item,
-            self.title,
-            self.topic,
-            self.price,
-            self.initial,
-            self.restocked,
-            self.sold_back,
-            self.bought,
-            self.stock,
-            *(() if details == _DEFAULT_DETAILS else details),
-        ]
-
-    def state(self) -> ItemState:
-        """The item for an event."""
-        details = (self.held, self.on_sale, self.limit_per_customer)
-        return ItemState(self.item, self.title, self.topic, self.price, self.stock, *details)
-
-
 class Inventory:
     """All items, in the data set's order. `digest` is equal for equal inventories."""
 
@@ -109,7 +73,9 @@ class Inventory:
         self._all: list[Item] = []
         self._topics: dict[str, list[Item]] = {}
         self._index = SearchIndex()
-        self.columns = Columns(self._all, _COLUMNS)
+        self._column_names = list(_COLUMNS)
+        self._extended_items = 0
+        self.columns = Columns(self._all, self._column_names)
         self._threshold = 0  # of the last call of `below`
         self._low = bytearray()  # by place: whether the item is below that threshold
 
@@ -136,25 +102,26 @@ class Inventory:
         for row in rows:
             item = Item(*row[:_ITEM_FIELDS])
             match row[_ITEM_FIELDS:]:
-                case [int(), bool(), int()] as details:
-                    item.held, item.on_sale, item.limit_per_customer = details
+                case [int(), bool(), int()] | [int(), bool(), int(), dict()] as details:
+                    _set_details(item, *details)
                 case _:
                     unsupported.check_fields("an item", row, _ITEM_FIELDS)
             self._add(item)
 
     def load_columns(self, table: dict[str, Any]) -> None:
         """Like `load`, for the snapshot layout of feature level 3, which omits the stock."""
-        for row in rows_of(table, _COLUMNS):
+        for row in rows_of(table, (*_COLUMNS, _ATTRIBUTES) if _ATTRIBUTES in table else _COLUMNS):
             name, title, topic, price, initial, restocked, sold_back, bought, *details = row
             stock = initial + restocked + sold_back - bought
             item = Item(name, title, topic, price, initial, restocked, sold_back, bought, stock)
-            item.held, item.on_sale, item.limit_per_customer = details
+            _set_details(item, *details)
             self._add(item)
 
     def create(self, new: ItemState) -> Item:
         """Add an item at the end. Raises BrokenInventory if its id exists."""
         item = Item(new.item, new.title, new.topic, new.price, new.stock, 0, 0, 0, new.stock)
         item.on_sale, item.limit_per_customer = new.on_sale, new.limit_per_customer
+        item.attributes = getattr(new, _ATTRIBUTES, NO_ITEM_ATTRIBUTES)
         self._add(item)
         return item
 
@@ -168,6 +135,9 @@ class Inventory:
         self._topics.setdefault(item.topic, []).append(item)
         self._index.put(item.place, item.item, item.title, item.topic)
         self.columns.added(item.place)
+        if item.attributes is not NO_ITEM_ATTRIBUTES:
+            attributes, item.attributes = item.attributes, NO_ITEM_ATTRIBUTES
+            self._set_attributes(item, attributes)
         self._count(item, item.bought, item.sold_back, item.held)
 
     def edit(self, item: Item, edit: ItemEdit) -> None:
@@ -178,15 +148,26 @@ class Inventory:
             if not former:
                 del self._topics[item.topic]
             insort(self._topics.setdefault(edit.topic, []), item, key=lambda each: each.place)
-        for name in ("title", "topic", "on_sale", "limit_per_customer"):
-            if (value := getattr(edit, name)) is not None:
+        values = edited_values(edit)
+        own, _ = split(values, ItemAttributes)
+        for name, value in {"title": edit.title, "topic": edit.topic, **own}.items():
+            if value is not None:
                 setattr(item, name, value)
                 self.columns.changed(item.place, name)
+        if later := {name: value for name, value in values.items() if name not in own}:
+            self._set_attributes(item, replace(item.attributes, **later))
+            self.columns.changed(item.place, _ATTRIBUTES, *later)
         if edit.title is not None or edit.topic is not None:
             self._index.put(item.place, item.item, item.title, item.topic)
         self.change(
             item, edit.price, edit.restock if edit.stock is None else edit.stock - item.stock
         )
+
+    def _set_attributes(self, item: Item, attributes: ItemAttributes) -> None:
+        is_set = attributes != NO_ITEM_ATTRIBUTES
+        self._extended_items += is_set - (item.attributes is not NO_ITEM_ATTRIBUTES)
+        item.attributes = attributes if is_set else NO_ITEM_ATTRIBUTES
+        self._column_names[len(_COLUMNS) :] = [_ATTRIBUTES] if self._extended_items else []
 
     def allocate(self, item: Item, bought: int, held: int) -> None:
         """Move `bought` units from the stock to orders, or back if negative, and add `held` to the
@@ -327,11 +308,19 @@ class Inventory:
         self._low[item.place] = self._is_low(item)
 
 
+def _set_details(item: Item, held: int, on_sale: bool, limit: int, *later: object) -> None:  # noqa: FBT001
+    item.held, item.on_sale, item.limit_per_customer = held, on_sale, limit
+    if later:
+        item.attributes = stored_attributes(*later)
+
+
 def _page_of(items: Iterable[Item], limit: int) -> tuple[list[Item], str]:
     found: list[Item] = []
     room = LIST_BYTES
     for item in items:
         texts = item.item + item.title + item.topic
+        if item.attributes is not NO_ITEM_ATTRIBUTES:
+            texts += dump(item.attributes)
         room -= _BYTES_AROUND + 2 * len(texts.encode("utf-8", "surrogatepass"))
         if found and (room < 0 or len(found) == limit):
             return found, found[-1].item
@@ -342,7 +331,8 @@ def _page_of(items: Iterable[Item], limit: int) -> tuple[list[Item], str]:
 def details_of(item: Item | ItemState, commit_index: int) -> ItemDetails:
     """The item as a reader sees it at `commit_index`, from feature level 3 on."""
     basics = (item.item, item.title, item.topic, item.price, item.stock, commit_index)
-    return ItemDetails(*basics, item.held, item.on_sale, item.limit_per_customer)
+    details = ItemDetails(*basics, item.held, item.on_sale, item.limit_per_customer)
+    return extended(details, extension(item))
 
 
 def view_of(item: Item, commit_index: int) -> ItemView:

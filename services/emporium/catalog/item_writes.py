@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from emporium.catalog.cache_keys import cache_keys, list_keys
 from emporium.catalog.inventory import Inventory, Item, details_of
 from emporium.contracts import shop_limits
+from emporium.contracts._extended import batch_of, extension
 from emporium.contracts.activity import ItemUpdated
 from emporium.contracts.catalog_requests import (
     MOST_STOCK,
@@ -18,7 +19,7 @@ from emporium.contracts.catalog_requests import (
     UNKNOWN_ITEM,
     TakeConflict,
 )
-from emporium.contracts.events import BASELINE, CHANGED, CREATED, ItemBatch, ItemState
+from emporium.contracts.events import BASELINE, CHANGED, CREATED, ItemAction, ItemBatch, ItemState
 from emporium.contracts.shop_requests import (
     ITEM_EXISTS,
     ITEM_LIMIT,
@@ -28,6 +29,7 @@ from emporium.contracts.shop_requests import (
     Rejection,
 )
 from emporium.ledger import event_keys
+from emporium.ledger.json_text import dump
 from emporium.ledger.records import change_of
 from emporium.ledger.sales import Ledger
 from emporium.replication.state_machine import Outcome
@@ -85,8 +87,8 @@ class ItemWrites:
             keys = tuple(dict.fromkeys((*cache_keys(items), *former_lists)))
         key = request.request_id
         for states in _rows(item.state() for item in items):
-            batch = ItemBatch(CREATED if isinstance(request, CreateItems) else CHANGED, states)
-            self._ledger.add_event(index, stamp, batch, key, fingerprint)
+            action: ItemAction = CREATED if isinstance(request, CreateItems) else CHANGED
+            self._add(index, stamp, ItemBatch(action, states), key, fingerprint)
             key = fingerprint = ""
         written = ItemsWritten(tuple(details_of(item, index) for item in items), repeated=False)
         return Outcome(written, keys, tuple(updates))
@@ -108,7 +110,7 @@ class ItemWrites:
     def record_changes(self, index: int, stamp: int, items: Iterable[Item]) -> None:
         """Add the events for items that another command has changed."""
         for states in _rows(item.state() for item in items):
-            self._ledger.add_event(index, stamp, ItemBatch(CHANGED, states))
+            self._add(index, stamp, ItemBatch(CHANGED, states))
 
     def record_baseline(self, index: int, stamp: int) -> None:
         """Add the first events. The feed shows them before any earlier sales, so their stock
@@ -117,8 +119,13 @@ class ItemWrites:
         unsold = (replace(item.state(), stock=item.initial + item.restocked) for item in items)
         *rows, last = list(_rows(unsold)) or [()]
         for states in rows:
-            self._ledger.add_event(index, stamp, ItemBatch(BASELINE, states))
-        self._ledger.add_event(index, stamp, ItemBatch(BASELINE, last), event_keys.BASELINE_END)
+            self._add(index, stamp, ItemBatch(BASELINE, states))
+        self._add(index, stamp, ItemBatch(BASELINE, last), event_keys.BASELINE_END)
+
+    def _add(
+        self, index: int, stamp: int, batch: ItemBatch, key: str = "", fingerprint: str = ""
+    ) -> None:
+        self._ledger.add_event(index, stamp, batch_of(batch), key, fingerprint)
 
 
 def _rows(states: Iterable[ItemState]) -> Iterator[tuple[ItemState, ...]]:
@@ -127,6 +134,7 @@ def _rows(states: Iterable[ItemState]) -> Iterator[tuple[ItemState, ...]]:
     for state in states:
         row.append(state)
         size += _NUMBER_CHARACTERS + len(state.item) + len(state.title) + len(state.topic)
+        size += len(dump(attributes)) if (attributes := extension(state)) else 0
         if size >= ROW_CHARACTERS:
             yield tuple(row)
             row, size = [], 0

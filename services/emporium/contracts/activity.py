@@ -12,7 +12,9 @@ state machine. Besides the records below these are facts:
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+
+from emporium.contracts._attributes import ItemAttributes
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,6 +28,7 @@ class InitialItem:
     title: str
     on_sale: bool = True
     limit_per_customer: int = 0  # 0: no limit
+    attributes: ItemAttributes | None = field(default=None, repr=False)  # see `_extended.py`
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TypeAlias
 
+from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES, ItemAttributes, OrderAttributes
 from emporium.contracts.events import LedgerEvent, Line, OrderStatus
 from emporium.replication.wire import Int64, Record
 
@@ -36,6 +37,13 @@ class ItemDetails(ItemView, frozen=True):
     limit_per_customer: Int64 = 0
 
 
+class _ExtendedItemDetails(ItemDetails, frozen=True):
+    attributes: ItemAttributes = NO_ITEM_ATTRIBUTES
+
+
+_Item: TypeAlias = ItemView | ItemDetails | _ExtendedItemDetails
+
+
 class Sale(Record, frozen=True):
     """A committed take of stock: one line of the ledger. `number` starts at 1 and has no gap.
     `chain` is the hash of the ledger up to this sale (PROTOCOL 3.4)."""
@@ -64,6 +72,13 @@ class Order(Sale, frozen=True):
     state: OrderStatus
     expires_at: Int64
     cart: bool
+
+
+class _ExtendedOrder(Order, frozen=True):
+    attributes: OrderAttributes
+
+
+_Order: TypeAlias = Order | _ExtendedOrder  # noqa: PYI047 - other modules use it
 
 
 # --- requests, each with its answers ---
@@ -179,7 +194,7 @@ class QueryItem(Record, frozen=True):
 class ItemFound(Record, frozen=True):
     """The item; `traded` are the pieces of it that customers have bought and sold so far."""
 
-    view: ItemView | ItemDetails
+    view: _Item
     traded: Int64 = 0
 
 
@@ -206,7 +221,7 @@ class ItemList(Record, frozen=True):
     page; empty in the last one."""
 
     topic: str
-    items: tuple[ItemView | ItemDetails, ...]
+    items: tuple[_Item, ...]
     commit_index: Int64
     next: str = ""
 
@@ -237,7 +252,7 @@ class ForwardChange(Record, frozen=True):
 class ItemChanged(Record, frozen=True):
     """The item after the change."""
 
-    view: ItemView | ItemDetails
+    view: _Item
 
 
 class FindOutcome(Record, frozen=True):

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Final, Literal
+from typing import Final, Literal, TypeAlias
 
 from msgspec import Struct
 
+from emporium.contracts._attribute_kinds import level_of
+from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES, ItemAttributes, OrderAttributes
+from emporium.contracts._transitions import transition
 from emporium.replication.wire import Int64, Record
 
 EVENTS_LEVEL: Final = 3
@@ -52,6 +55,10 @@ class ItemState(Part, frozen=True):
     limit_per_customer: Int64 = 0
 
 
+class _ExtendedItemState(ItemState, frozen=True):
+    attributes: ItemAttributes = NO_ITEM_ATTRIBUTES
+
+
 class OrderChange(Record, frozen=True):
     """Order `number` entered `state`. `previous` is empty for a new order, `customer` is empty for
     an anonymous one, and `expires_at` is 0 unless it began as a hold."""
@@ -69,7 +76,15 @@ class OrderChange(Record, frozen=True):
     def sign(self) -> int:
         """1 if the lines count as traded from now on, -1 if they no longer do, and 0 for the
         confirmation of a hold."""
-        return -1 if self.state in RELEASED else 0 if self.previous else 1
+        return transition(self.previous, self.state).ordered
+
+
+class _ExtendedOrderChange(OrderChange, frozen=True):
+    attributes: OrderAttributes
+
+    @property
+    def min_level(self) -> int:  # type: ignore[override]
+        return level_of(self.attributes)
 
 
 class ItemBatch(Record, frozen=True):
@@ -78,6 +93,17 @@ class ItemBatch(Record, frozen=True):
 
     action: ItemAction
     items: tuple[ItemState, ...]
+
+
+class _ExtendedItemBatch(ItemBatch, frozen=True):
+    items: tuple[_ExtendedItemState, ...]
+
+    @property
+    def min_level(self) -> int:  # type: ignore[override]
+        return max(level_of(each.attributes) for each in self.items)
+
+
+_Change: TypeAlias = OrderChange | ItemBatch | _ExtendedOrderChange | _ExtendedItemBatch
 
 
 class LedgerEvent(Record, frozen=True):
@@ -90,5 +116,5 @@ class LedgerEvent(Record, frozen=True):
     orders: Int64
     stamp: Int64
     fingerprint: str
-    change: OrderChange | ItemBatch
+    change: _Change
     chain: str

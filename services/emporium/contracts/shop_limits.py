@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from emporium.contracts import limits
+from emporium.contracts._attributes import ITEM_ATTRIBUTES
 from emporium.contracts.catalog_requests import MOST_STOCK
 from emporium.contracts.events import ItemState
 from emporium.contracts.failures import Malformed
@@ -104,3 +105,6 @@ def _item_problems(item: ItemState | ItemEdit) -> Iterator[tuple[str, str]]:
             yield field, f"must be from {low} to {high}"
     if isinstance(item, ItemEdit) and item.stock is not None and item.restock is not None:
         yield "stock", "cannot be combined with restock"
+    for name in getattr(item, "names", ()):
+        if not any(each.name == name for each in ITEM_ATTRIBUTES):
+            yield name, "is not an attribute of an item"

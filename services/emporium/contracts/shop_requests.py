@@ -2,10 +2,23 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Final, Literal
+from typing import ClassVar, Final, Literal, TypeAlias
 
-from emporium.contracts.catalog_requests import REASONS, ItemDetails, Order, Take
-from emporium.contracts.events import EVENTS_LEVEL, ItemBatch, ItemState, OrderChange, Part
+from emporium.contracts._attribute_kinds import level_of
+from emporium.contracts._attributes import (
+    NO_ITEM_ATTRIBUTES,
+    NO_ORDER_ATTRIBUTES,
+    ItemAttributes,
+    OrderAttributes,
+)
+from emporium.contracts.catalog_requests import (
+    REASONS,
+    ItemDetails,
+    Take,
+    _ExtendedItemDetails,
+    _Order,
+)
+from emporium.contracts.events import EVENTS_LEVEL, ItemState, Part, _Change, _ExtendedItemState
 from emporium.replication.wire import Int64, Record
 
 PRICE_CHANGED: Final = "price_changed"
@@ -64,6 +77,14 @@ class PlaceOrder(ShopRecord, frozen=True):
     forwarded: bool = False
 
 
+class _ExtendedPlaceOrder(PlaceOrder, frozen=True):
+    attributes: OrderAttributes = NO_ORDER_ATTRIBUTES
+
+    @property
+    def min_level(self) -> int:  # type: ignore[override]
+        return level_of(self.attributes)
+
+
 class SettleOrder(ShopRecord, frozen=True):
     """Confirm or cancel an order. The caller has checked access. The order's state makes a retry
     harmless, so `request_id` only labels errors. Responses: OrderMissing, or OrderResult, whose
@@ -79,7 +100,7 @@ class OrderResult(Record, frozen=True):
     """An order in its current state, which the ledger row `sequence` with hash `chain` gave it.
     `repeated` is true if the request changed nothing."""
 
-    order: Order
+    order: _Order
     repeated: bool
     sequence: Int64
     chain: str
@@ -103,7 +124,7 @@ class OrderList(Record, frozen=True):
     """Orders by ascending number. Large orders shorten a page, so `more` tells whether others
     follow. `watermark` is the number of the store's newest order."""
 
-    orders: tuple[Order, ...]
+    orders: tuple[_Order, ...]
     more: bool
     watermark: Int64
 
@@ -122,7 +143,7 @@ class FeedEntry(Part, frozen=True):
 
     position: Int64
     stamp: Int64
-    change: OrderChange | ItemBatch
+    change: _Change
 
 
 class FeedPage(Record, frozen=True):
@@ -156,6 +177,14 @@ class CreateItems(ShopRecord, frozen=True):
     items: tuple[ItemState, ...]
 
 
+class _ExtendedCreateItems(CreateItems, frozen=True):
+    items: tuple[_ExtendedItemState, ...]
+
+    @property
+    def min_level(self) -> int:  # type: ignore[override]
+        return max([level_of(each.attributes) for each in self.items], default=EVENTS_LEVEL)
+
+
 class ItemEdit(Part, frozen=True):
     """New values for an item; None keeps a value. `restock` adds to the available stock, and
     `stock` replaces it. A `limit_per_customer` of 0 removes the limit."""
@@ -170,6 +199,11 @@ class ItemEdit(Part, frozen=True):
     limit_per_customer: Int64 | None = None
 
 
+class _ExtendedItemEdit(ItemEdit, frozen=True):
+    attributes: ItemAttributes = NO_ITEM_ATTRIBUTES
+    names: tuple[str, ...] = ()  # the attributes to set, since a new value may be the default
+
+
 class EditItems(ShopRecord, frozen=True):
     """Change all items or none. Responses: ItemsWritten, Rejection, TakeConflict."""
 
@@ -177,16 +211,28 @@ class EditItems(ShopRecord, frozen=True):
     items: tuple[ItemEdit, ...]
 
 
+class _ExtendedEditItems(EditItems, frozen=True):
+    items: tuple[_ExtendedItemEdit, ...]
+
+    @property
+    def min_level(self) -> int:  # type: ignore[override]
+        needed = [level_of(each.attributes, each.names) for each in self.items]
+        return max(needed, default=EVENTS_LEVEL)
+
+
+_ItemWrite: TypeAlias = CreateItems | EditItems | _ExtendedCreateItems | _ExtendedEditItems
+
+
 class ForwardItems(ShopRecord, frozen=True):
     """An item write that a follower forwards. The receiver does not forward it again."""
 
-    write: CreateItems | EditItems
+    write: _ItemWrite
 
 
 class ItemsWritten(Record, frozen=True):
     """The items as the request left them. `repeated` is true for a retry."""
 
-    items: tuple[ItemDetails, ...]
+    items: tuple[ItemDetails | _ExtendedItemDetails, ...]
     repeated: bool
 
 
@@ -206,7 +252,7 @@ class SubmitOrder(ShopRecord, frozen=True):
     TakeDecided with this `number`."""
 
     number: Int64
-    request: PlaceOrder | SettleOrder
+    request: PlaceOrder | SettleOrder | _ExtendedPlaceOrder
     order_group: str
     order_epoch: Int64
     deadline_stamp: Int64
@@ -232,7 +278,7 @@ class OrderBatch(Record, frozen=True):
 class ItemCommand(ShopRecord, frozen=True):
     """CreateItems or EditItems as an entry."""
 
-    request: CreateItems | EditItems
+    request: _ItemWrite
     stamp: Int64
 
 

@@ -9,6 +9,7 @@ from typing import Final, Literal, cast
 
 import msgspec
 
+from emporium.contracts._extended import extended, extension
 from emporium.contracts.catalog_requests import LedgerRecord, Order, Sale
 from emporium.contracts.events import CONFIRMED, ItemBatch, Line, OrderChange, OrderStatus
 
@@ -45,7 +46,8 @@ def order_of(placed: LedgerRecord, state: OrderStatus | None = None) -> Order:
     """The order that a record placed, in `state` or else in its initial state."""
     change = order_change_of(placed)
     details = (change.lines, change.customer, state or change.state, change.expires_at)
-    return Order(*_sale_fields(placed), *details, cart=bool(_stored_fingerprint(placed)))
+    order = Order(*_sale_fields(placed), *details, cart=bool(_stored_fingerprint(placed)))
+    return extended(order, extension(change))
 
 
 def sale_of(placed: LedgerRecord) -> Sale:

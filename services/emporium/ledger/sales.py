@@ -25,7 +25,7 @@ import msgspec
 from msgspec.structs import astuple
 
 from emporium.contracts.catalog_requests import SIDES, LedgerRecord, Sale
-from emporium.contracts.events import ItemBatch, LedgerEvent, OrderChange
+from emporium.contracts.events import ItemBatch, LedgerEvent, OrderChange, _Change
 from emporium.ledger import event_keys
 from emporium.ledger.json_text import BadState, dump
 from emporium.ledger.records import order_count
@@ -38,7 +38,7 @@ _SALE_FIELDS = 8  # in a row, before the log index
 _decode = msgspec.json.Decoder().decode  # several times as fast as `json`
 _Fields = tuple[int, str, str, int, str, int, int, str, int]
 _decode_fields = msgspec.json.Decoder(_Fields).decode
-_EventFields = tuple[int, str, int, int, str, OrderChange | ItemBatch, str, int]
+_EventFields = tuple[int, str, int, int, str, _Change, str, int]
 _decode_event = msgspec.json.Decoder(_EventFields).decode
 _event_start = re.compile(r'\[[0-9]+,"[^"\\]*(?:\\.[^"\\]*)*",([0-9]+),').match
 _PAGE_CHARACTERS = 128 * 1024

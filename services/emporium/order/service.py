@@ -28,6 +28,7 @@ from typing import Any
 
 from emporium.contracts import shop_limits
 from emporium.contracts import shop_requests as shop
+from emporium.contracts._extended import released_type
 from emporium.contracts.activity import ReplicaResynced
 from emporium.contracts.catalog_requests import (
     SIDES,
@@ -167,7 +168,7 @@ class OrderService:
     def request(self, context: Context, request: Request) -> None:
         """Begin to work on a request."""
         self._notice_leadership(context)
-        self._pending.serve(context, request, self._handlers.get(type(request.payload)))
+        self._pending.serve(context, request, self._handlers.get(released_type(request.payload)))
 
     def answered(self, context: Context, answer: Answer) -> None:
         """Go on with what waits for the log or the state."""

@@ -33,6 +33,7 @@ FORMATS: Final = {
     2: Formats(journal=8, backup=4, messages=4),
     3: Formats(journal=9, backup=5, messages=5),
     4: Formats(journal=10, backup=6, messages=7),
+    5: Formats(journal=11, backup=7, messages=9),
 }
 BASE: Final = min(FORMATS)
 NEWEST: Final = max(FORMATS)

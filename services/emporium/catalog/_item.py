@@ -1,0 +1,75 @@
+"""An item in the catalog's memory."""
+
+from __future__ import annotations
+
+from operator import attrgetter
+from typing import Any, Final
+
+import msgspec
+from msgspec import Struct
+
+from emporium.contracts._attribute_kinds import EXTENDED_LEVEL
+from emporium.contracts._attributes import ITEM_ATTRIBUTES, NO_ITEM_ATTRIBUTES, ItemAttributes
+from emporium.contracts._extended import extended
+from emporium.contracts.events import ItemState
+from emporium.replication import unsupported
+
+_DEFAULT_DETAILS: Final = (0, True, 0)  # held, on_sale, limit_per_customer
+
+
+class Item(Struct, gc=False):
+    """One item and its history in units; `price` in cents. `attributes` has those from feature
+    level 5 on, and is NO_ITEM_ATTRIBUTES itself if none is set."""
+
+    item: str
+    title: str
+    topic: str
+    price: int
+    initial: int
+    restocked: int
+    sold_back: int
+    bought: int
+    stock: int
+    hash: int = 0
+    place: int = 0  # position in the data set
+    held: int = 0
+    on_sale: bool = True
+    limit_per_customer: int = 0
+    attributes: ItemAttributes = NO_ITEM_ATTRIBUTES
+
+    def row(self) -> list[Any]:
+        """The item for a snapshot. Default details are omitted, as they are below level 3."""
+        details: tuple[object, ...] = (self.held, self.on_sale, self.limit_per_customer)
+        if self.attributes is not NO_ITEM_ATTRIBUTES:
+            details += (msgspec.to_builtins(self.attributes),)
+        return [
+            self.item,
+            self.title,
+            self.topic,
+            self.price,
+            self.initial,
+            self.restocked,
+            self.sold_back,
+            self.bought,
+            self.stock,
+            *(() if details == _DEFAULT_DETAILS else details),
+        ]
+
+    def state(self) -> ItemState:
+        """The item for an event."""
+        details = (self.held, self.on_sale, self.limit_per_customer)
+        state = ItemState(self.item, self.title, self.topic, self.price, self.stock, *details)
+        return extended(state, self.attributes)
+
+
+for _attribute in ITEM_ATTRIBUTES:  # a table reads every column as a field of the item
+    if _attribute.level >= EXTENDED_LEVEL:
+        setattr(Item, _attribute.name, property(attrgetter(f"attributes.{_attribute.name}")))
+
+
+def stored_attributes(plain: object) -> ItemAttributes:
+    """The attributes in a snapshot or data set. Raises Unsupported."""
+    try:
+        return NO_ITEM_ATTRIBUTES if plain == {} else msgspec.convert(plain, ItemAttributes)
+    except msgspec.ValidationError:
+        raise unsupported.unknown("item attributes", plain) from None

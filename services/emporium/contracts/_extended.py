@@ -1,0 +1,127 @@
+"""Reads and sets the optional attributes of item and order records by name.
+
+The records of feature level 3 have their own fields for the attributes of that level, and cannot
+gain others. Each therefore has an extended subclass that ends with the later attributes. It is used
+only where one of those is set, so every other record keeps its released encoding.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final, TypeVar, cast
+
+from msgspec import Struct
+from msgspec.structs import astuple, replace
+
+from emporium.contracts import catalog_requests as catalog
+from emporium.contracts import events
+from emporium.contracts import shop_requests as shop
+from emporium.contracts._attribute_kinds import EXTENDED_LEVEL, Attribute, Attributes
+from emporium.contracts._attributes import (
+    ITEM_ATTRIBUTES,
+    NO_ITEM_ATTRIBUTES,
+    NO_ORDER_ATTRIBUTES,
+    ORDER_ATTRIBUTES,
+    ItemAttributes,
+    OrderAttributes,
+)
+
+R = TypeVar("R", bound=Struct)
+Batch = TypeVar("Batch", events.ItemBatch, shop.CreateItems, shop.EditItems)
+
+# ruff: noqa: SLF001 - the extended records are private to this package
+_EXTENDED: Final[Mapping[type, type]] = {
+    events.ItemState: events._ExtendedItemState,
+    events.ItemBatch: events._ExtendedItemBatch,
+    events.OrderChange: events._ExtendedOrderChange,
+    catalog.ItemDetails: catalog._ExtendedItemDetails,
+    catalog.Order: catalog._ExtendedOrder,
+    shop.ItemEdit: shop._ExtendedItemEdit,
+    shop.CreateItems: shop._ExtendedCreateItems,
+    shop.EditItems: shop._ExtendedEditItems,
+    shop.PlaceOrder: shop._ExtendedPlaceOrder,
+}
+_RELEASED: Final = {extended: released for released, extended in _EXTENDED.items()}
+_OWN_FIELDS: Final = frozenset(
+    each.name for each in (*ITEM_ATTRIBUTES, *ORDER_ATTRIBUTES) if each.level < EXTENDED_LEVEL
+)
+
+
+def released_type(record: object) -> type:
+    """The record's class, or the class that it extends."""
+    return _RELEASED.get(type(record), type(record))
+
+
+def extension(record: object) -> Attributes | None:
+    """The attributes that a record ends with, if it is extended."""
+    return getattr(record, "attributes", None)
+
+
+def extended(record: R, attributes: Attributes | None) -> R:
+    """A released record that ends with `attributes`, if any of them is set."""
+    if attributes is None or attributes in (NO_ITEM_ATTRIBUTES, NO_ORDER_ATTRIBUTES):
+        return record
+    return cast("R", _EXTENDED[type(record)](*astuple(record), attributes))
+
+
+def item_values(item: object) -> dict[str, Any]:
+    """All attributes of an item in any form. Those that it lacks have their defaults."""
+    return _values(item, ITEM_ATTRIBUTES)
+
+
+def order_values(order: object) -> dict[str, Any]:
+    """Like `item_values`, for a cart, an order or a change of an order."""
+    return _values(order, ORDER_ATTRIBUTES)
+
+
+def with_item_values(item: R, values: Mapping[str, Any]) -> R:
+    """An ItemState or ItemDetails with these attributes."""
+    own, later = split(values, ItemAttributes)
+    return extended(replace(item, **own), later)
+
+
+def with_order_values(cart: shop.PlaceOrder, values: Mapping[str, Any]) -> shop.PlaceOrder:
+    """A cart with these attributes."""
+    own, later = split(values, OrderAttributes)
+    return extended(replace(cart, **own), later)
+
+
+def split(values: Mapping[str, Any], kind: type[R]) -> tuple[dict[str, Any], R]:
+    """The values that have their own field in a released record, and the later attributes."""
+    own = {name: value for name, value in values.items() if name in _OWN_FIELDS}
+    return own, kind(**{name: value for name, value in values.items() if name not in own})
+
+
+def editing(edit: shop.ItemEdit, values: Mapping[str, Any]) -> shop.ItemEdit:
+    """An edit that also sets these attributes."""
+    own, later = split(values, ItemAttributes)
+    edit, names = replace(edit, **own), tuple(sorted(values.keys() - own.keys()))
+    return shop._ExtendedItemEdit(*astuple(edit), later, names) if names else edit  # type: ignore[call-arg]
+
+
+def edited_values(edit: shop.ItemEdit) -> dict[str, Any]:
+    """The attributes that an edit sets."""
+    names = edit.names if isinstance(edit, shop._ExtendedItemEdit) else ()
+    return {
+        name: value
+        for name, value in item_values(edit).items()
+        if (value is not None if name in _OWN_FIELDS else name in names)
+    }
+
+
+def batch_of(batch: Batch) -> Batch:
+    """A batch in the form that can carry its items. Call this on every new batch."""
+    if not any(map(extension, batch.items)):
+        return batch
+    items = (
+        each if extension(each) else _EXTENDED[type(each)](*astuple(each)) for each in batch.items
+    )
+    return cast("Batch", _EXTENDED[type(batch)](astuple(batch)[0], tuple(items)))
+
+
+def _values(record: object, attributes: tuple[Attribute, ...]) -> dict[str, Any]:
+    later = extension(record)
+    return {
+        each.name: getattr(record if each.name in _OWN_FIELDS else later, each.name, each.default)
+        for each in attributes
+    }

@@ -1,0 +1,60 @@
+"""The state transitions of an order, and what each does to the stock (PROTOCOL 6.3).
+
+The states are:
+
+    new ──► held ──► expired
+     │       │ └───► cancelled
+     │       ▼          ▲
+     └─► confirmed ─────┘
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from emporium.replication import unsupported
+
+NEW: Final = ""
+
+
+class Transition(NamedTuple):
+    """`ordered` and `held` are multiplied by each line's quantity. `ordered` units leave the stock,
+    or enter it if the customer sells. `slot` names the event's derived key; an order uses each slot
+    at most once. A new order's event has the client's key instead."""
+
+    ordered: int
+    held: int
+    slot: str = ""
+
+
+TRANSITIONS: Final = {
+    (NEW, "held"): Transition(ordered=1, held=1),
+    (NEW, "confirmed"): Transition(ordered=1, held=0),
+    ("held", "confirmed"): Transition(ordered=0, held=-1, slot="confirmed"),
+    ("held", "cancelled"): Transition(ordered=-1, held=-1, slot="released"),
+    ("held", "expired"): Transition(ordered=-1, held=-1, slot="released"),
+    ("confirmed", "cancelled"): Transition(ordered=-1, held=0, slot="released"),
+}
+"""By previous and new state. A transition comes after all that can precede it."""
+
+LATER_SLOTS: Final = {
+    state: tuple(
+        dict.fromkeys(each.slot for (was, _), each in reversed(TRANSITIONS.items()) if was == state)
+    )
+    for _, state in TRANSITIONS
+}
+"""The slots of the transitions out of each state, the last possible one first."""
+
+
+def transition(previous: str, state: str) -> Transition:
+    """The transition that an event records. Raises Unsupported."""
+    try:
+        return TRANSITIONS[previous, state]
+    except KeyError:
+        raise unsupported.unknown("transition", (previous, state)) from None
+
+
+def stock_effect(previous: str, state: str, side: str) -> tuple[int, int, int]:
+    """What each unit of a line adds to its item's units bought, sold back and held."""
+    ordered, held, _ = transition(previous, state)
+    return (0, ordered, held) if side == "sell" else (ordered, 0, held)
