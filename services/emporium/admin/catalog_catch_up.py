@@ -12,11 +12,13 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from msgspec.structs import replace
 
+from emporium.catalog._stock import move_stock
 from emporium.catalog.inventory import Inventory
 from emporium.catalog.item_writes import ItemWrites
 from emporium.catalog.state_machine import CatalogState
+from emporium.contracts._extended import editing, item_values
 from emporium.contracts.catalog_requests import SELL, LedgerRecord, Sale
-from emporium.contracts.events import BASELINE, CREATED, EVENTS_LEVEL, HELD, ItemBatch, OrderChange
+from emporium.contracts.events import BASELINE, CREATED, EVENTS_LEVEL, ItemBatch, OrderChange
 from emporium.contracts.shop_requests import ItemEdit
 from emporium.ledger import event_keys
 from emporium.ledger.records import change_of
@@ -79,9 +81,9 @@ class _Applier:
         if isinstance(record, Sale):
             self._infer_changes(record)
         else:
-            catalog.level = max(catalog.level, EVENTS_LEVEL)
+            catalog.level = max(catalog.level, EVENTS_LEVEL, change.min_level)
         if isinstance(change, OrderChange):
-            self._apply_order(change)
+            move_stock(self._inventory, catalog.holds, change)
         else:
             self._apply_items(change)
 
@@ -101,19 +103,6 @@ class _Applier:
         if missing or item.price != sale.price:
             self._inventory.change(item, sale.price, missing)
 
-    def _apply_order(self, change: OrderChange) -> None:
-        held = (change.state == HELD) - (change.previous == HELD)
-        if held > 0:
-            self._catalog.holds.add(change.number, change.expires_at)
-        elif held < 0:
-            self._catalog.holds.remove(change.number)
-        for line in change.lines:
-            item = self._inventory[line.item]
-            if change.side == SELL:
-                self._inventory.sell_back(item, line.quantity)
-            else:
-                self._inventory.allocate(item, change.sign * line.quantity, held * line.quantity)
-
     def _apply_items(self, batch: ItemBatch) -> None:
         for state in batch.items:
             if batch.action == CREATED:
@@ -124,9 +113,8 @@ class _Applier:
                 stock += item.sold_back - item.bought
                 self._in_baseline.add(item.item)
                 self.restocked.pop(item.item, None)
-            values = (state.title, state.topic, state.price, None, stock)
-            rules = (state.on_sale, state.limit_per_customer)
-            self._inventory.edit(item, ItemEdit(item.item, *values, *rules))
+            edit = ItemEdit(item.item, state.title, state.topic, state.price, stock=stock)
+            self._inventory.edit(item, editing(edit, item_values(state)))
 
 
 class _RowsAsTable:

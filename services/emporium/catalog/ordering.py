@@ -1,33 +1,38 @@
-"""The life cycle of an order, as `apply` decides it (PROTOCOL 6.2 and 6.3).
+"""The sale rule and the life cycle of every order, as `apply` decides them (PROTOCOL 6.2 and 6.3).
 
-    new ──► held ──► expired
-     │       │ └───► cancelled
-     │       ▼          ▲
-     └─► confirmed ─────┘
-
-Every transition is one ledger event. Units leave the stock when an order is placed, and return when
-it is cancelled or expires.
+Each transition of `contracts/_transitions.py` is one ledger record.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Final, Literal, cast
 
 from msgspec.structs import replace
 
+from emporium.catalog._stock import move_stock
 from emporium.catalog.cache_keys import cache_keys
 from emporium.catalog.holds import Holds
 from emporium.catalog.inventory import Inventory
 from emporium.contracts import shop_limits
 from emporium.contracts import shop_requests as shop
+from emporium.contracts._extended import extended, extension
+from emporium.contracts._transitions import NEW, TRANSITIONS
 from emporium.contracts.activity import ItemUpdated
-from emporium.contracts.catalog_requests import OUT_OF_STOCK, SELL, UNKNOWN_ITEM, LedgerRecord
+from emporium.contracts.catalog_requests import (
+    BUY,
+    MOST_STOCK,
+    OUT_OF_STOCK,
+    SELL,
+    STOCK_LIMIT,
+    UNKNOWN_ITEM,
+    LedgerRecord,
+    StockTaken,
+)
 from emporium.contracts.events import (
     CONFIRMED,
     EXPIRED,
     HELD,
-    RELEASED,
     Line,
     OrderChange,
     OrderStatus,
@@ -44,6 +49,8 @@ MAX_EXPIRED_HOLDS: Final = 32
 MAX_EXPIRED_LINES: Final = 256
 """One entry stops expiring holds when it reaches either limit."""
 
+_Append = Callable[[int, int, OrderChange, str, str], LedgerRecord]
+
 
 class Ordering:
     """Places, confirms, cancels and expires orders."""
@@ -52,37 +59,50 @@ class Ordering:
         self.book = OrderBook(ledger)
         self._inventory, self._ledger, self._holds = inventory, ledger, holds
 
-    def rejection(self, cart: PlaceOrder) -> Rejection | None:
-        """Why the cart would be rejected now, naming its first offending line."""
+    def rejection(
+        self, cart: PlaceOrder, side: str = BUY, *, sells_within_stock: bool = False
+    ) -> Rejection | None:
+        """Why the order would be rejected now, naming its first offending line."""
         quantities = shop_limits.summed(cart.lines)
-        items = [self._inventory.get(name) for name in quantities]
-        limited = [item.item for item in items if item is not None and item.limit_per_customer]
-        owned = self.book.customer_units(cart.customer, limited) if limited else {}
+        owned: dict[str, int] = {}
+        if cart.customer:
+            items = map(self._inventory.get, quantities)
+            limited = [item.item for item in items if item is not None and item.limit_per_customer]
+            owned = self.book.customer_units(cart.customer, limited)
         for position, line in enumerate(cart.lines):
-            cause = self._cause(cart, line, quantities[line.item], owned.get(line.item, 0))
-            if cause is not None:
-                return Rejection(cause[0], position, cause[1])
+            item, quantity = self._inventory.get(line.item), quantities[line.item]
+            if item is None:
+                return Rejection(UNKNOWN_ITEM, position)
+            if not item.on_sale:
+                return Rejection(shop.NOT_ON_SALE, position)
+            if line.price not in (shop.ANY_PRICE, item.price):
+                return Rejection(shop.PRICE_CHANGED, position, item.price)
+            if side == SELL:
+                room = MOST_STOCK - item.stock - item.held
+                if quantity > room or (sells_within_stock and quantity > item.stock):
+                    return Rejection(STOCK_LIMIT, position)
+                continue
+            limit = item.limit_per_customer
+            if limit and (not cart.customer or owned[line.item] + quantity > limit):
+                reason = shop.CUSTOMER_LIMIT if cart.customer else shop.CUSTOMER_REQUIRED
+                return Rejection(reason, position, limit)
+            if quantity > item.stock:
+                return Rejection(OUT_OF_STOCK, position, item.stock)
         if cart.hold_seconds and len(self._holds) >= shop_limits.MAX_OPEN_HOLDS:
             return Rejection(shop.HOLD_LIMIT, value=shop_limits.MAX_OPEN_HOLDS)
         return None
 
-    def _cause(
-        self, cart: PlaceOrder, line: shop.CartLine, quantity: int, owned: int
-    ) -> tuple[str, int] | None:
-        item = self._inventory.get(line.item)
-        if item is None:
-            return UNKNOWN_ITEM, 0
-        if not item.on_sale:
-            return shop.NOT_ON_SALE, 0
-        if line.price not in (shop.ANY_PRICE, item.price):
-            return shop.PRICE_CHANGED, item.price
-        limit = item.limit_per_customer
-        if limit and (not cart.customer or owned + quantity > limit):
-            return shop.CUSTOMER_LIMIT if cart.customer else shop.CUSTOMER_REQUIRED, limit
-        return (OUT_OF_STOCK, item.stock) if quantity > item.stock else None
-
-    def place(self, index: int, stamp: int, cart: PlaceOrder, fingerprint: str) -> Outcome:
-        """Place a cart that has no `rejection`."""
+    def place(
+        self,
+        index: int,
+        stamp: int,
+        cart: PlaceOrder,
+        fingerprint: str,
+        side: str = BUY,
+        append: _Append | None = None,
+    ) -> Outcome:
+        """Place an order that has no `rejection`. A plain purchase has no `fingerprint`, and its
+        fact is StockTaken. `append` replaces `Ledger.add_event`."""
         lines = [
             Line(item, quantity, self._inventory[item].price)
             for item, quantity in shop_limits.summed(cart.lines).items()
@@ -90,16 +110,18 @@ class Ordering:
         change = OrderChange(
             number=self._ledger.orders + 1,
             state=HELD if cart.hold_seconds else CONFIRMED,
-            previous="",
-            side="buy",
+            previous=NEW,
+            side=cast("Literal['buy', 'sell']", side),
             customer=cart.customer,
             placed_at=stamp,
             expires_at=stamp + 1000 * cart.hold_seconds if cart.hold_seconds else 0,
             lines=self._with_customer_units(cart.customer, lines, 1),
         )
-        self._allocate(change)
-        event = self._ledger.add_event(index, stamp, change, cart.request_id, fingerprint)
-        return self._outcome(_result(event, event, repeated=False), [change])
+        change = extended(change, extension(cart))
+        updates = self._allocate(change)
+        row = (append or self._ledger.add_event)(index, stamp, change, cart.request_id, fingerprint)
+        fact = _result(row, row, repeated=False) if fingerprint else StockTaken(row)
+        return Outcome(fact, self.keys([line.item for line in lines]), updates)
 
     def current(self, placed: LedgerRecord) -> OrderResult:
         """The response to a request that leaves the order unchanged."""
@@ -119,7 +141,7 @@ class Ordering:
         return 1 if placed is None else len(order_change_of(placed).lines)
 
     def _can_change(self, result: OrderResult, request: SettleOrder) -> bool:
-        return result.order.state not in (request.state, *RELEASED) and result.order.side != SELL
+        return (result.order.state, request.state) in TRANSITIONS and result.order.side != SELL
 
     def settle(self, index: int, stamp: int, request: SettleOrder) -> Outcome:
         """Confirm or cancel an order. A hold that has run out expires instead, so the result does
@@ -132,19 +154,21 @@ class Ordering:
             return Outcome(before)
         order = before.order
         state = EXPIRED if order.state == HELD and order.expires_at <= stamp else request.state
-        event = self._transition(index, stamp, placed, order.state, state)
-        return self._outcome(_result(placed, event, repeated=False), [order_change_of(event)])
+        event, updates = self._transition(index, stamp, placed, order.state, state)
+        keys = self.keys([line.item for line in order.lines])
+        return Outcome(_result(placed, event, repeated=False), keys, updates)
 
     def expire(self, index: int, stamp: int) -> Outcome:
         """Expire a bounded number of the holds that have run out. The fact is their count."""
-        changes, lines = [], 0
+        count = 0
+        updates: list[ItemUpdated] = []  # one for each line
         for number in self._holds.due(stamp, MAX_EXPIRED_HOLDS):
             placed = cast("LedgerRecord", self.book.placement(number))
-            changes.append(order_change_of(self._transition(index, stamp, placed, HELD, EXPIRED)))
-            lines += len(changes[-1].lines)
-            if lines >= MAX_EXPIRED_LINES:
+            updates += self._transition(index, stamp, placed, HELD, EXPIRED)[1]
+            count += 1
+            if len(updates) >= MAX_EXPIRED_LINES:
                 break
-        return self._outcome(len(changes), changes)
+        return Outcome(count, self.keys([each.item for each in updates]), tuple(updates))
 
     def keys(self, items: Iterable[str]) -> tuple[str, ...]:
         """The cache entries that an order of these items invalidates."""
@@ -152,16 +176,16 @@ class Ordering:
 
     def _transition(
         self, index: int, stamp: int, placed: LedgerRecord, previous: str, state: OrderStatus
-    ) -> LedgerRecord:
-        change, released = order_change_of(placed), state in RELEASED
+    ) -> tuple[LedgerRecord, tuple[ItemUpdated, ...]]:
+        change, effect = order_change_of(placed), TRANSITIONS[previous, state]
         lines = change.lines
-        if released:
-            lines = self._with_customer_units(change.customer, list(lines), -1)
+        if effect.ordered:
+            lines = self._with_customer_units(change.customer, list(lines), effect.ordered)
         was = cast("Literal['held', 'confirmed']", previous)
         change = replace(change, state=state, previous=was, lines=lines)
-        self._allocate(change)
-        key = event_keys.of_transition(change.number, released=released)
-        return self._ledger.add_event(index, stamp, change, key)
+        updates = self._allocate(change)
+        key = event_keys.of_transition(change.number, slot=effect.slot)
+        return self._ledger.add_event(index, stamp, change, key), updates
 
     def _with_customer_units(self, customer: str, lines: list[Line], sign: int) -> tuple[Line, ...]:
         if not customer:
@@ -171,25 +195,14 @@ class Ordering:
             replace(line, customer_units=owned[line.item] + sign * line.quantity) for line in lines
         )
 
-    def _allocate(self, change: OrderChange) -> None:
-        held = (change.state == HELD) - (change.previous == HELD)
-        if held > 0:
-            self._holds.add(change.number, change.expires_at)
-        elif held < 0:
-            self._holds.remove(change.number)
-        if change.customer and change.sign:
+    def _allocate(self, change: OrderChange) -> tuple[ItemUpdated, ...]:
+        added = move_stock(self._inventory, self._holds, change)
+        if not added:
+            return ()
+        if change.customer:
             units = {line.item: line.customer_units for line in change.lines}
             self.book.update_units(change.customer, units)
-        for line in change.lines:
-            item = self._inventory[line.item]
-            self._inventory.allocate(item, change.sign * line.quantity, held * line.quantity)
-
-    def _outcome(self, fact: object, changes: list[OrderChange]) -> Outcome:
-        lines = [(line, change.sign) for change in changes for line in change.lines]
-        updates = [
-            ItemUpdated(line.item, None, -sign * line.quantity) for line, sign in lines if sign
-        ]
-        return Outcome(fact, self.keys(line.item for line, _ in lines), tuple(updates))
+        return tuple([ItemUpdated(line.item, None, added * line.quantity) for line in change.lines])
 
 
 def _result(placed: LedgerRecord, latest: LedgerRecord, *, repeated: bool) -> OrderResult:

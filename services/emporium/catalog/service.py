@@ -13,8 +13,6 @@ from collections import Counter
 from collections.abc import Callable, Generator, Sequence
 from typing import Any
 
-from msgspec import structs
-
 from emporium.catalog import audit_queries
 from emporium.catalog.cache_keys import merged
 from emporium.catalog.expirer import Expirer
@@ -26,6 +24,8 @@ from emporium.catalog.restocker import Restocker, RestockPlan
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
+from emporium.contracts._extended import released_type
+from emporium.contracts._plain_purchases import as_cart
 from emporium.contracts.activity import ReplicaResynced, StockChecked
 from emporium.contracts.catalog_requests import (
     BUY,
@@ -106,7 +106,7 @@ class CatalogService:
         self._batcher = OrderBatcher(self._pending, self._propose)
         self._feed = LedgerFeed()
         self._push_clock = 0  # the group's time, computed once for all messages of a push
-        self._under_way: dict[str, int] = {}  # pieces in takes that aren't decided, by item
+        self._under_way: dict[str, int] = {}  # units in undecided orders, by item
         self._newest_take: dict[tuple[str, int], int] = {}  # its number, by order group and replica
         self._restock = restock
         self._restocker = Restocker(restock, state, self._pending) if restock else None
@@ -140,7 +140,7 @@ class CatalogService:
 
     def request(self, context: Context, request: Request) -> None:
         """Begin to work on a request."""
-        self._pending.serve(context, request, self._handlers.get(type(request.payload)))
+        self._pending.serve(context, request, self._handlers.get(released_type(request.payload)))
 
     def answered(self, context: Context, answer: Answer) -> None:
         """Go on with the request whose command or read this answers."""
@@ -208,42 +208,19 @@ class CatalogService:
         due = min(self._pending.wake_at(), self._expirer.due, self._batcher.wake_at())
         return due if self._restocker is None else min(due, self._restocker.due)
 
-    # --- takes, changes, registrations ---
+    # --- orders, changes, registrations ---
 
     def _take(self, context: Context, take: TakeStock) -> HeldReply | Steps:
-        problem = limits.purchase_problem(take, self._sides)
-        if problem is not None:
+        """Commit a plain purchase. Its retry needs no read, because it reports no state."""
+        if problem := limits.purchase_problem(take, self._sides):
             return HeldReply(problem)
-        known = self._known(context, take)
-        if known is not None:
-            return known
-        wait_ms = self._room_in_ms(context)
-        if wait_ms > 0 and self.state.refusal(take) is not None:
-            # The id stays free: a refusal without a record could turn into a sale when a copy comes
-            # late.
-            return HeldReply(Overloaded(max(wait_ms, RETRY_AFTER_MS)))
-        if take.side == BUY:
-            context.log_activity(StockChecked(take.item))
-        return self._commit_take(context, Take(take, self._stamp(context)))
-
-    def _commit_take(self, context: Context, command: Take) -> Steps:
-        """Commit a take. Copies go with the proposal only if there is enough for all takes of the
-        item that are under way: one that is refused makes no copy old."""
-        take, under_way = command.request, self._under_way
-        under_way[take.item] = under_way.get(take.item, 0) + take.quantity
-        try:
-            together = structs.replace(take, quantity=under_way[take.item])
-            items = () if self.state.refusal(together) else (take.item,)
-            answer = yield from self._commit_order(command, 1, items)
-            return self._reply(context, answer, take.request_id)
-        finally:
-            under_way[take.item] -= take.quantity
-            if not under_way[take.item]:
-                del under_way[take.item]
+        return self._known(context, take) or self._place(
+            context, Take(take, self._stamp(context)), as_cart(take), take.side
+        )
 
     def _order(self, context: Context, submitted: shop.SubmitOrder) -> Steps:
         """Commit a cart, confirmation or cancellation. One that changes nothing is a read."""
-        request, ordering = submitted.request, self.state.ordering
+        request = submitted.request
         if problem := shop_limits.problem(request):
             return HeldReply(problem)
         if context.leading and self._unchanged(request):
@@ -252,24 +229,44 @@ class CatalogService:
                 return unread(context, answer)
             if outcome := self._unchanged(request):
                 return HeldReply(outcome, self._repeat_index(context))
-        if not context.leading or not self.state.has_events:
+        if not context.leading or self.state.level < request.min_level:
             return not_leader(context)
-        items: Sequence[str] = ()
-        if isinstance(request, shop.PlaceOrder):
-            lines = len(request.lines)
-            if ordering.rejection(request) is None:
-                items = list(shop_limits.summed(request.lines))
-            elif (wait_ms := self._room_in_ms(context)) > 0:
-                return HeldReply(Overloaded(max(wait_ms, RETRY_AFTER_MS)))
-        else:
-            lines = ordering.line_count(request.number)
         command = shop.OrderCommand(submitted, self._stamp(context))
-        answer = yield from self._commit_order(command, lines, items)
+        if isinstance(request, shop.PlaceOrder):
+            return (yield from self._place(context, command, request, BUY))
+        lines = self.state.ordering.line_count(request.number)
+        answer = yield from self._commit_order(command, lines, ())
         reply = self._reply(context, answer, request.request_id)
-        match request, reply.payload:
-            case shop.SettleOrder(), shop.OrderResult(order=order, repeated=False):
-                self._settled[order.state] += 1
+        if isinstance(reply.payload, shop.OrderResult) and not reply.payload.repeated:
+            self._settled[reply.payload.order.state] += 1
         return reply
+
+    def _place(
+        self, context: Context, command: Take | shop.OrderCommand, cart: shop.PlaceOrder, side: str
+    ) -> Steps:
+        """Commit a new order. Cache entries are invalidated early only if the stock suffices for
+        all orders in flight, since a rejection invalidates nothing."""
+        state, under_way = self.state, self._under_way
+        rejected = state.ordering.rejection(cart, side, sells_within_stock=state.sells_within_stock)
+        if rejected and (wait_ms := self._room_in_ms(context)) > 0:
+            # The key stays unused: a rejection that is not stored could become a sale when a
+            # delayed attempt arrives.
+            return HeldReply(Overloaded(max(wait_ms, RETRY_AFTER_MS)))
+        if side == BUY and isinstance(command, Take):
+            context.log_activity(StockChecked(command.request.item))
+        quantities, sure = shop_limits.summed(cart.lines), not rejected
+        for item, quantity in quantities.items():
+            under_way[item] = under_way.get(item, 0) + quantity
+            sure = sure and (side != BUY or under_way[item] <= state.inventory[item].stock)
+        try:
+            items = list(quantities) if sure else ()
+            answer = yield from self._commit_order(command, len(cart.lines), items)
+            return self._reply(context, answer, cart.request_id)
+        finally:
+            for item, quantity in quantities.items():
+                under_way[item] -= quantity
+                if not under_way[item]:
+                    del under_way[item]
 
     def _unchanged(self, request: shop.PlaceOrder | shop.SettleOrder) -> object | None:
         if isinstance(request, shop.PlaceOrder):

@@ -15,11 +15,10 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Container, Iterator, Sequence
-from typing import Any, Literal, cast
-
-from msgspec.structs import replace
+from typing import Any
 
 from emporium.catalog import snapshots
+from emporium.catalog._earlier_levels import EarlierLevels
 from emporium.catalog.cache_keys import merged
 from emporium.catalog.data_sets import DATA_KEYS, data_set, first_row, sells_within_stock_of
 from emporium.catalog.fingerprints import KeyedRequest, fingerprint_of, located, ranked
@@ -31,6 +30,7 @@ from emporium.catalog.outcomes import Outcomes
 from emporium.catalog.refusals import Refusals
 from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
+from emporium.contracts._plain_purchases import as_cart, as_refusal
 from emporium.contracts.activity import InitialItem, ItemUpdated
 from emporium.contracts.cache_requests import LISTS, item_key, topic_key
 from emporium.contracts.catalog_requests import (
@@ -38,7 +38,6 @@ from emporium.contracts.catalog_requests import (
     MOST_STOCK,
     OUT_OF_STOCK,
     STOCK_LIMIT,
-    UNKNOWN_ITEM,
     Change,
     ChangeItem,
     ItemChanged,
@@ -52,7 +51,6 @@ from emporium.contracts.catalog_requests import (
     Register,
     RegisterOrders,
     RestockItems,
-    Sale,
     StockTaken,
     Take,
     TakeConflict,
@@ -60,18 +58,13 @@ from emporium.contracts.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium.contracts.events import CONFIRMED, EVENTS_LEVEL, Line, OrderChange
+from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.failures import Malformed, Overloaded
 from emporium.contracts.limits import DEADLINE, EPOCH, GROUP
 from emporium.ledger.checkpoints import Checkpoints
 from emporium.ledger.json_text import BadState, dump, load_object
 from emporium.ledger.records import caused_by, fingerprint_digest
-from emporium.ledger.sales import (
-    Ledger,
-    first_chain,
-    keys_of_rows,
-    next_chain,
-)
+from emporium.ledger.sales import Ledger, first_chain, keys_of_rows
 from emporium.migrations import commands
 from emporium.replication import levels, unsupported, wire
 from emporium.replication.messages import SetLevel
@@ -114,7 +107,6 @@ class CatalogState:
             SetLevel: self._apply_level,
             MigratedCommand: self._apply_migrated,
         }
-        self._format_1_rules = False
         self._clear("")
 
     # --- the state machine ---
@@ -163,6 +155,8 @@ class CatalogState:
         if type(record) not in self._handlers or record.min_level > self.level:
             raise unsupported.unknown("catalog command", name)
         for each in record.commands if isinstance(record, shop.OrderBatch) else (record,):
+            if (request := _request_in(each)).min_level > self.level:
+                raise unsupported.unknown(f"request at feature level {self.level}:", request)
             if problem := _limit_problem(each):
                 value = getattr(getattr(each, "request", each), problem.field, "")
                 detail = f"{problem.field} {value!r:.80}: {problem.reason}"
@@ -261,19 +255,11 @@ class CatalogState:
 
     def refusal(self, request: TakeStock) -> TakeRefused | None:
         """The refusal that a take would get now; None: it would be a sale."""
-        item = self.inventory.get(request.item)
-        if item is None:
-            return TakeRefused(UNKNOWN_ITEM)
-        if not item.on_sale or (item.limit_per_customer and request.side == BUY):
-            return TakeRefused(shop.CUSTOMER_REQUIRED if item.on_sale else shop.NOT_ON_SALE)
-        if request.side == BUY:
-            return TakeRefused(OUT_OF_STOCK) if item.stock < request.quantity else None
-        if self._format_1_rules:
-            return None
-        most = MOST_STOCK - item.stock - item.held
-        if self.sells_within_stock:
-            most = min(most, item.stock)
-        return TakeRefused(STOCK_LIMIT) if request.quantity > most else None
+        return as_refusal(self._rejection(as_cart(request), request.side))
+
+    def _rejection(self, cart: shop.PlaceOrder, side: str) -> shop.Rejection | None:
+        found = self.ordering.rejection(cart, side, sells_within_stock=self.sells_within_stock)
+        return None if found is None or self._earlier.waives(found.reason) else found
 
     def copies_of(self, name: str) -> tuple[str, ...]:
         """The keys of the copies that a change of this item makes old."""
@@ -288,125 +274,65 @@ class CatalogState:
         return Outcome(command)
 
     def _apply_migrated(self, index: int, command: MigratedCommand) -> Outcome:
-        """Repeat the decision of the release that logged the command. It had no stock limit,
-        expired all due keys at once, and limited rejections and changes together."""
         record = commands.decode(command)
         if not isinstance(record, Take | Change | Register):
             raise unsupported.unknown("catalog command", type(record).__name__)
-        before = None
-        while before != self._settled:
-            before = self._settled
-            self._advance(record.stamp)
-        self._format_1_rules = True
-        try:
+        with self._earlier.format_1(max(self.stamp, record.stamp)):
             return self._handlers[type(record)](index, record)
-        finally:
-            self._format_1_rules = False
 
-    @property
-    def _settled(self) -> int:
-        return len(self.refusals) + len(self.outcomes)
-
-    @property
-    def _format_1_table_full(self) -> bool:
-        return self._format_1_rules and self._settled >= commands.MAX_SETTLED
-
-    # --- takes ---
+    # --- orders ---
 
     def _apply_take(self, index: int, take: Take) -> Outcome:
+        """A plain purchase. Unlike a cart's, its retry is not fenced."""
         request = take.request
         self._advance(take.stamp)
-        known = self.known(request)
-        if known is not None:
-            return Outcome(known)
-        fence = self._fence(request)
-        if fence:
-            return Outcome(TakeFenced(fence, self.stamp))
-        self.order_epoch = request.order_epoch
-        refused = self.refusal(request)
-        item = self.inventory.get(request.item)
-        if refused is None and item is not None:
-            return self._sell(index, request, item)
-        if self._format_1_table_full:
-            return Outcome(Overloaded(0))
-        refused = refused or TakeRefused(UNKNOWN_ITEM)
-        self._record_refusal(request, refused)
-        return Outcome(refused)
-
-    def _fence(self, request: TakeStock | shop.SubmitOrder) -> str:
-        """Why the take is fenced (PROTOCOL 3.3); empty when it isn't."""
-        if not self.order_group or request.order_group != self.order_group:
-            return GROUP
-        if request.order_epoch < self.order_epoch:
-            return EPOCH
-        if self.stamp > request.deadline_stamp:
-            return DEADLINE
-        return ""
-
-    def _sell(self, index: int, request: TakeStock, item: Item) -> Outcome:
-        if request.side == BUY:
-            self.inventory.buy(item, request.quantity)
-            stock_change = -request.quantity
-        else:
-            self.inventory.sell_back(item, request.quantity)
-            stock_change = request.quantity
-        sale: LedgerRecord
-        if self.has_events:
-            lines = (Line(item.item, request.quantity, item.price),)
-            side = cast("Literal['buy', 'sell']", request.side)
-            number = self.ledger.orders + 1
-            change = OrderChange(number, CONFIRMED, "", side, "", self.stamp, 0, lines)
-            sale = self.ledger.add_event(index, self.stamp, change, request.request_id)
-        else:
-            sale = self._next_sale(request, item.price)
-            self.ledger.append(index, sale)
-        updated = ItemUpdated(item.item, None, stock_change)
-        return Outcome(StockTaken(sale), _keys(item), (updated,))
-
-    def _next_sale(self, request: TakeStock, price: int) -> Sale:
-        sale = Sale(
-            number=self.ledger.orders + 1,
-            request_id=request.request_id,
-            item=request.item,
-            quantity=request.quantity,
-            side=request.side,
-            price=price,
-            stamp=self.stamp,
-            chain="",
-        )
-        return replace(sale, chain=next_chain(self.ledger.chain, sale))
-
-    def _record_refusal(self, request: TakeStock, refused: TakeRefused) -> None:
-        stored = (request.request_id, self.stamp, fingerprint_of(request))
-        if self.has_events:  # the retry may come as a cart, which is told the available stock
-            cart = shop.PlaceOrder(
-                request.request_id, (shop.CartLine(request.item, request.quantity),)
-            )
-            found = self.ordering.rejection(cart) if request.side == BUY else None
-            self.refusals.add_rejection(*stored, found or shop.Rejection(refused.reason, 0))
-        else:
-            self.refusals.add(*stored, refused.reason)
-
-    # --- carts, holds and item batches ---
+        if done := self.known(request) or self._fenced(request):
+            return Outcome(done)
+        outcome = self._place(index, request, as_cart(request), request.side)
+        if isinstance(outcome.fact, shop.Rejection):
+            return Outcome(as_refusal(outcome.fact))
+        return outcome
 
     def _apply_order(self, index: int, command: shop.OrderCommand) -> Outcome:
         request = command.submitted.request
         self._advance(command.stamp)
-        if fence := self._fence(command.submitted):
-            return Outcome(TakeFenced(fence, self.stamp))
-        self.order_epoch = command.submitted.order_epoch
+        if fenced := self._fenced(command.submitted):
+            return Outcome(fenced)
         if isinstance(request, shop.SettleOrder):
             return self.ordering.settle(index, self.stamp, request)
         if known := self.known(request):
             return Outcome(known)
-        fingerprint = fingerprint_of(request)
-        if rejection := self.ordering.rejection(request):
-            stored = ranked(rejection, request)
-            self.refusals.add_rejection(request.request_id, self.stamp, fingerprint, stored)
-            return Outcome(rejection)
-        return self.ordering.place(
-            index, self.stamp, request, fingerprint_digest(fingerprint).hex()
-        )
+        return self._place(index, request, request, BUY)
+
+    def _place(
+        self, index: int, request: TakeStock | shop.PlaceOrder, cart: shop.PlaceOrder, side: str
+    ) -> Outcome:
+        """Decide a request under a new key. `cart` is the request as an order."""
+        rejection = self._rejection(cart, side)
+        if rejection is None:
+            # The row of a plain purchase is its own fingerprint.
+            digest = fingerprint_digest(fingerprint_of(cart)).hex() if request is cart else ""
+            append = None if self.has_events else self._earlier.add_sale
+            return self.ordering.place(index, self.stamp, cart, digest, side, append)
+        if self._earlier.table_full:
+            return Outcome(Overloaded(0))
+        self._record_rejection(request, ranked(rejection, cart))
+        return Outcome(rejection)
+
+    def _record_rejection(self, request: KeyedRequest, rejection: shop.Rejection) -> None:
+        table = self.refusals if self.has_events else self._earlier
+        table.add_rejection(request.request_id, self.stamp, fingerprint_of(request), rejection)
+
+    def _fenced(self, request: TakeStock | shop.SubmitOrder) -> TakeFenced | None:
+        """The response to an outdated attempt (PROTOCOL 3.3). Any other fences earlier epochs."""
+        if not self.order_group or request.order_group != self.order_group:
+            return TakeFenced(GROUP, self.stamp)
+        if request.order_epoch < self.order_epoch:
+            return TakeFenced(EPOCH, self.stamp)
+        if self.stamp > request.deadline_stamp:
+            return TakeFenced(DEADLINE, self.stamp)
+        self.order_epoch = request.order_epoch
+        return None
 
     def _apply_batch(self, index: int, batch: shop.OrderBatch) -> Outcome:
         self.rows.prefetch(
@@ -423,6 +349,8 @@ class CatalogState:
     def _apply_expiry(self, index: int, command: shop.ExpireHolds) -> Outcome:
         self._advance(command.stamp)
         return self.ordering.expire(index, self.stamp)
+
+    # --- item batches ---
 
     def _apply_items(self, index: int, command: shop.ItemCommand) -> Outcome:
         request = command.request
@@ -446,7 +374,7 @@ class CatalogState:
         known = self.known(request)
         if known is not None:
             return Outcome(known)
-        if self.outcomes.full or self._format_1_table_full:
+        if self.outcomes.full or self._earlier.table_full:
             return Outcome(Overloaded(self.outcomes.next_free - self.stamp))
         outcome = self._change(index, request)
         self.outcomes.add(request.request_id, self.stamp, fingerprint_of(request), outcome.fact)
@@ -459,7 +387,8 @@ class CatalogState:
         stock = item.stock + (request.restock or 0)
         if stock < 0:
             return Outcome(TakeRefused(OUT_OF_STOCK))
-        if stock > max(MOST_STOCK - item.held, item.stock) and not self._format_1_rules:
+        too_much = stock > max(MOST_STOCK - item.held, item.stock)
+        if too_much and not self._earlier.waives(STOCK_LIMIT):
             return Outcome(TakeRefused(STOCK_LIMIT))
         self.inventory.change(item, request.price, request.restock)
         updated = ItemUpdated(item.item, request.price, request.restock)
@@ -518,6 +447,7 @@ class CatalogState:
         self.ledger = Ledger(self.rows, base)
         self.refusals = Refusals()
         self.outcomes = Outcomes()
+        self._earlier = EarlierLevels(self.ledger, self.refusals, self.outcomes)
         self.holds = Holds()
         self.ordering = Ordering(self.inventory, self.ledger, self.holds)
         self._item_writes = ItemWrites(self.inventory, self.ledger)
@@ -537,6 +467,10 @@ class CatalogState:
         snapshots.check(plain)
         self._clear(plain["base"])
         snapshots.load(self, plain)
+
+
+def _request_in(command: wire.Record) -> wire.Record:
+    return getattr(getattr(command, "submitted", command), "request", command)
 
 
 def _limit_problem(command: wire.Record) -> Malformed | None:

@@ -19,9 +19,9 @@ def of_row(sequence: int) -> str:
     return f"{sequence >> 8:010x}\t\trow {sequence}"
 
 
-def of_transition(order: int, *, released: bool) -> str:
-    """The key of an order's confirmation, or of its cancellation or expiry."""
-    return f"{order >> 8:010x}\t\t{'released' if released else 'confirmed'} {order}"
+def of_transition(order: int, *, released: bool = False, slot: str = "confirmed") -> str:
+    """The key of an order's transition in this `slot`. `released` is short for that slot."""
+    return f"{order >> 8:010x}\t\t{'released' if released else slot} {order}"
 
 
 def of_customer(customer: str) -> str:

@@ -10,8 +10,9 @@ from collections import OrderedDict
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from emporium.contracts._transitions import LATER_SLOTS
 from emporium.contracts.catalog_requests import LedgerRecord, Order
-from emporium.contracts.events import HELD, OrderChange
+from emporium.contracts.events import OrderChange
 from emporium.ledger import event_keys
 from emporium.ledger.records import (
     change_of,
@@ -59,11 +60,11 @@ class OrderBook:
 
     def latest(self, placed: LedgerRecord) -> LedgerRecord:
         """The record that gave an order its current state."""
-        ledger, change = self._ledger, order_change_of(placed)
-        found = ledger.find(event_keys.of_transition(change.number, released=True))
-        if found is None and change.state == HELD:
-            found = ledger.find(event_keys.of_transition(change.number, released=False))
-        return found or placed
+        change = order_change_of(placed)
+        for slot in LATER_SLOTS[change.state]:
+            if found := self._ledger.find(event_keys.of_transition(change.number, slot=slot)):
+                return found
+        return placed
 
     def order(self, number: int) -> Order | None:
         """The order in its current state."""

@@ -12,8 +12,9 @@ import hashlib
 from collections.abc import Container, Iterator, Sequence
 from typing import Any
 
-from emporium.contracts.catalog_requests import BUY, LedgerRecord, Sale
-from emporium.contracts.events import EVENTS_LEVEL, HELD, OrderChange
+from emporium.contracts._transitions import stock_effect
+from emporium.contracts.catalog_requests import LedgerRecord, Sale
+from emporium.contracts.events import EVENTS_LEVEL, OrderChange
 from emporium.contracts.failures import Unavailable
 from emporium.contracts.order_requests import RecordSales, SalesRecorded
 from emporium.ledger.checkpoints import Checkpoints
@@ -181,8 +182,7 @@ class OrderState:
         self.stamp = max(self.stamp, sale.stamp)
         change = change_of(sale)
         if isinstance(change, OrderChange):
-            bought, sold = (change.sign, 0) if change.side == BUY else (0, change.sign)
-            held = (change.state == HELD) - (change.previous == HELD)
+            bought, sold, held = stock_effect(change.previous, change.state, change.side)
             for line in change.lines:
                 units = line.quantity
                 self.totals.add(line.item, bought * units, sold * units, held * units)

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
+from emporium.catalog._earlier_levels import EarlierLevels
 from emporium.catalog.ledger_feed import LedgerFeed
-from emporium.catalog.state_machine import CatalogState
 from emporium.contracts.catalog_requests import FollowLedger
 from emporium.node.pending_requests import HeldReply, Steps
 from emporium.order.lookups import OrderLookups
@@ -54,9 +54,9 @@ def _sent_is_received(original: Any) -> Any:
 
 
 def _unhashed_price(original):
-    def next_sale(self, request, price):
-        sale = original(self, request, price)
-        return replace(sale, price=price + 1) if sale.number == 3 else sale
+    def next_sale(self, *arguments):
+        sale = original(self, *arguments)
+        return replace(sale, price=sale.price + 1) if sale.number == 3 else sale
 
     return next_sale
 
@@ -65,7 +65,7 @@ ORDER_PLANTS = (
     Plant(
         "a sale does not match its chain hash",
         "3.4",
-        CatalogState,
+        EarlierLevels,
         "_next_sale",
         _unhashed_price,
         1,

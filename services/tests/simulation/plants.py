@@ -11,7 +11,8 @@ from typing import Any
 
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.catalog_requests import BUY, OUT_OF_STOCK, UNKNOWN_ITEM, TakeRefused
+from emporium.contracts.catalog_requests import OUT_OF_STOCK
+from emporium.contracts.shop_requests import Rejection
 from emporium.leases.holder import LeaseHolder
 from emporium.leases.manager import LeaseManager
 from emporium.node.node import Node
@@ -110,20 +111,21 @@ def _new_id(_original: Any) -> Any:
     return request_id
 
 
-def _decided_when_proposed(_original: Any) -> Any:
+def _decided_when_proposed(original: Any) -> Any:
     """Takes that were proposed in the same millisecond are decided on the same stock."""
 
-    def refusal(self: Any, request: Any) -> TakeRefused | None:
+    def rejection(self: Any, cart: Any, side: str) -> Rejection | None:
         stamp, stocks = getattr(self, "seen", (0, {}))
         if stamp != self.stamp:
             stocks = {book.item: book.stock for book in self.inventory.all()}
             self.seen = self.stamp, stocks
-        if request.item not in stocks:
-            return TakeRefused(UNKNOWN_ITEM)
-        short = request.side == BUY and stocks[request.item] < request.quantity
-        return TakeRefused(OUT_OF_STOCK) if short else None
+        found = original(self, cart, side)
+        if found and found.reason == OUT_OF_STOCK:
+            line = cart.lines[found.line]
+            return found if stocks.get(line.item, 0) < line.quantity else None
+        return found
 
-    return refusal
+    return rejection
 
 
 def _all_sales(_original: Any) -> Any:
@@ -212,11 +214,17 @@ PROTOCOL_PLANTS = (
         "three",
         "answer lost",
     ),
-    Plant("refusal not recorded", "3.1", CatalogState, "_record_refusal", always(None), 121),
+    Plant("refusal not recorded", "3.1", CatalogState, "_record_rejection", always(None), 121),
     Plant("request ids forgotten at fail-over", "3.3", Rows, "find", _forget_ids, 11, "snapshots"),
     Plant("new id per retry", "3.1", OrderService, "_request_id_for_retry", _new_id, 1),
     Plant(
-        "decide when proposing", "1.10", CatalogState, "refusal", _decided_when_proposed, 47, "rush"
+        "decide when proposing",
+        "1.10",
+        CatalogState,
+        "_rejection",
+        _decided_when_proposed,
+        47,
+        "rush",
     ),
     Plant(
         "read or fill before release",

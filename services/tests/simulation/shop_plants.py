@@ -20,8 +20,8 @@ from tests.simulation.planting import Plant, always
 
 
 def _first_line_only(original):
-    def place(self, index, stamp, cart, fingerprint):
-        return original(self, index, stamp, replace(cart, lines=cart.lines[:1]), fingerprint)
+    def place(self, index, stamp, cart, *others):
+        return original(self, index, stamp, replace(cart, lines=cart.lines[:1]), *others)
 
     return place
 

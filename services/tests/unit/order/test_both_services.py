@@ -316,7 +316,7 @@ def everything_visible(service: CatalogService, _context: object) -> int:
     ("owner", "name", "bug"),
     [
         (OrderService, "_request_id_for_retry", new_id_per_retry),
-        (CatalogState, "_record_refusal", refusal_not_recorded),
+        (CatalogState, "_record_rejection", refusal_not_recorded),
         (CatalogState, "known", forgotten),
         (LedgerFollower, "_fetch_after", above_the_maximum),
         (CatalogService, "_visible_length", everything_visible),
