@@ -21,6 +21,7 @@ from emporium.contracts.catalog_requests import SELL, LedgerRecord, Sale
 from emporium.contracts.events import BASELINE, CREATED, EVENTS_LEVEL, ItemBatch, OrderChange
 from emporium.contracts.shop_requests import ItemEdit
 from emporium.ledger import event_keys
+from emporium.ledger._received_rows import required_level
 from emporium.ledger.records import change_of
 from emporium.ledger.sales import Ledger
 from emporium.replication.rows import PAGE_ROWS, Rows
@@ -80,8 +81,7 @@ class _Applier:
         catalog.stamp = max(catalog.stamp, record.stamp)
         if isinstance(record, Sale):
             self._infer_changes(record)
-        else:
-            catalog.level = max(catalog.level, EVENTS_LEVEL, change.min_level)
+        catalog.level = max(catalog.level, required_level(record))
         if isinstance(change, OrderChange):
             move_stock(self._inventory, catalog.holds, change)
         else:

@@ -18,9 +18,10 @@ from emporium.admin.replay import ReplayedState, ReplicaLog, reading, replay
 from emporium.admin.survivors import LedgerCopy, Remains, Survivor, defect
 from emporium.catalog.inventory import BrokenInventory
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.catalog_requests import Sale
+from emporium.contracts._ledger_rows import ROWS_LEVEL, RecordRows
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.order_requests import RecordSales
+from emporium.ledger._received_rows import required_level
 from emporium.ledger.sales import BrokenLedger, Ledger
 from emporium.local.errors import LocalError
 from emporium.replication import levels, wire
@@ -82,9 +83,13 @@ def recover_orders(order: Remains, catalog: ReplayedState | None) -> Recovered:
     additions = Additions(source.name, rows, orders, state.machine.level, dropped=dropped)
     with reading(source.name):
         for record in records(source.ledger, ledger.length, source.ledger.length):
-            if state.machine.level < EVENTS_LEVEL and not isinstance(record, Sale):
-                state.machine.apply(state.index, wire.encode(SetLevel(EVENTS_LEVEL)))
-            state.machine.apply(state.index, wire.encode(RecordSales((record,))))
+            machine = state.machine
+            if machine.level < (level := required_level(record)):
+                machine.apply(state.index, wire.encode(SetLevel(level)))
+            text = source.ledger.rows.text(record.number)
+            as_text = machine.level >= ROWS_LEVEL
+            command = RecordRows((text,)) if as_text else RecordSales((record,))
+            machine.apply(state.index, wire.encode(command))
     return Recovered(newest.log, state, additions)
 
 

@@ -9,10 +9,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from emporium.contracts._ledger_rows import LedgerRows
 from emporium.contracts.catalog_requests import FollowLedger, LedgerPart
 from emporium.contracts.limits import FOLLOWED_BYTES, FOLLOWED_MS, FOLLOWED_SALES
 from emporium.ledger.records import payload_bytes
-from emporium.ledger.sales import Ledger
+from emporium.ledger.sales import _PAGE_CHARACTERS, Ledger
 from emporium.node.node import Context
 
 PART_SALES = 256
@@ -42,17 +43,26 @@ class LedgerFeed:
             until = context.now + FOLLOWED_MS
             self._followers[follower] = LedgerReader(after, after + FOLLOWED_SALES, until)
 
-    def send(self, context: Context, ledger: Ledger, length: int, stamp: int) -> None:
-        """Send the sales up to number `length`."""
+    def send(
+        self, context: Context, ledger: Ledger, length: int, stamp: int, *, as_text: bool = False
+    ) -> None:
+        """Send the sales up to number `length`: as stored, or else decoded."""
         for (role, replica), follower in tuple(self._followers.items()):
             if context.now > follower.until:
                 del self._followers[role, replica]  # after what is there now
             last = min(length, follower.last)
             while follower.sent < last and follower.room_bytes > 0:
-                sales = ledger.after(follower.sent, last, PART_SALES)
-                context.push(role, replica, LedgerPart(follower.sent, sales, length, stamp))
-                follower.sent += len(sales)
-                follower.room_bytes -= sum(map(payload_bytes, sales))
+                after = follower.sent
+                if as_text:
+                    rows = ledger.rows.after(after, last, PART_SALES, _PAGE_CHARACTERS)
+                    context.push(role, replica, LedgerRows(after, tuple(rows), length, stamp))
+                    sizes = list(map(len, rows))
+                else:
+                    sales = ledger.after(after, last, PART_SALES)
+                    context.push(role, replica, LedgerPart(after, sales, length, stamp))
+                    sizes = list(map(payload_bytes, sales))
+                follower.sent += len(sizes)
+                follower.room_bytes -= sum(sizes)
 
     def stop(self) -> None:
         """Send nothing more: this replica doesn't lead."""

@@ -25,6 +25,7 @@ from emporium.catalog.state_machine import CatalogState
 from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
 from emporium.contracts._extended import released_type
+from emporium.contracts._ledger_rows import ROWS_LEVEL, RowTaken
 from emporium.contracts._plain_purchases import as_cart
 from emporium.contracts.activity import ReplicaResynced, StockChecked
 from emporium.contracts.catalog_requests import (
@@ -174,8 +175,9 @@ class CatalogService:
         self._pending.tick(context)
         self._batcher.tick(context)
         if context.leading:
-            length = self._visible_length(context)
-            self._feed.send(context, self.state.ledger, length, self.state.stamp)
+            state, length = self.state, self._visible_length(context)
+            as_text = state.level >= ROWS_LEVEL
+            self._feed.send(context, state.ledger, length, state.stamp, as_text=as_text)
         else:
             self._feed.stop()
 
@@ -438,8 +440,13 @@ class CatalogService:
         self, context: Context, pushed: Pushed, request: PushedWrite, reply: HeldReply
     ) -> None:
         asked = request.take if isinstance(request, RequestTake) else request.request
-        decided = TakeDecided(request.number, asked.request_id, reply.payload)
+        decided = TakeDecided(request.number, asked.request_id, self._with_row(reply.payload))
         context.push(pushed.role, pushed.replica, decided, reply.index)
+
+    def _with_row(self, outcome: object) -> object:
+        if isinstance(outcome, StockTaken) and self.state.level >= ROWS_LEVEL:
+            return RowTaken(outcome.sale, self.state.rows.text(outcome.sale.number))
+        return outcome
 
     def _visible_length(self, context: Context) -> int:
         """The number of the newest sale that may be shown."""
@@ -484,7 +491,7 @@ class CatalogService:
                 views = [self.state.view(item, applied) for item in page[0]]
                 return ItemList(query.topic, tuple(views), applied, page[1])
             case FindOutcome(request_id=request_id):
-                return self.state.outcome(request_id) or NoOutcome(request_id)
+                return self._with_row(self.state.outcome(request_id)) or NoOutcome(request_id)
             case AskLedgerLength():
                 return LedgerLength(self.state.ledger.length)
 

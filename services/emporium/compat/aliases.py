@@ -189,6 +189,7 @@ MODULES: Final[dict[str, tuple[str, ...]]] = {
     "ops.tracing": ("ops.telemetry.tracing",),
     "order.desk": ("order.service",),
     "order.digest": ("contracts.order_requests",),
+    "order.in_flight": ("compat._in_flight",),
     "order.requests": ("contracts.order_requests",),
     "replication.failures": ("contracts.failures",),
     "replication.node": ("node.node",),

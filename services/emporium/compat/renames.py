@@ -233,7 +233,11 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "HealthServer": "http.health:HealthServer",
     },
     "order.forwarding": {"PARK_MS": "BUFFER_MS"},
-    "order.service": {"OrderDesk": "OrderService"},
+    "order.service": {
+        "OrderDesk": "OrderService",
+        "REPEAT_MS": "order.submissions:RESUBMIT_MS",
+        "RETRY_MS": "order.ledger_follower:RETRY_MS",
+    },
     "replication.effects": {
         "Promised": "VotedFor",
         "FromHolder": "FromLeaseHolder",

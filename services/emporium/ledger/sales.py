@@ -62,6 +62,11 @@ def next_chain(previous: str, sale: LedgerRecord) -> str:
     return first_chain(previous + dump(astuple(sale)[:-1]))
 
 
+def _chain_of(previous: str, text: str) -> str:
+    """The hash that a row must have after the hash `previous`."""
+    return first_chain(f"{previous}{text[: text.rfind(_CHAIN_BEGINS)]}]")
+
+
 def fingerprint(purchase: Any) -> tuple[str, int, str]:
     """What a request id stands for (PROTOCOL 3.1), of a TakeStock, a Purchase or a Sale."""
     return (purchase.item, purchase.quantity, purchase.side)
@@ -80,7 +85,7 @@ def keys_of_rows(previous: str, texts: Sequence[str]) -> list[str]:
     for text in texts:
         number += 1
         begin, end = f'[{number},"', text.rfind(_CHAIN_BEGINS)
-        hashed = first_chain(f"{chain}{text[:end]}]") if chain else _first_hash(text)
+        hashed = _chain_of(chain, text) if chain else _first_hash(text)
         rest = text[end + len(_CHAIN_BEGINS) :]
         index = rest[_CHAIN_CHARACTERS + 2 : -1]
         if not text.startswith(begin) or rest != f'{hashed}",{index}]' or not index.isdecimal():
@@ -167,17 +172,19 @@ class Ledger:
         """The underlying rows, for lookups by secondary key."""
         return self._rows
 
-    def fits(self, sale: LedgerRecord) -> bool:
-        """Whether `sale` is the next one of this ledger and has a new request id."""
+    def fits(self, sale: LedgerRecord, text: str = "") -> bool:
+        """Whether `sale` is the next one of this ledger and has a new request id. `text` is its
+        row in another ledger."""
         if sale.number != self.length + 1 or self.find(sale.request_id) is not None:
             return False
         if not self.chain:
             return bool(sale.chain)
-        return sale.chain == next_chain(self.chain, sale)
+        return sale.chain == _chain_of(self.chain, text or row_of(0, sale))
 
-    def append(self, index: int, sale: LedgerRecord) -> None:
+    def append(self, index: int, sale: LedgerRecord, text: str = "") -> None:
         """Add `sale`, which `fits` and was applied at log index `index`."""
-        self._rows.append(_keys(sale), row_of(index, sale))
+        row = f"{text[: text.rindex(',')]},{index}]" if text else row_of(index, sale)
+        self._rows.append(_keys(sale), row)
         self._appended(index, order_count(sale), sale.chain)
 
     def _appended(self, index: int, orders: int, chain: str) -> None:
@@ -299,7 +306,11 @@ class Ledger:
         self._placed_in.clear()
         last = self.sale(length)
         first = self.sale(1)
-        begins = first is None or not self.base or first.chain == next_chain(self.base, first)
+        begins = (
+            first is None
+            or not self.base
+            or first.chain == _chain_of(self.base, self._rows.text(1))
+        )
         if chain != (last.chain if last else self.base) or not begins:
             raise BrokenLedger(f"the {length} stored sales do not match the snapshot")
         self.chain, self._last_index = chain, self.index_of(length) if last else 0

@@ -18,10 +18,12 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
+from emporium.contracts._ledger_rows import LedgerRows, RecordRows
 from emporium.contracts.carried_trace import CarriedTrace
 from emporium.contracts.catalog_requests import Change, LedgerPart, RequestTake, Take, TakeDecided
 from emporium.contracts.order_requests import RecordSales
 from emporium.contracts.shop_requests import ItemCommand, OrderBatch, OrderCommand, SubmitOrder
+from emporium.ledger._received_rows import rows_in
 from emporium.ledger.records import order_count, places_order
 from emporium.node.node import Node
 from emporium.ops import errors
@@ -177,8 +179,8 @@ class TracedNode:
                     ):
                         carried = CarriedTrace(take.request_id, self._contexts[take.request_id])
                         messages.insert(messages.index(message), carried)
-                    case LedgerPart(sales=sales):
-                        for sale in filter(places_order, sales):
+                    case LedgerRows() | LedgerPart() if self._requests:
+                        for sale in filter(places_order, (row.record for row in rows_in(message))):
                             _end(self._requests, sale.request_id, order=order_count(sale))
                     case TakeDecided(request_id=request_id, outcome=outcome):
                         self._answered(request_id, outcome)
@@ -215,9 +217,9 @@ def _request_ids(entry: Entry) -> Iterable[str]:
     """The purchases that an entry is about."""
     try:
         command = wire.decode(entry.command) if entry.kind == COMMAND else None
-    except wire.WireError:  # the state machine reports it if the entry commits
+        return _request_ids_of(command)
+    except (wire.WireError, wire.Unsupported):  # the state machine reports it if the entry commits
         return ()
-    return _request_ids_of(command)
 
 
 def _request_ids_of(command: object) -> Iterable[str]:
@@ -228,7 +230,7 @@ def _request_ids_of(command: object) -> Iterable[str]:
             return (request.request_id,)
         case OrderCommand(submitted=submitted):
             return (submitted.request.request_id,)
-        case RecordSales(sales=sales):
-            return [sale.request_id for sale in sales]
+        case RecordRows() | RecordSales():
+            return [row.record.request_id for row in rows_in(command)]
         case _:
             return ()

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from emporium.contracts._ledger_rows import LedgerRows
 from emporium.contracts.catalog_requests import (
     FindOutcome,
     FollowLedger,
@@ -30,6 +31,7 @@ from emporium.contracts.catalog_requests import (
 )
 from emporium.contracts.failures import NotLeader
 from emporium.contracts.limits import EPOCH, FOLLOWED_BYTES, FOLLOWED_SALES
+from emporium.ledger._received_rows import records_only, rows_in
 from emporium.ledger.records import payload_bytes
 from emporium.node.node import Context
 from emporium.node.pending_requests import Background, CallReplica, PendingRequests
@@ -45,7 +47,8 @@ RENEW_MS = 500.0  # between two wishes for the ledger, of which the catalog keep
 
 class LedgerFollower:
     """The registration and the ledger feed of one leadership. It calls `registered_now` when the
-    catalog has registered this leader, and gives the sales to `sales_observed`."""
+    catalog has registered this leader, and gives the sales to `sales_observed`, with `with_text` as
+    ReceivedRow."""
 
     def __init__(
         self,
@@ -55,13 +58,15 @@ class LedgerFollower:
         recorder: SaleRecorder,
         registered_now: Callable[[Context], None],
         sales_observed: Callable[..., None],
+        *,
+        with_text: bool = False,
     ) -> None:
         self._state = state
         self._pending = pending_requests
         self._watch = watch
         self._recorder = recorder
         self._registered_now = registered_now
-        self._sales_observed = sales_observed
+        self._sales_observed = sales_observed if with_text else records_only(sales_observed)
         self._running = False
         self._begin(float("inf"))
 
@@ -146,9 +151,9 @@ class LedgerFollower:
             return
         self._call = None
         match answer:
-            case StockTaken(sale=sale):
+            case StockTaken():
                 self._conflict = None
-                self._sales_observed(context, sale)
+                self._sales_observed(context, *rows_in(answer))
             case NoOutcome() | TakeRefused():
                 self._conflict = None
             case _:
@@ -221,7 +226,7 @@ class LedgerFollower:
         """Request the sales in a gap without waiting for the next renewal."""
         self._follow_at = min(self._follow_at, max(self._asked_at + RETRY_MS, context.now))
 
-    def observe(self, context: Context, part: LedgerPart) -> None:
+    def observe(self, context: Context, part: LedgerRows | LedgerPart) -> None:
         """Take a part of the ledger in. Ask anew where one before it is missing, and when half of
         what was asked for is here."""
         if not self._running:
@@ -229,9 +234,13 @@ class LedgerFollower:
         self._watch.observe_stamp(part.stamp)
         sequencer = self._recorder.sequencer
         missing = part.after > sequencer.reach
-        new = [sale for sale in part.sales if sale.number > sequencer.reach]
-        self._received_bytes += sum(map(payload_bytes, new))
-        self._sales_observed(context, *part.sales)
+        rows = rows_in(part)
+        new = [row for row in rows if row.record.number > sequencer.reach]
+        if isinstance(part, LedgerRows):  # as the sender counts them
+            self._received_bytes += sum([len(row.text) for row in new])
+        else:
+            self._received_bytes += sum([payload_bytes(row.record) for row in new])
+        self._sales_observed(context, *rows)
         if missing:
             self.fetch_missing(context)
         elif (

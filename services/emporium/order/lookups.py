@@ -33,6 +33,7 @@ from emporium.contracts.order_requests import (
     PurchaseFound,
     ReadOrder,
 )
+from emporium.ledger._received_rows import ReceivedRow, records_only, rows_in
 from emporium.ledger.records import order_count, places_order
 from emporium.node.node import Context
 from emporium.node.pending_requests import (
@@ -67,7 +68,7 @@ class Registration(Protocol):
 
 class OrderLookups:
     """Answers ReadOrder, OrdersSince and FindPurchase. `sale_observed` takes the sales that the
-    catalog names."""
+    catalog names, with `with_text` as ReceivedRow."""
 
     def __init__(
         self,
@@ -75,13 +76,15 @@ class OrderLookups:
         watch: CatalogWatch,
         registration: Registration,
         forwarding: Forwarding,
-        sale_observed: Callable[[Context, LedgerRecord], None],
+        sale_observed: Callable[..., None],
+        *,
+        with_text: bool = False,
     ) -> None:
         self._orders = orders
         self._watch = watch
         self._registration = registration
         self._forwarding = forwarding
-        self._sale_observed = sale_observed
+        self._sale_observed = sale_observed if with_text else records_only(sale_observed)
         self._waiting = 0
 
     def read(self, context: Context, request: Request) -> HeldReply | Steps:
@@ -204,14 +207,14 @@ class OrderLookups:
             case NoOutcome():
                 return HeldReply(PurchaseFound(UNKNOWN, 0, ""))
             case StockTaken():
-                return (yield from self._order_of(context, outcome.sale, request.deadline))
+                return (yield from self._order_of(context, rows_in(outcome)[0], request.deadline))
         # Nothing is "unknown" because a question had no answer: the order may have been shown.
         return _recorded(sale) if sale else HeldReply(Unavailable("the catalog can't be asked now"))
 
-    def _order_of(self, context: Context, sale: LedgerRecord, deadline: float) -> Steps:
+    def _order_of(self, context: Context, row: ReceivedRow, deadline: float) -> Steps:
         """Reply once a sale that the catalog returned has joined this replica's hash chain."""
-        orders, registration = self._orders, self._registration
-        self._sale_observed(context, sale)
+        orders, registration, sale = self._orders, self._registration, row.record
+        self._sale_observed(context, row)
         yield from self.wait(
             context, lambda: orders.newest >= sale.number or bool(registration.mismatch), deadline
         )

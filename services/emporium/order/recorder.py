@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+from emporium.contracts._ledger_rows import ROWS_LEVEL, RecordRows
 from emporium.contracts.catalog_requests import LedgerRecord
-from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.order_requests import RecordSales, SalesRecorded
 from emporium.node.node import Context
 from emporium.node.pending_requests import Background, CommitCommand, PendingRequests
 from emporium.order.sequencer import SaleSequencer
 from emporium.order.state_machine import OrderState
-from emporium.replication import wire
+from emporium.replication import levels, wire
 from emporium.replication.effects import Answer
 
 AGAIN_MS = 50.0  # pause after a proposal that failed
@@ -47,7 +47,7 @@ class SaleRecorder:
         self._interrupted = interrupted
         self._pause_ms = pause_ms
         self._stopped = True
-        self._events = False  # may be proposed only after this group's SetLevel
+        self._level = levels.BASE  # a row may have to wait for this group's SetLevel
         self._forget()
 
     def start(self) -> None:
@@ -80,8 +80,8 @@ class SaleRecorder:
 
     def tick(self, context: Context) -> None:
         """Propose when the pause is over: that for others, or that after a failure."""
-        if not self._events and self._state.level >= EVENTS_LEVEL:
-            self._events = True
+        if self._level < self._state.level:
+            self._level = self._state.level
             if not self._stopped:
                 self._propose(context)
         if context.now >= self._propose_at:
@@ -105,16 +105,20 @@ class SaleRecorder:
         """After a failure, wait until all answers are here: else later sales would be refused again
         and again, because an earlier one is missing."""
         self._propose_at = float("inf")
-        while not self._failed and (
-            sales := self.sequencer.ready(BATCH_SALES, events=self._events)
-        ):
+        while not self._failed and (sales := self.sequencer.ready(BATCH_SALES, level=self._level)):
             self.proposed.update(sale.request_id for sale in sales)
             self._pending.run(context, self._record(context, self.proposed, sales), float("inf"))
+
+    def _command(self, sales: Sequence[LedgerRecord]) -> RecordRows | RecordSales:
+        if self._level < ROWS_LEVEL:
+            return RecordSales(tuple(sales))
+        texts = self.sequencer._texts  # noqa: SLF001 - this recorder's own buffer
+        return RecordRows(tuple([texts[sale.number] for sale in sales]))
 
     def _record(
         self, context: Context, proposed: set[str], sales: Sequence[LedgerRecord]
     ) -> Background:
-        answer: Answer = yield CommitCommand(wire.encode(RecordSales(tuple(sales))))
+        answer: Answer = yield CommitCommand(wire.encode(self._command(sales)))
         if proposed is not self.proposed:  # of an earlier leadership
             return
         proposed.difference_update(sale.request_id for sale in sales)

@@ -13,12 +13,14 @@ never more than BUFFER_LIMIT.
 from __future__ import annotations
 
 from emporium.contracts.catalog_requests import LedgerRecord, Sale
-from emporium.ledger.records import payload_bytes
-from emporium.ledger.sales import check_side, next_chain
+from emporium.contracts.events import EVENTS_LEVEL
+from emporium.ledger._received_rows import required_level
+from emporium.ledger.sales import _chain_of, check_side, row_of
+from emporium.replication import levels
 
 BUFFER_LIMIT = 1_024
 IN_FLIGHT_LIMIT = 256  # sales proposed and not yet recorded
-BATCH_BYTES = 64 * 1024  # of lines and items, after which an entry is full
+BATCH_BYTES = 64 * 1024  # of rows, after which an entry is full
 
 
 class SaleSequencer:
@@ -30,19 +32,21 @@ class SaleSequencer:
     def restart(self, watermark: int, chain: str) -> None:
         """Empty the buffer and go on after sale `watermark`, whose chain hash is `chain`."""
         self._buffer: dict[int, LedgerRecord] = {}
+        self._texts: dict[int, str] = {}
         self._numbers: dict[str, int] = {}  # those of the buffer, by request id
         self.recorded = self.proposed = self.reach = watermark
         self.reach_chain = chain
         self._conflict: LedgerRecord | None = None
 
-    def add(self, sale: LedgerRecord) -> bool:
-        """Add a sale. False: it is known, of another ledger, or the buffer has no room."""
+    def add(self, sale: LedgerRecord, text: str = "") -> bool:
+        """Add a sale, with its row if that was received. False: it is known, of another ledger, or
+        the buffer has no room."""
         known = self._buffer.get(self._numbers.get(sale.request_id, sale.number))
         if known is not None and known != sale:
             self.reject(sale)
         if known is not None or sale.number <= self.reach:
             return False
-        self._buffer[sale.number] = sale
+        self._buffer[sale.number], self._texts[sale.number] = sale, text or row_of(0, sale)
         self._numbers[sale.request_id] = sale.number
         if len(self._buffer) > BUFFER_LIMIT:
             # The lowest numbers are needed first, and the ledger brings the others again.
@@ -71,17 +75,20 @@ class SaleSequencer:
         """The sale under this request id, if it follows the recorded ones without a gap."""
         return self.sale(self._numbers.get(request_id, 0))
 
-    def ready(self, limit: int = IN_FLIGHT_LIMIT, *, events: bool = True) -> list[LedgerRecord]:
-        """Return the next sales to propose, each once, at most `limit`. Without `events`, stop
-        at the first event."""
+    def ready(
+        self, limit: int = IN_FLIGHT_LIMIT, *, events: bool = True, level: int = levels.NEWEST
+    ) -> list[LedgerRecord]:
+        """Return the next sales to propose, each once, at most `limit`. Stop at the first that
+        needs a higher feature level, and without `events` at the first event."""
+        level = level if events else min(level, EVENTS_LEVEL - 1)
         last = min(self.reach, self.recorded + IN_FLIGHT_LIMIT, self.proposed + limit)
         sales, size = [], 0
         while self.proposed < last and size < BATCH_BYTES:
             sale = self._buffer[self.proposed + 1]
-            if not events and not isinstance(sale, Sale):
+            if level < levels.NEWEST and required_level(sale) > level:
                 break
             sales.append(sale)
-            size += payload_bytes(sale)
+            size += len(self._texts[sale.number])
             self.proposed += 1
         return sales
 
@@ -118,10 +125,11 @@ class SaleSequencer:
     def _drop(self, number: int) -> None:
         sale = self._buffer.pop(number, None)
         if sale is not None:
+            del self._texts[number]
             self._numbers.pop(sale.request_id, None)
 
     def _fits(self, sale: LedgerRecord) -> bool:
         """Whether `sale` follows `reach` in the same ledger. Sale 1 fits any base."""
         if not self.reach_chain:
             return bool(sale.chain)
-        return sale.chain == next_chain(self.reach_chain, sale)
+        return sale.chain == _chain_of(self.reach_chain, self._texts[sale.number])

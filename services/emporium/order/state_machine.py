@@ -12,11 +12,13 @@ import hashlib
 from collections.abc import Container, Iterator, Sequence
 from typing import Any
 
+from emporium.contracts._ledger_rows import RecordRows
 from emporium.contracts._transitions import stock_effect
 from emporium.contracts.catalog_requests import LedgerRecord, Sale
 from emporium.contracts.events import EVENTS_LEVEL, OrderChange
 from emporium.contracts.failures import Unavailable
 from emporium.contracts.order_requests import RecordSales, SalesRecorded
+from emporium.ledger._received_rows import required_level, rows_in
 from emporium.ledger.checkpoints import Checkpoints
 from emporium.ledger.columns import rows_of, section
 from emporium.ledger.json_text import BadState, check_snapshot_layout, dump, load_object
@@ -103,16 +105,17 @@ class OrderState:
                 self.totals = Totals(self.totals.by_id())
             self.level = max(self.level, levels.checked(record.level))
             return Outcome(record)
-        if not isinstance(record, RecordSales):
+        if not isinstance(record, RecordRows | RecordSales) or record.min_level > self.level:
             raise unsupported.unknown("order command", type(record).__name__)
-        for sale in record.sales:
+        rows = rows_in(record)
+        for sale, _ in rows:
             if isinstance(sale, Sale):
                 check_side(sale.number, sale.side)
-            elif self.level < EVENTS_LEVEL:
+            elif self.level < required_level(sale):
                 raise unsupported.unknown(f"record at feature level {self.level}:", sale)
-        self.rows.prefetch([sale.request_id for sale in record.sales])
-        for sale in record.sales:
-            if self.orders.sale(sale.number) != sale and not self._record(index, sale):
+        self.rows.prefetch([sale.request_id for sale, _ in rows])
+        for sale, text in rows:
+            if self.orders.sale(sale.number) != sale and not self._record(index, sale, text):
                 reason = f"order {self.watermark + 1} of the ledger is next, not sale {sale.number}"
                 return Outcome(Unavailable(reason))
         return Outcome(SalesRecorded(self.watermark))
@@ -165,18 +168,14 @@ class OrderState:
         items = self.totals.by_id()
         return dump({item: {"bought": row[0], "sold_back": row[1]} for item, *row in items})
 
-    def _record(self, index: int, sale: LedgerRecord) -> bool:
+    def _record(self, index: int, sale: LedgerRecord, text: str) -> bool:
         """Whether the sale was the next one, and has its order now."""
-        if not self._accepts(sale):
+        if not self.orders.fits(sale, text):
             return False
-        self.orders.append(index, sale)
+        self.orders.append(index, sale, text)
         self._count(sale)
         self.totals.remember(sale.number, sale.chain)
         return True
-
-    def _accepts(self, sale: LedgerRecord) -> bool:
-        """Whether `sale` is the next one of the same ledger and has a new request id."""
-        return self.orders.fits(sale)
 
     def _count(self, sale: LedgerRecord) -> None:
         self.stamp = max(self.stamp, sale.stamp)

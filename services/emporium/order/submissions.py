@@ -1,8 +1,13 @@
-"""Carts, confirmations and cancellations at the order leader (PROTOCOL 6.2).
+"""Takes each write at the order leader to the catalog, and retries it until it has an outcome.
 
-The catalog decides each request, retries included, because only its log has an order's current
-state. The leader resubmits until it has an outcome, and reports a state only after the event behind
-it has joined its own hash chain.
+Purchases, carts, confirmations and cancellations all go this way (PROTOCOL 3.1 and 6.2):
+
+1. A new order waits for earlier requests with its idempotency key.
+2. The request is sent under its own key, again after any loss, rejection by a fence or failover.
+3. The catalog's response ends the attempts. A plain purchase is answered by its ledger row.
+4. An order is reported once the row behind its state has joined this replica's hash chain.
+
+A failure is definite only if no attempt can have had an effect. Otherwise it is OutcomeUnknown.
 """
 
 from __future__ import annotations
@@ -14,7 +19,14 @@ from typing import Any, Final
 
 from emporium.contracts import shop_limits
 from emporium.contracts._retries import may_hide_success
-from emporium.contracts.catalog_requests import Order, TakeConflict, TakeDecided, TakeFenced
+from emporium.contracts.catalog_requests import (
+    Order,
+    StockTaken,
+    TakeConflict,
+    TakeDecided,
+    TakeFenced,
+    TakeRefused,
+)
 from emporium.contracts.failures import (
     Malformed,
     NotLeader,
@@ -22,8 +34,13 @@ from emporium.contracts.failures import (
     Overloaded,
     Unavailable,
 )
-from emporium.contracts.limits import EPOCH, GROUP, TAKE_LIFE_MS
-from emporium.contracts.order_requests import OrderMissing, PurchaseConflict
+from emporium.contracts.limits import DEADLINE, EPOCH, GROUP, TAKE_LIFE_MS
+from emporium.contracts.order_requests import (
+    OrderMissing,
+    Purchase,
+    PurchaseConflict,
+    PurchaseRefused,
+)
 from emporium.contracts.shop_requests import (
     OrderResult,
     PlaceOrder,
@@ -41,31 +58,43 @@ from emporium.node.pending_requests import (
     Steps,
     WaitForStep,
 )
+from emporium.order import _purchases
 from emporium.order.catalog_watch import CatalogWatch
-from emporium.order.in_flight import IN_FLIGHT_LIMIT
 from emporium.order.known_orders import KnownOrders
 from emporium.order.ledger_follower import RETRY_MS, LedgerFollower
 
 RESUBMIT_MS: Final = 500.0
 """Doubles with each unanswered attempt at the same catalog leader."""
 MAX_LINES_IN_FLIGHT: Final = 10 * shop_limits.MAX_LINES
-"""Keeps the catalog's backlog short enough that resubmissions do not add to it."""
+"""Keeps the catalog's backlog short enough that resubmissions do not add to it. Orders of one line
+do not count."""
+_MAX_OPEN: Final = 1_024
+_MAX_QUEUED: Final = 64  # behind one request with the same key
+
+_Write = Purchase | PlaceOrder | SettleOrder
 
 
 @dataclass(slots=True, eq=False)
 class _Submission:
-    request: PlaceOrder | SettleOrder
+    request: _Write
     deadline: float
     epoch: int
+    uncertain: bool = False  # an earlier request with its key has an unknown outcome
     numbers: list[int] = field(default_factory=list)  # of its attempts
-    waiters: list[CorrelationId] = field(default_factory=list)
+    sent_at: float = 0.0  # of the first attempt
+    sent_stamp: float = math.inf  # the cluster time then, at the least
+    outcome: object = None
+    decided_at: float = 0.0
+    waiters: list[CorrelationId] = field(default_factory=list)  # its own handler
+    queued: list[CorrelationId] = field(default_factory=list)
     retry_at: float = math.inf
     wait_ms: float = RESUBMIT_MS
 
 
 class Submissions:
-    """The requests in flight. `next_number` numbers attempts together with stock deductions, and
-    `leader_changed` is called when a response names a newer catalog leader."""
+    """The requests in flight. `next_number` numbers the attempts, and `leader_changed` is called
+    when a response names a newer catalog leader. `committing` tells whether a ledger row is in an
+    undecided proposal, and `cluster_time` is a lower bound of that time."""
 
     def __init__(
         self,
@@ -76,109 +105,179 @@ class Submissions:
         *,
         next_number: Callable[[Context], int],
         leader_changed: Callable[[Context], None],
+        committing: Callable[[int], bool] = lambda _row: False,
+        cluster_time: Callable[[float], int] = lambda _now: 0,
     ) -> None:
         self._pending, self._orders, self._watch, self._follower = pending, orders, watch, follower
         self._next_number, self._leader_changed = next_number, leader_changed
+        self._committing, self._cluster_time = committing, cluster_time
         self._open: dict[_Submission, None] = {}
+        self._by_key: dict[str, _Submission] = {}  # new orders
         self._by_number: dict[int, _Submission] = {}
+        self._awaited_rows: dict[_Submission, int] = {}
+        self._checked_row = 0  # the newest row when `_awaited_rows` was last scanned
         self._lines = 0
         self._wake_at = math.inf
 
-    def submit(self, context: Context, request: PlaceOrder | SettleOrder, deadline: float) -> Steps:
+    def submit(self, context: Context, request: _Write, deadline: float) -> Steps:
         """Serve a valid request at the leader."""
-        order = request if isinstance(request, PlaceOrder) else self._orders.order(request.number)
-        lines = len(order.lines) if isinstance(order, PlaceOrder | Order) else 1
-        if len(self._open) >= IN_FLIGHT_LIMIT or self._lines + lines > MAX_LINES_IN_FLIGHT:
-            return HeldReply(Overloaded())
-        submission, started = _Submission(request, deadline, context.epoch), context.now
+        submission, key = _Submission(request, deadline, context.epoch), request.request_id
+        is_new = not isinstance(request, SettleOrder)  # whose key only labels errors
+        while is_new and (earlier := self._by_key.get(key)):
+            if len(earlier.queued) >= _MAX_QUEUED:
+                return HeldReply(Overloaded())
+            ended = yield JoinWaiters(earlier.queued)
+            if ended is None:
+                return HeldReply(OutcomeUnknown(key))
+            submission.uncertain |= isinstance(ended, OutcomeUnknown)
+        if isinstance(request, Purchase) and (row := self._orders.find(key)):
+            return HeldReply(_purchases.response(request, row))
+        lines = self._weight(request)
+        if len(self._open) >= _MAX_OPEN or self._lines + lines > MAX_LINES_IN_FLIGHT:
+            return HeldReply(OutcomeUnknown(key) if submission.uncertain else Overloaded())
         self._open[submission] = None
         self._lines += lines
-        outcome = yield from self._outcome(context, submission)
-        timings = (("catalog", context.now - started),)
-        if len(submission.numbers) > 1 and may_hide_success(request, outcome):
-            outcome = OutcomeUnknown(request.request_id)
-        elif isinstance(outcome, OrderResult):
-            outcome = yield from self._joined(context, submission, outcome)
+        if is_new:
+            self._by_key[key] = submission
+        response = yield from self._response(context, submission)
         del self._open[submission]
         self._lines -= lines
         for number in submission.numbers:
             del self._by_number[number]
-        return HeldReply(outcome or self._failure(context, submission), timings=timings)
+        took = (("catalog", submission.decided_at - submission.sent_at),)
+        timings = took if response and submission.numbers else ()
+        response = response or self._failure(context, submission)
+        if is_new:
+            del self._by_key[key]
+            for waiter in submission.queued:
+                self._pending.resume(context, waiter, response)
+        return HeldReply(response, timings=timings)
 
     def decided(self, context: Context, decided: TakeDecided) -> bool:
-        """Handle the catalog's response. Returns whether it belongs to a request here."""
-        submission = self._by_number.get(decided.number)
-        if submission is None:
-            return False
-        outcome = decided.outcome
+        """Handle the catalog's response, or a new ledger row as StockTaken. Returns whether it
+        belongs to a request here."""
+        outcome, submission = decided.outcome, self._by_number.get(decided.number)
+        if isinstance(outcome, StockTaken):  # counts whichever attempt has caused it
+            submission = self._by_key.get(decided.request_id)
+            submission = submission if submission and type(submission.request) is Purchase else None
+        if submission is None or submission.outcome is not None:
+            return submission is not None
         match outcome:
-            case OrderResult() | Rejection() | OrderMissing() | Malformed():
-                self._resume(context, submission, outcome)
+            case StockTaken() | OrderResult() | Rejection() | OrderMissing() | Malformed():
+                self._decide(context, submission, outcome)
+            case TakeRefused(reason=reason):
+                self._decide(context, submission, PurchaseRefused(reason))
             case TakeConflict():
-                self._resume(context, submission, PurchaseConflict())
-            case Overloaded() if len(submission.numbers) == 1:
-                self._resume(context, submission, outcome)
+                self._decide(context, submission, PurchaseConflict())
+            case Overloaded() if self._only_attempt(submission):
+                self._decide(context, submission, outcome)
             case TakeFenced(reason=reason) if reason == EPOCH:
-                self._resume(context, submission, OutcomeUnknown(decided.request_id))
+                self._decide(context, submission, OutcomeUnknown(decided.request_id))
             case NotLeader(leader=leader, epoch=epoch) if self._watch.hint(leader, epoch):
                 self._leader_changed(context)
             case _ if decided.number == submission.numbers[-1]:
-                if isinstance(outcome, TakeFenced):
-                    self._watch.observe_stamp(outcome.stamp)
-                    if outcome.reason == GROUP:
-                        self._follower.register_again()
-                self._retry(submission, context.now + RETRY_MS)
+                self._retry(submission, context.now + self._pause_ms(submission, outcome))
         return True
 
     def retry_all(self, context: Context) -> None:
-        """Resubmit or fail every request in this step, because a leader has changed."""
+        """Resubmit or fail every request at the next `tick`, because a leader has changed."""
         for submission in self._open:
             self._retry(submission, context.now)
 
     def tick(self, context: Context) -> None:
-        """Resubmit the requests that are due."""
-        if context.now < self._wake_at:
-            return
-        for submission in [each for each in self._open if each.retry_at <= context.now]:
-            self._resume(context, submission, None)
-        self._wake_at = min((each.retry_at for each in self._open), default=math.inf)
+        """Continue the requests whose row has joined the chain, and those that are due."""
+        if self._awaited_rows and (newest := self._orders.newest) != self._checked_row:
+            self._checked_row, rows = newest, self._awaited_rows
+            joined = [each for each, row in rows.items() if row <= newest]
+            for submission in sorted(joined, key=rows.__getitem__):
+                self._resume(context, submission)
+        if context.now >= self._wake_at:
+            for submission in [each for each in self._open if each.retry_at <= context.now]:
+                self._resume(context, submission)
+            self._wake_at = min((each.retry_at for each in self._open), default=math.inf)
 
     def wake_at(self) -> float:
         """When `tick` is next needed."""
         return self._wake_at
 
-    def _outcome(self, context: Context, submission: _Submission) -> Generator[Need, Any, object]:
-        outcome = None
-        while outcome is None and self._alive(context, submission):
-            if not self._follower.registered:
+    def _weight(self, request: _Write) -> int:
+        order = self._orders.order(request.number) if isinstance(request, SettleOrder) else request
+        return len(order.lines) if isinstance(order, PlaceOrder | Order) and order.lines[1:] else 0
+
+    def _response(self, context: Context, submission: _Submission) -> Generator[Need, Any, object]:
+        """None without an outcome."""
+        while submission.outcome is None and self._alive(context, submission):
+            if self._follower.registered:
+                self._attempt(context, submission)
+                yield JoinWaiters(submission.waiters)
+            else:
                 yield WaitForStep(submission.deadline)
-                continue
-            number = self._next_number(context)
-            submission.numbers.append(number)
-            self._by_number[number] = submission
-            until = self._watch.stamp + int(min(submission.deadline - context.now, TAKE_LIFE_MS))
-            message = SubmitOrder(number, submission.request, context.group, context.epoch, until)
-            context.push("catalog", self._watch.leader, message)
-            self._schedule(submission, context.now + submission.wait_ms)
-            submission.wait_ms *= 2
-            outcome = yield JoinWaiters(submission.waiters)
+        request, outcome = submission.request, submission.outcome
+        if len(submission.numbers) > 1 and may_hide_success(request, outcome):
+            return None
+        if isinstance(outcome, OrderResult):
+            joined = yield from self._joined(context, submission, outcome.sequence, outcome.chain)
+            return outcome if joined else None
+        if isinstance(outcome, StockTaken) and isinstance(request, Purchase):
+            row = outcome.sale
+            joined = yield from self._joined(context, submission, row.number, row.chain)
+            return _purchases.response(request, row, submission.sent_stamp) if joined else None
         return outcome
 
+    def _attempt(self, context: Context, submission: _Submission) -> None:
+        if not submission.numbers:
+            submission.sent_at, submission.sent_stamp = context.now, self._cluster_time(context.now)
+        number = self._next_number(context)
+        submission.numbers.append(number)
+        self._by_number[number] = submission
+        until = self._watch.stamp + int(min(submission.deadline - context.now, TAKE_LIFE_MS))
+        request = self._resent(submission)
+        message: object
+        if isinstance(request, Purchase):
+            message = _purchases.attempt(number, request, context.group, context.epoch, until)
+        else:
+            message = SubmitOrder(number, request, context.group, context.epoch, until)
+        context.push("catalog", self._watch.leader, message)
+        self._schedule(submission, context.now + submission.wait_ms)
+        submission.wait_ms *= 2
+
+    def _resent(self, submission: _Submission) -> _Write:
+        """Always the client's own request: its key is what makes another attempt harmless."""
+        return submission.request
+
+    def _only_attempt(self, submission: _Submission) -> bool:
+        return len(submission.numbers) == 1 and not submission.uncertain
+
+    def _pause_ms(self, submission: _Submission, outcome: object) -> float:
+        """Learn from a response that decides nothing. Returns the time until the next attempt."""
+        if not isinstance(outcome, TakeFenced):
+            return RETRY_MS
+        self._watch.observe_stamp(outcome.stamp)
+        if outcome.reason == GROUP:
+            self._follower.register_again()
+        return RETRY_MS if outcome.reason == DEADLINE and submission.numbers[1:] else 0.0
+
     def _joined(
-        self, context: Context, submission: _Submission, result: OrderResult
-    ) -> Generator[Need, Any, OrderResult | None]:
-        """The result, once its event is in the chain (PROTOCOL 3.4)."""
-        while self._orders.newest < result.sequence and self._alive(context, submission):
-            yield WaitForStep(submission.deadline)
-        event = self._orders.sale(result.sequence)
-        return result if event is not None and event.chain == result.chain else None
+        self, context: Context, submission: _Submission, number: int, chain: str
+    ) -> Generator[Need, Any, bool]:
+        """Whether this row joins the chain (PROTOCOL 3.4). A leader that transfers its leadership
+        still commits what it has proposed."""
+        while self._orders.newest < number and (
+            self._alive(context, submission)
+            or (self._committing(number) and context.now < submission.deadline)
+        ):
+            self._awaited_rows[submission], self._checked_row = number, 0
+            yield JoinWaiters(submission.waiters)
+            del self._awaited_rows[submission]
+        row = self._orders.sale(number)
+        return row is not None and row.chain == chain
 
     def _alive(self, context: Context, submission: _Submission) -> bool:
         leads = context.leading and context.epoch == submission.epoch
         return leads and context.now < submission.deadline and not self._follower.mismatch
 
     def _failure(self, context: Context, submission: _Submission) -> object:
-        if submission.numbers:
+        if submission.numbers or submission.uncertain or submission.outcome:
             return OutcomeUnknown(submission.request.request_id)
         if not context.leading:
             return NotLeader(context.leader, context.epoch)
@@ -192,7 +291,11 @@ class Submissions:
         submission.retry_at = when
         self._wake_at = min(self._wake_at, when)
 
-    def _resume(self, context: Context, submission: _Submission, outcome: object) -> None:
+    def _decide(self, context: Context, submission: _Submission, outcome: object) -> None:
+        submission.outcome, submission.decided_at = outcome, context.now
+        self._resume(context, submission)
+
+    def _resume(self, context: Context, submission: _Submission) -> None:
         submission.retry_at = math.inf
         if submission.waiters:
-            self._pending.resume(context, submission.waiters.pop(), outcome)
+            self._pending.resume(context, submission.waiters.pop(), None)

@@ -48,9 +48,10 @@ class _FailingConnection(sqlite3.Connection):
 def _order_in(row: tuple[Any, ...]) -> int:
     """The number of the newest order that an entry's row records; 0 where it records none."""
     for value in row:
-        if isinstance(value, str) and value.startswith('["RecordSales",'):
-            kind, number, _, orders, *_ = json.loads(value)[1][-1]
-            return int(orders if kind == "LedgerEvent" else number)
+        if isinstance(value, str) and value.startswith(('["RecordRows",', '["RecordSales",')):
+            last = json.loads(value)[1][-1]
+            number, _, orders, *_ = json.loads(last) if isinstance(last, str) else last[1:]
+            return int(orders if isinstance(orders, int) else number)  # a sale has an item there
     return 0
 
 

@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from msgspec.structs import replace
+
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts.catalog_requests import OUT_OF_STOCK
@@ -17,7 +19,7 @@ from emporium.leases.holder import LeaseHolder
 from emporium.leases.manager import LeaseManager
 from emporium.node.node import Node
 from emporium.order.ledger_follower import LedgerFollower
-from emporium.order.service import OrderService
+from emporium.order.submissions import Submissions
 from emporium.replication.election import Election
 from emporium.replication.events import Won
 from emporium.replication.follower import Follower
@@ -104,11 +106,12 @@ def _forget_ids(original: Any) -> Any:
 
 
 def _new_id(_original: Any) -> Any:
-    def request_id(_self: Any, in_flight: Any) -> str:
-        own: str = in_flight.purchase.request_id
-        return f"{own}-{in_flight.attempts}" if in_flight.attempts else own
+    def resent(_self: Any, submission: Any) -> Any:
+        request, attempts = submission.request, len(submission.numbers)
+        key = f"{request.request_id}-{attempts}"
+        return replace(request, request_id=key) if attempts > 1 else request
 
-    return request_id
+    return resent
 
 
 def _decided_when_proposed(original: Any) -> Any:
@@ -216,7 +219,7 @@ PROTOCOL_PLANTS = (
     ),
     Plant("refusal not recorded", "3.1", CatalogState, "_record_rejection", always(None), 121),
     Plant("request ids forgotten at fail-over", "3.3", Rows, "find", _forget_ids, 11, "snapshots"),
-    Plant("new id per retry", "3.1", OrderService, "_request_id_for_retry", _new_id, 1),
+    Plant("new id per retry", "3.1", Submissions, "_resent", _new_id, 1),
     Plant(
         "decide when proposing",
         "1.10",

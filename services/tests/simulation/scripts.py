@@ -258,9 +258,8 @@ def repeated_holder_cut_off(store: Store) -> Script:
         client.buy_once("1")
     before = ledger.length
     yield lambda: bool(ledger.length > before + 1)
-    in_flight = cast("Any", order.node).service._in_flight
-    for purchase in in_flight.by_id.values():
-        in_flight.repeat(purchase, 0.0)
+    node = cast("Any", order.node)
+    node.service._submissions.retry_all(node)
     _look_often(store, 250.0)
     since = store.world.now
     yield lambda: store.world.now > since + 300.0

@@ -6,10 +6,9 @@ from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState, data_set
 from emporium.contracts import shop_requests as shop
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.events import EVENTS_LEVEL
 from emporium.order.service import OrderService
 from emporium.order.state_machine import OrderState
-from emporium.replication import wire
+from emporium.replication import levels, wire
 from emporium.replication.effects import Call
 from emporium.replication.messages import SetLevel
 from tests.support.fake_context import Replica, heartbeat
@@ -50,7 +49,7 @@ def _sent(message):
 class WiredShop:
     """Item `a` has 5 units at 100 cents, and `b` has 1 unit at 250."""
 
-    def __init__(self, *, level=EVENTS_LEVEL, sold=True, **catalog_options):
+    def __init__(self, *, level=levels.NEWEST, sold=True, **catalog_options):
         self.state, self.order_state = CatalogState(), OrderState()
         self.state.start(data_set(ITEMS, level=level))
         self.catalog = Replica(self.state, CatalogService(self.state, **catalog_options))

@@ -14,6 +14,7 @@ from collections import Counter
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState
@@ -26,10 +27,10 @@ from emporium.contracts.order_requests import (
     PurchaseRefused,
 )
 from emporium.ledger.json_text import BadState
-from emporium.order.in_flight import InFlightPurchase
 from emporium.order.ledger_follower import LedgerFollower
 from emporium.order.service import OrderService
 from emporium.order.state_machine import OrderState
+from emporium.order.submissions import Submissions
 from emporium.replication.effects import Answer, Call, CallReply, Pushed, Request, Seen
 from tests.support.catalog_data import START
 from tests.support.fake_context import FakeContext, Sent, heartbeat
@@ -258,7 +259,7 @@ def test_every_purchase_is_done_once_whatever_is_lost(seed: int) -> None:
     assert world.orders.state.watermark == world.catalog.state.ledger.length > 100
     assert world.faults["fail_over"] > 3
     assert world.faults["lost"] > 50
-    assert not world.orders.service._in_flight.by_id
+    assert not world.orders.service._submissions._open
     assert world.heard <= world.asked
     world.answers.clear()
     for name, body in world.bodies.items():
@@ -288,9 +289,10 @@ def test_the_trouble_is_real() -> None:
     assert seen["repeat"] > 50, seen
 
 
-def new_id_per_retry(_service: OrderService, flight: InFlightPurchase) -> str:
+def new_id_per_retry(_submissions, submission):
     """A bug: each attempt is another purchase."""
-    return f"{flight.purchase.request_id}-{flight.attempts}"
+    request = submission.request
+    return replace(request, request_id=f"{request.request_id}-{len(submission.numbers)}")
 
 
 def refusal_not_recorded(*_: object) -> None:
@@ -315,7 +317,7 @@ def everything_visible(service: CatalogService, _context: object) -> int:
 @pytest.mark.parametrize(
     ("owner", "name", "bug"),
     [
-        (OrderService, "_request_id_for_retry", new_id_per_retry),
+        (Submissions, "_resent", new_id_per_retry),
         (CatalogState, "_record_rejection", refusal_not_recorded),
         (CatalogState, "known", forgotten),
         (LedgerFollower, "_fetch_after", above_the_maximum),

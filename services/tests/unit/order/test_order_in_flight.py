@@ -1,13 +1,11 @@
-"""The purchases in flight: takes that are to be repeated, and the requests that wait."""
+"""The table of purchases in flight that release 0.2.0 exposed."""
 
 from __future__ import annotations
 
 from math import inf
 
-from emporium.contracts.catalog_requests import TakeStock
-from emporium.contracts.failures import Malformed, OutcomeUnknown
 from emporium.order.in_flight import InFlightPurchase, InFlightPurchases
-from tests.support.orders_bench import purchase, registered
+from tests.support.orders_bench import purchase
 
 
 def opened(table: InFlightPurchases, number: int) -> InFlightPurchase:
@@ -65,33 +63,3 @@ def test_the_end_of_a_purchase_in_flight_doesnt_end_a_later_one_under_its_id() -
     again = opened(table, 1)
     table.close(first)
     assert table.by_id["request-1"] is again
-
-
-def test_a_purchase_in_flight_lasts_as_long_as_its_most_patient_waiter() -> None:
-    """Each waiter gets its reply at its own deadline; with the last one the purchase is over."""
-    replica = registered()
-    by_id, now = replica.orders._in_flight.by_id, replica.context.now
-    for name, within_ms in (("first", 100), ("early", 50), ("late", 300)):
-        replica.ask(purchase(1), name, within_ms)
-    assert by_id["request-1"].deadline == now + 300
-    for wait_ms, name, left in ((50, "early", 2), (50, "first", 1)):
-        assert not replica.context.said
-        replica.wait(wait_ms)
-        said = replica.said()
-        assert (said.correlation_id, said.payload) == (name, OutcomeUnknown("request-1"))
-        assert len(by_id["request-1"].waiters) == left
-    replica.wait(200)
-    assert replica.said().correlation_id == "late"
-    assert not by_id
-
-
-def test_the_deadline_of_a_purchase_that_was_answered_ends_no_later_one() -> None:
-    """Under the same id, with a deadline of its own."""
-    replica = registered()
-    replica.ask(purchase(1), "first", 100)
-    replica.hear(replica.call(TakeStock), Malformed("item", "x"))
-    assert replica.said().correlation_id == "first"
-    replica.ask(purchase(1), "again", 200)
-    replica.wait(100)
-    assert not replica.context.said
-    assert replica.orders._in_flight.by_id

@@ -19,19 +19,21 @@ from emporium.contracts.catalog_requests import (
     TakeFenced,
     TakeStock,
 )
-from emporium.contracts.failures import NotLeader, OutcomeUnknown, Overloaded
+from emporium.contracts.failures import NotLeader, OutcomeUnknown, Overloaded, Unavailable
 from emporium.contracts.order_requests import (
     AskOrderDigest,
     OrderRecorded,
     PurchaseConflict,
     ReadOrder,
 )
-from emporium.order.in_flight import IN_FLIGHT_LIMIT
-from emporium.order.service import OPEN_LIMIT, REPEAT_MS, OrderService
+from emporium.order.service import OPEN_LIMIT, OrderService
+from emporium.order.submissions import _MAX_OPEN, RESUBMIT_MS
 from emporium.replication.effects import UNKNOWN, Answer, Call, CallReply, Pushed, Request, Seen
 from tests.support.catalog_data import START
 from tests.support.fake_context import FakeContext, Said, heartbeat
-from tests.support.orders_bench import SALES, Orders, purchase, registered
+from tests.support.orders_bench import SALES, Orders, only_purchases, purchase, registered
+
+pytestmark = pytest.mark.usefixtures("kind")
 
 ENTRIES: dict[str, Callable[[OrderService, FakeContext], None]] = {
     "request": lambda service, context: service.request(
@@ -106,6 +108,7 @@ def test_a_new_leader_gives_up_what_the_last_one_still_waited_for() -> None:
 # --- a take's answer that comes late ---
 
 
+@only_purchases
 def test_a_take_that_is_refused_after_its_sale_came_from_the_ledger_changes_nothing() -> None:
     """The clients have got the order, once."""
     replica = registered()
@@ -176,7 +179,7 @@ def test_a_registration_sends_the_takes_that_wait_and_none_that_is_under_way() -
     assert not replica.takes()
     replica.hear(replica.call(RegisterOrders), OrdersRegistered(START))
     assert ids(replica.takes()) == ["request-4"]
-    replica.wait(REPEAT_MS)
+    replica.wait(RESUBMIT_MS)
     assert ids(replica.takes()) == ["request-2", "request-4"]
 
 
@@ -198,7 +201,7 @@ def test_a_second_take_at_an_overloaded_catalog_is_repeated_after_a_pause() -> N
     replica = registered()
     replica.ask(purchase(1))
     replica.call(TakeStock)
-    replica.wait(REPEAT_MS)
+    replica.wait(RESUBMIT_MS)
     replica.hear(replica.call(TakeStock), Overloaded(5))
     replica.wait(49)
     assert replica.none(TakeStock)
@@ -207,18 +210,18 @@ def test_a_second_take_at_an_overloaded_catalog_is_repeated_after_a_pause() -> N
 
 
 @pytest.mark.parametrize("left_ms", [0.0, -5.0])
-def test_a_purchase_without_time_gets_none_at_the_catalog(left_ms: float) -> None:
-    """The take's deadline is the newest time that was heard, and not after it."""
+def test_a_purchase_without_time_is_not_sent(left_ms: float) -> None:
+    """Its failure is definite."""
     replica = registered()
     replica.ask(purchase(1), within_ms=left_ms)
-    take = replica.call(TakeStock).payload
-    assert isinstance(take, TakeStock)
-    assert take.deadline_stamp == START
+    assert replica.none(TakeStock)
+    assert isinstance(replica.said().payload, Unavailable)
 
 
 # --- orders that aren't as asked, and tables that are full ---
 
 
+@only_purchases
 def test_a_sale_under_the_same_id_that_was_another_purchase_is_a_conflict() -> None:
     """It comes from the ledger while the take is under way; nothing is logged as bought."""
     replica = registered()
@@ -231,7 +234,7 @@ def test_a_sale_under_the_same_id_that_was_another_purchase_is_a_conflict() -> N
 def test_when_no_flight_has_place_who_has_one_may_still_be_joined() -> None:
     """It costs no purchase in flight."""
     replica = registered()
-    for number in range(IN_FLIGHT_LIMIT):
+    for number in range(_MAX_OPEN):
         replica.ask(purchase(request_id=f"r{number}"), number)
     replica.ask(purchase(request_id="r0"), "joins")
     assert not replica.context.said
@@ -284,6 +287,7 @@ def test_a_late_refusal_ends_no_later_purchase_with_a_take_of_its_own() -> None:
     assert replica.said().payload == PurchaseConflict()
 
 
+@only_purchases
 def test_a_sale_counts_however_it_is_told() -> None:
     """The catalog repeats the outcome of a take that it knows, beside the ledger."""
     replica = registered()
@@ -302,6 +306,7 @@ def test_orders_of_a_backup_were_not_missed() -> None:
     assert replica.orders.status()["missed_orders"] == 0
 
 
+@only_purchases
 def test_a_sale_without_a_take_of_this_leader_took_it_no_time() -> None:
     """An earlier leader's take brought it, while this one registers once more."""
     replica = registered()

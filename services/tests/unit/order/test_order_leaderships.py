@@ -31,7 +31,9 @@ from emporium.order.forwarding import BUFFER_LIMIT
 from emporium.replication.effects import NOT_LEADER
 from tests.support.catalog_data import START
 from tests.support.fake_context import Said, heartbeat
-from tests.support.orders_bench import SALES, Orders, buy, purchase, registered
+from tests.support.orders_bench import SALES, Orders, buy, only_purchases, purchase, registered
+
+pytestmark = pytest.mark.usefixtures("kind")
 
 
 def test_a_purchase_waits_for_the_registration() -> None:
@@ -76,7 +78,7 @@ def test_a_new_group_rebuilds_itself_before_it_is_registered() -> None:
 
 
 @pytest.mark.parametrize("by", ["registration", "restored"])
-def test_a_catalog_without_our_past_stops_purchases_until_it_is_back(by: str) -> None:
+def test_a_catalog_without_our_past_stops_purchases_until_it_is_back(by: str, kind) -> None:
     """Refused with the reason, definitely; tailing stops; the question is repeated."""
     replica = registered()
     buy(replica, 1)
@@ -92,8 +94,9 @@ def test_a_catalog_without_our_past_stops_purchases_until_it_is_back(by: str) ->
     said = replica.said().payload
     assert isinstance(said, Unavailable)
     assert replica.orders.status()["ledger_mismatch"] is True  # an alert asks for it
-    replica.ask(purchase(1))
-    assert replica.said().payload == OrderRecorded(SALES[0], repeated=True)
+    replica.ask(purchase(1))  # only the catalog has the current state of a cart
+    recorded = OrderRecorded(SALES[0], repeated=True)
+    assert replica.said().payload == (recorded if kind == "purchase" else said)
     assert replica.none(FollowLedger)
     replica.wait(1_000)
     replica.hear(replica.call(RegisterOrders), OrdersRegistered(START))
@@ -154,6 +157,7 @@ def test_answers_of_an_earlier_leader_to_proposals_are_ignored() -> None:
 # --- forwarding ---
 
 
+@only_purchases
 def test_a_backup_forwards_once_and_logs_its_own_client() -> None:
     """Marked as forwarded; the answer is relayed; the primary logs nothing for it."""
     backup = Orders(leading=False, replica=1, leader=0)
@@ -250,7 +254,7 @@ def test_a_leader_that_transfers_still_answers_what_it_commits() -> None:
     replica.context.proposed = [late]
     replica.refuse()
     assert replica.said() == Said(2, OutcomeUnknown("request-2"), 0, ())
-    assert not replica.orders._in_flight.by_id
+    assert not replica.orders._submissions._open
 
 
 def test_a_forwarded_call_that_is_lost_is_unknown() -> None:

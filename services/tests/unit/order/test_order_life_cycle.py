@@ -7,7 +7,8 @@ from emporium.catalog.restocker import RestockPlan
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts import shop_limits
 from emporium.contracts import shop_requests as shop
-from emporium.contracts.catalog_requests import ChangeItem, LedgerPart, TakeConflict, TakeDecided
+from emporium.contracts._ledger_rows import LedgerRows
+from emporium.contracts.catalog_requests import ChangeItem, TakeConflict, TakeDecided
 from emporium.contracts.events import EVENTS_LEVEL, ItemState
 from emporium.contracts.order_requests import (
     FindPurchase,
@@ -145,7 +146,7 @@ def test_order_numbers_have_no_gaps_between_other_events(store):
     assert ([order.number for order in own.orders], own.more) == ([6, 9], True)
 
 
-@pytest.mark.parametrize("lost", [LedgerPart, TakeDecided])
+@pytest.mark.parametrize("lost", [LedgerRows, TakeDecided])
 def test_a_cart_needs_both_its_outcome_and_its_event(store, lost):
     """Either message is sent again, and the stock is deducted once."""
     store.lost = lost
@@ -158,7 +159,7 @@ def test_a_cart_needs_both_its_outcome_and_its_event(store, lost):
 def test_a_state_is_not_read_while_an_event_is_missing(store):
     """A client may already have seen the expired hold's units back in stock."""
     store.ask(cart(("a", 2), hold_seconds=1))
-    store.lost = LedgerPart
+    store.lost = LedgerRows
     store.wait(1_000)
     assert store.ask(shop.ListOrders(0, 1, "linearizable")) is None
     store.lost = ()

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from emporium.contracts.catalog_requests import (
     SELL,
     FindOutcome,
@@ -28,15 +30,18 @@ from emporium.contracts.order_requests import (
     PurchaseRefused,
     ReadOrder,
 )
-from emporium.order.in_flight import IN_FLIGHT_LIMIT, WAITERS_LIMIT
-from emporium.order.service import REPEAT_MS, RETRY_MS, OrderService
+from emporium.order.ledger_follower import RETRY_MS
+from emporium.order.service import OrderService
+from emporium.order.submissions import _MAX_OPEN, _MAX_QUEUED, RESUBMIT_MS
 from emporium.replication.effects import OVERLOADED
 from tests.support.catalog_data import START
 from tests.support.fake_context import heartbeat
-from tests.support.orders_bench import SALES, buy, purchase, registered
+from tests.support.orders_bench import SALES, buy, only_purchases, purchase, registered
+
+pytestmark = pytest.mark.usefixtures("kind")
 
 
-def test_a_purchase_takes_records_and_answers() -> None:
+def test_a_purchase_takes_records_and_answers(kind) -> None:
     """Take under the client's own id, order number = sale number, one `bought` line."""
     replica = registered(group="mine", epoch=4)
     replica.ask(purchase(), within_ms=2_000)
@@ -52,11 +57,11 @@ def test_a_purchase_takes_records_and_answers() -> None:
     replica.commit()
     said = replica.said()
     assert said.payload == OrderRecorded(SALES[0], repeated=False)
-    assert said.index == replica.context.applied
     assert said.timings == (("catalog", 7.0),)
-    assert replica.context.activity == ["bought book 1"]
+    assert replica.context.activity == (["bought book 1"] if kind == "purchase" else [])
 
 
+@only_purchases
 def test_a_known_id_is_answered_from_the_state() -> None:
     """No take, no line; another body is a conflict."""
     replica = registered()
@@ -88,6 +93,7 @@ def test_a_refusal_and_a_conflict_of_the_catalog_are_final() -> None:
         assert not replica.context.proposed
 
 
+@only_purchases
 def test_concurrent_purchases_of_one_id_share_one_take() -> None:
     """The first gets the order, the others the same as a repeat; one line."""
     replica = registered()
@@ -119,24 +125,50 @@ def test_a_retry_keeps_its_outcome_while_another_purchase_misuses_its_key() -> N
     assert said == {"misuse": PurchaseConflict(), "retry": PurchaseRefused("out_of_stock")}
 
 
-def test_a_purchase_that_times_out_behind_another_with_its_key_has_done_nothing() -> None:
-    """The catalog never responds to the first."""
+def test_requests_with_one_key_keep_their_own_deadlines() -> None:
+    """The catalog never responds, so none of them can be told that nothing was bought."""
     replica = registered()
-    replica.ask(purchase(quantity=9), "first")
-    replica.ask(purchase(), "second", within_ms=10)
-    replica.context.now += 10
-    replica.service.tick(replica.context)
-    assert isinstance(replica.said().payload, Unavailable)
+    for name, within_ms in (("first", 100), ("early", 50), ("late", 300)):
+        replica.ask(purchase(), name, within_ms)
+    for wait_ms, name in ((50, "early"), (50, "first"), (200, "late")):
+        assert not replica.context.said
+        replica.wait(wait_ms)
+        said = replica.said()
+        assert (said.correlation_id, said.payload) == (name, OutcomeUnknown("request-1"))
+    assert len(replica.takes()) == 2
+
+
+def test_a_request_behind_an_unknown_outcome_gets_no_definite_failure() -> None:
+    """The earlier attempt may still buy."""
+    replica = registered()
+    replica.ask(purchase(), "first", 100)
+    replica.ask(purchase(), "retry", 120)
+    replica.takes()
+    replica.wait(100)
+    replica.said()
+    replica.hear(replica.call(TakeStock), Overloaded(5))
+    replica.wait(20)
+    assert replica.said().payload == OutcomeUnknown("request-1")
+
+
+def test_the_deadline_of_a_request_that_was_answered_ends_no_later_one() -> None:
+    """Under the same key, with a deadline of its own."""
+    replica = registered()
+    replica.ask(purchase(), "first", 100)
+    replica.hear(replica.call(TakeStock), Malformed("item", "x"))
+    assert replica.said().correlation_id == "first"
+    replica.ask(purchase(), "again", 200)
+    replica.wait(100)
+    assert not replica.context.said
 
 
 def test_tables_are_bounded() -> None:
     """One waiter and one in_flight too many are refused, definitely."""
     replica = registered()
-    for quantity in (1, 2):
-        for correlation_id in range(WAITERS_LIMIT + 1):
-            replica.ask(purchase(quantity=quantity), correlation_id)
-        assert isinstance(replica.said().payload, Overloaded)
-    for number in range(IN_FLIGHT_LIMIT):
+    for correlation_id in range(_MAX_QUEUED + 2):
+        replica.ask(purchase(), correlation_id)
+    assert isinstance(replica.said().payload, Overloaded)
+    for number in range(_MAX_OPEN):
         replica.ask(purchase(request_id=f"more-{number}"), number)
     assert isinstance(replica.said().payload, Overloaded)
     assert replica.none(FindOutcome)
@@ -155,7 +187,7 @@ def test_nonsense_is_refused_with_its_field() -> None:
         replica.ask(payload)
         said = replica.said().payload
         assert isinstance(said, Malformed)
-        assert said.field == field
+        assert said.field.endswith(field)
 
 
 # --- sequence ---
@@ -176,6 +208,7 @@ def test_orders_keep_the_ledgers_order_when_answers_overtake_each_other() -> Non
     assert replica.state.watermark == 2
 
 
+@only_purchases
 def test_a_sale_whose_answer_was_lost_gets_its_order_from_the_ledger() -> None:
     """The waiting client gets the order although the take's answer never came."""
     replica = registered()
@@ -223,7 +256,7 @@ def test_a_lost_take_is_repeated_under_the_same_id() -> None:
     replica = registered()
     replica.ask(purchase(), within_ms=1_500)
     for outcome, pause in (
-        (None, REPEAT_MS),
+        (None, RESUBMIT_MS),
         (OutcomeUnknown("request-1"), RETRY_MS),
         (Unavailable("x"), RETRY_MS),
         (NotLeader(-1, 0), RETRY_MS),
@@ -327,15 +360,16 @@ def test_an_unregistered_group_registers_again_and_the_purchase_waits() -> None:
 def test_an_overloaded_catalog_is_definite_for_a_first_take_only() -> None:
     """A second take can't say what became of the first."""
     replica = registered()
-    replica.ask(purchase(), within_ms=REPEAT_MS + 70)
+    replica.ask(purchase(), within_ms=RESUBMIT_MS + 70)
     replica.call(TakeStock)
-    replica.wait(REPEAT_MS)
+    replica.wait(RESUBMIT_MS)
     replica.hear(replica.call(TakeStock), Overloaded(5))
     assert not replica.context.said
     replica.wait(70)
     assert replica.said().payload == OutcomeUnknown("request-1")
 
 
+@only_purchases
 def test_a_shop_whose_customers_only_buy_asks_for_no_sell() -> None:
     """Refused at once, at whatever replica and however it came there."""
     replica = registered()

@@ -3,7 +3,8 @@
 import pytest
 from msgspec.structs import replace
 
-from emporium.contracts.catalog_requests import LedgerPart, TakeDecided
+from emporium.contracts._ledger_rows import LedgerRows
+from emporium.contracts.catalog_requests import TakeDecided
 from emporium.contracts.failures import OutcomeUnknown
 from emporium.contracts.order_requests import OrderMissing, Purchase
 from emporium.order.service import OrderService
@@ -45,7 +46,7 @@ def test_a_sale_from_before_the_request_is_not_new_at_an_isolated_leader(sold):
     """The first attempt has timed out. Meanwhile, a successor could have cancelled the order."""
     store, request = WiredShop(sold=sold), purchase()
     store.wait(1)
-    store.lost = (LedgerPart, TakeDecided)
+    store.lost = (LedgerRows, TakeDecided)
     store.orders.ask(request, "first", within_ms=100)
     store.run()
     for replica in (store.catalog, store.orders):
@@ -61,7 +62,7 @@ def test_a_sale_from_before_the_request_is_not_new_at_an_isolated_leader(sold):
 def test_a_purchase_that_waited_for_the_catalog_is_still_new(sold):
     """Its own attempts do not make it a retry."""
     store, request = WiredShop(sold=sold), purchase()
-    store.lost = (LedgerPart, TakeDecided)
+    store.lost = (LedgerRows, TakeDecided)
     assert store.ask(request) is None
     store.wait(1_000)
     store.lost = ()

@@ -1,18 +1,43 @@
-"""A lower bound of the catalog's cluster time, at an order replica.
+"""The messages of a plain purchase at the order leader, which predate carts (PROTOCOL 3.1).
 
-A successful stock deduction gets no reply of its own, so the ledger does not say which request made
-a sale. But a sale that is older than a request cannot be its result.
+A successful purchase gets no reply of its own, and its ledger row does not say which request made
+it. But a row that is older than a request cannot be its result.
 """
 
 from __future__ import annotations
 
+import math
+
+from emporium.contracts._plain_purchases import is_cart
+from emporium.contracts.catalog_requests import LedgerRecord, RequestTake, TakeStock
+from emporium.contracts.order_requests import OrderRecorded, Purchase, PurchaseConflict
+from emporium.ledger.records import caused_by, sale_of
+from emporium.ledger.sales import fingerprint
 from emporium.order.catalog_watch import CatalogWatch
 from emporium.replication.messages import Heartbeat
 from emporium.replication.settings import DRIFT
 
 
+def attempt(number: int, purchase: Purchase, group: str, epoch: int, until: int) -> RequestTake:
+    """The purchase's form of SubmitOrder."""
+    terms = (purchase.item, purchase.quantity, purchase.side, purchase.request_id)
+    return RequestTake(number, TakeStock(*terms, group, epoch, until))
+
+
+def response(
+    purchase: Purchase, row: LedgerRecord, sent_stamp: float = math.inf
+) -> OrderRecorded | PurchaseConflict:
+    """The response to a purchase whose key has this row. An order from before the first attempt, at
+    `sent_stamp`, may have been acknowledged and even cancelled, so it counts as repeated."""
+    if not caused_by(row, ("take", *fingerprint(purchase))):
+        return PurchaseConflict()
+    order = sale_of(row)
+    return OrderRecorded(order, row.stamp < sent_stamp or is_cart(order))
+
+
 class CatalogTime:
-    """Continues the newest stamp of the catalog's leader while that leader is silent."""
+    """A lower bound of cluster time. It continues the newest stamp of the catalog's leader while
+    that leader is silent."""
 
     def __init__(self, watch: CatalogWatch) -> None:
         self._watch = watch

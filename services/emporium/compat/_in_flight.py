@@ -1,4 +1,4 @@
-"""The purchases under way at the leading order replica, one per request id."""
+"""The table of plain purchases of release 0.2.0. Deprecated: `Submissions` serves all orders."""
 
 from __future__ import annotations
 
@@ -27,7 +27,6 @@ class InFlightPurchase:
     repeat_at: float = inf  # when the take is to be sent again
     taken: bool = False  # the sale is here and waits for its order
     called_at: float = 0.0
-    called_stamp: int = 0  # cluster time at `called_at`, at the least
     catalog_ms: float = 0.0
     numbers: list[int] = field(default_factory=list)  # of all its takes
     rivals: int = 0  # different purchases with this id that wait for its end
