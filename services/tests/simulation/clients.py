@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
 from emporium.client.orders import BUY, READ, RESTOCK, SELL
+from emporium.contracts._plain_purchases import as_cart
 from emporium.contracts.catalog_requests import (
     ChangeItem,
     ItemChanged,
@@ -22,6 +25,7 @@ from emporium.contracts.order_requests import (
     PurchaseFound,
     PurchaseRefused,
 )
+from emporium.contracts.shop_requests import OrderResult, PlaceOrder, Rejection
 from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
 from emporium.ops.errors import EmporiumError
 from tests.simulation.frontend import Frontend
@@ -277,11 +281,18 @@ class Attempt:
     def _try(self) -> None:
         self._tries += 1
         patience = PATIENCE * self.store.plan.timeout_ms
-        self.client.any_frontend().purchase(self.purchase, patience, self._done)
+        request: Purchase | PlaceOrder = self.purchase
+        if self.store.plan.carts and self.purchase.side == BUY:
+            request = replace(as_cart(self.purchase), customer=self.client.name)
+        self.client.any_frontend().purchase(request, patience, self._done)
 
     def _done(self, answer: object, **_: bool) -> None:
         if self.world.tracing:
             self.world.log(self.client.name, "done", f"{self.purchase.request_id} {answer}")
+        if isinstance(answer, OrderResult):
+            answer = OrderRecorded(answer.order, answer.repeated)
+        elif isinstance(answer, Rejection):
+            answer = PurchaseRefused(answer.reason)
         if not isinstance(answer, EmporiumError | PurchaseRefused):
             self.store.perhaps_done.add(self.purchase.request_id)
         if isinstance(answer, OrderRecorded):

@@ -11,6 +11,7 @@ from msgspec import structs
 from emporium.catalog import state_machine
 from emporium.catalog.service import CatalogService
 from emporium.contracts.catalog_requests import TakeRefused
+from emporium.contracts.shop_requests import Rejection
 from emporium.frontend.routing.tries import Tries
 from emporium.leases.holder import LeaseHolder
 from emporium.leases.manager import LeaseManager
@@ -25,10 +26,14 @@ from emporium.storage.memory_journal import MemoryJournal
 from tests.simulation.planting import Plant
 
 
+def _is_rejection(fact: object) -> bool:
+    return isinstance(fact, TakeRefused | Rejection)
+
+
 def _refusal_at_once(original: Any) -> Any:
     def decided(self: Any, answer: Any) -> Any:
         reply = original(self, answer)
-        return replace(reply, index=0) if isinstance(answer.fact, TakeRefused) else reply
+        return replace(reply, index=0) if _is_rejection(answer.fact) else reply
 
     return decided
 
@@ -213,7 +218,7 @@ LATE_PLANTS = (
         MemoryJournal,
         "open",
         _trusts_the_page_cache,
-        22,
+        25,
         "failing disks",
     ),
     Plant(
@@ -222,7 +227,7 @@ LATE_PLANTS = (
         Tries,
         "failed",
         _surely_nothing,
-        61,
+        100,
     ),
     Plant(
         "a change makes no copy old",

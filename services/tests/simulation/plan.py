@@ -131,6 +131,7 @@ class Plan:
     heal_ms: float = 6_000.0  # within so long after the faults the store must work again
     level: int = levels.BASE  # the feature level at the start
     finalize_ms: float | None = None  # when the operator starts to raise it
+    carts: bool = False  # the other clients buy with carts instead of plain purchases
     shoppers: int = 0  # clients of level 3, which also bring a feed consumer
     liveness: bool = False  # the faults stay in place around a healthy core (`liveness`)
     long_liveness: bool = False  # and the store is watched long after it has settled

@@ -9,6 +9,7 @@ from types import ModuleType
 from typing import Any, Final
 from unittest import mock
 
+from emporium.replication import levels
 from emporium.replication.policies.raft import Raft
 from emporium.replication.policy import CampaignView
 from tests.simulation.lease_plants import LEASE_SCRIPTS
@@ -237,6 +238,7 @@ class Plant:
     shows: str = ""  # a part of the failure that it causes; empty: any failure
     unwatched: bool = False  # replicas aren't compared at each step: a customer notices it
     shop: bool = False  # the store starts at the newest feature level instead of level 1
+    carts: bool = False  # so does this, and the plain purchases become carts
 
     def plan(self) -> Plan:
         """What its seed means."""
@@ -245,6 +247,8 @@ class Plant:
             changes |= {"catalog_mode": self.mode, "order_mode": self.mode}
         if self.nominated:
             changes["nominators"] = ("picking",)
+        if self.carts:
+            changes |= {"carts": True, "level": levels.NEWEST}
         plan = plan_of(self.seed, "new") if self.shop else base_plan_of(self.seed)
         return plan.changed(**changes)
 

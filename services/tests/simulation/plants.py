@@ -171,8 +171,8 @@ def _whole_log(_original: Any) -> Any:
 
 
 PROTOCOL_PLANTS = (
-    Plant("length-only log sync", "1.4", Election, "_best_log", _length_only, 41, "crashes"),
-    Plant("no no-op", "1.2", Leadership, "_first_entry", _no_noop, 14),
+    Plant("length-only log sync", "1.4", Election, "_best_log", _length_only, 54, "crashes"),
+    Plant("no no-op", "1.2", Leadership, "_first_entry", _no_noop, 30),
     Plant(
         "older-epoch entries counted",
         "1.1",
@@ -195,7 +195,7 @@ PROTOCOL_PLANTS = (
     ),
     Plant("acknowledge after 1", "1.1", Leadership, "_majority_index", _after_one, 10),
     Plant("sync skipped", "1.3", MemoryJournal, "write", _no_sync, 1, "crashes"),
-    Plant("an amnesiac votes at once", "1.6", Voters, "counts", _any_incarnation, 113, "disks"),
+    Plant("an amnesiac votes at once", "1.6", Voters, "counts", _any_incarnation, 116, "disks"),
     Plant(
         "no recount after log sync",
         "1.6",
@@ -217,16 +217,16 @@ PROTOCOL_PLANTS = (
         "three",
         "answer lost",
     ),
-    Plant("refusal not recorded", "3.1", CatalogState, "_record_rejection", always(None), 121),
+    Plant("refusal not recorded", "3.1", CatalogState, "_record_rejection", always(None), 130),
     Plant("request ids forgotten at fail-over", "3.3", Rows, "find", _forget_ids, 11, "snapshots"),
-    Plant("new id per retry", "3.1", Submissions, "_resent", _new_id, 1),
+    Plant("new id per retry", "3.1", Submissions, "_resent", _new_id, 3),
     Plant(
         "decide when proposing",
         "1.10",
         CatalogState,
         "_rejection",
         _decided_when_proposed,
-        47,
+        49,
         "rush",
     ),
     Plant(
@@ -309,7 +309,7 @@ PROTOCOL_PLANTS = (
         "two holders",
         "transfer, holder cut off",
     ),
-    Plant("accept an old fill", "4.4", LeaseHolder, "_accepts_fill", _session_only, 83, "copies"),
+    Plant("accept an old fill", "4.4", LeaseHolder, "_accepts_fill", _session_only, 86, "copies"),
     Plant(
         "a read joins a round already sent",
         "1.9",

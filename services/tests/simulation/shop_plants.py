@@ -8,14 +8,23 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from emporium.catalog import item_writes
+from emporium.catalog import _stock, item_writes, ledger_feed
 from emporium.catalog.expirer import Expirer
+from emporium.catalog.fingerprints import fingerprint_of
 from emporium.catalog.ordering import Ordering
-from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED
-from emporium.contracts.shop_requests import FeedPage, ListOrders
+from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED, HELD
+from emporium.contracts.shop_requests import (
+    FeedPage,
+    ListOrders,
+    OrderResult,
+    PlaceOrder,
+    SettleOrder,
+)
 from emporium.ledger.order_book import OrderBook
+from emporium.ledger.records import caused_by, order_of
 from emporium.node.pending_requests import HeldReply
 from emporium.order import state_reads
+from emporium.order.submissions import Submissions
 from tests.simulation.planting import Plant, always
 
 
@@ -98,11 +107,84 @@ def _new_topic_only(original):
     return write
 
 
+def _retry_from_own_rows(original):
+    """A cart's retry is answered like that of a plain purchase, without the order's state."""
+
+    def submit(self, context, request, deadline):
+        row = self._orders.find(request.request_id) if isinstance(request, PlaceOrder) else None
+        if row is not None and caused_by(row, fingerprint_of(request)):
+            return HeldReply(OrderResult(order_of(row), True, row.number, row.chain))  # noqa: FBT003
+        return (yield from original(self, context, request, deadline))
+
+    return submit
+
+
+def _other_settlement(original):
+    """A confirmation or cancellation that is sent again asks for the other state."""
+
+    def resent(self, submission):
+        request = original(self, submission)
+        if isinstance(request, SettleOrder) and len(submission.numbers) > 1:
+            return replace(request, state=CANCELLED if request.state == CONFIRMED else CONFIRMED)
+        return request
+
+    return resent
+
+
+def _altered_rows(original):
+    """The stream has another price than the stored rows."""
+
+    def message(after, rows, *others):
+        return original(
+            after, tuple(row.replace(",1000,0]]", ",1001,0]]") for row in rows), *others
+        )
+
+    return message
+
+
+def _cancelled_hold_stays_bought(original):
+    def stock_effect(previous, state, side):
+        bought, sold_back, held = original(previous, state, side)
+        return (0, 0, held) if (previous, state) == (HELD, CANCELLED) else (bought, sold_back, held)
+
+    return stock_effect
+
+
 def _plant(name, rule, target, bug, shows, seed=1, profile="shop"):
     return Plant(name, rule, *target, bug, seed, profile, shows=shows, shop=True)
 
 
 SHOP_PLANTS = (
+    _plant(
+        "a retried cart reports its first state",
+        "6.2",
+        (Submissions, "submit"),
+        _retry_from_own_rows,
+        "shop checker",
+    ),
+    _plant(
+        "a resubmitted settlement asks for another state",
+        "6.3",
+        (Submissions, "_resent"),
+        _other_settlement,
+        "shop checker",
+        8,
+        "crashes",
+    ),
+    _plant(
+        "a row does not match its chain hash",
+        "3.4",
+        (ledger_feed, "LedgerRows"),
+        _altered_rows,
+        "reports a ledger mismatch",
+    ),
+    _plant(
+        "a cancelled hold does not return its units",
+        "6.3",
+        (_stock, "stock_effect"),
+        _cancelled_hold_stays_bought,
+        "",
+    ),
     _plant(
         "a partly applied order",
         "6.2",
@@ -110,14 +192,14 @@ SHOP_PLANTS = (
         _first_line_only,
         "does not have the requested lines",
     ),
-    _plant("a double release", "6.3", (Ordering, "settle"), _releases_again, "shop checker"),
+    _plant("a double release", "6.3", (Ordering, "settle"), _releases_again, "shop checker", 7),
     _plant(
         "a confirm after expiry",
         "6.3",
         (Ordering, "settle"),
         _confirms_late,
         "confirmed after its expiry",
-        21,
+        7,
     ),
     _plant(
         "a stale state",
@@ -125,7 +207,8 @@ SHOP_PLANTS = (
         (state_reads.StateReads, "read_current"),
         _from_own_rows,
         "stale response to ListOrders",
-        profile="sold",
+        8,
+        "sold",
     ),
     _plant(
         "a gap in the feed",

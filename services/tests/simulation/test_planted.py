@@ -4,15 +4,19 @@ from __future__ import annotations
 
 import pytest
 
+from tests.simulation.cart_plants import CART_PLANTS, concerns_orders
 from tests.simulation.planting import Plant
 from tests.simulation.plants import PLANTS
 from tests.simulation.plants_by_mode import PLANTS_BY_MODE
 
+REGULAR = [*PLANTS, *filter(concerns_orders, CART_PLANTS)]
+LONG = [*PLANTS_BY_MODE, *(each for each in CART_PLANTS if not concerns_orders(each))]
+
 
 @pytest.mark.parametrize(
     "plant",
-    [*PLANTS, *(pytest.param(each, marks=pytest.mark.long) for each in PLANTS_BY_MODE)],
-    ids=lambda plant: f"{plant.name} {plant.mode}".rstrip(),
+    [*REGULAR, *(pytest.param(each, marks=pytest.mark.long) for each in LONG)],
+    ids=lambda plant: f"{plant.name} {'carts' if plant.carts else plant.mode}".rstrip(),
 )
 def test_planted_bug_is_caught(plant: Plant) -> None:
     """With the bug a seed fails, the named one or one soon after it. Without it the same seed keeps

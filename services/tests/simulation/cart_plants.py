@@ -1,0 +1,33 @@
+"""The injected bugs of feature level 1 again, at the newest level and with carts as the orders."""
+
+from dataclasses import replace
+
+from tests.simulation.plants import PLANTS
+
+NOT_SHOWN = {
+    "repeat before release": "the order leader reports a cart only after the ledger has its row",
+    "a sale does not match its chain hash": "there are no sale rows; see `shop_plants` instead",
+}
+"""By name: why a bug cannot be seen."""
+FIRST_SEEDS = {
+    "length-only log sync": 42,
+    "no no-op": 17,
+    "decide when proposing": 47,
+    "refusal not recorded": 123,
+    "accept an old fill": 84,
+    "a journal is trusted after a sync failed": 23,
+    "an unknown outcome is reported as not done": 64,
+    "the minimum index of an evicted key is forgotten": 45,
+}
+"""By name: the seed from which a bug is seen, where that is not the plant's own."""
+CART_PLANTS = tuple(
+    replace(plant, carts=True, seed=FIRST_SEEDS.get(plant.name, plant.seed))
+    for plant in PLANTS
+    if not plant.shop and plant.name not in NOT_SHOWN
+)
+
+
+def concerns_orders(plant):
+    """Whether the bug is in code that an order passes, rather than in consensus or the cache."""
+    owner = getattr(plant.owner, "__module__", plant.owner.__name__)
+    return owner.startswith(("emporium.order", "emporium.catalog")) or plant.rule.startswith("3.")
