@@ -128,6 +128,9 @@ class Operator:
         self.roll(["order-0"], SERVE)
         assert set(self.reported("feature_level")) == {levels.BASE}
         level_3.expect_disabled(level_3.sender(self.cluster))
+        self.finalize()
+
+    def finalize(self):
         for _ in range(2):
             done = run_here(
                 "upgrade", "finalize", "--data", str(self.folder.root), "--wait", "30", "--json"
@@ -188,7 +191,8 @@ def verify(store):
 
 @pytest.mark.parametrize("release", ["92a41824"])
 def test_a_shop_upgrades_and_rolls_back_under_load(old_store, tmp_path, capsys):
-    """Holds, limits and a feed cursor survive, and every mixture of processes settles carts."""
+    """Holds, limits and a feed cursor survive, and every mixture of processes settles carts. The
+    second upgrade is finalized with a hold open, which locks the old code out."""
     send = level_3.sender(old_store)
     level_3.use_everything(send)
     cursor = level_3.call(send, "GET /v1/events")["next"]
@@ -205,6 +209,12 @@ def test_a_shop_upgrades_and_rolls_back_under_load(old_store, tmp_path, capsys):
                 for action in ("confirm", "cancel"):
                     level_3.call(send, f"POST /v1/orders/{number}/{action}", body={})
                 level_3.call(send, "PATCH /v1/items/poster", body={"title": f"No. {number}"})
+        assert set(operator.reported("feature_level")) == {4}
+        number = level_3.call(send, "POST /v1/orders", 201, cart)["number"]
+        operator.roll(operator.names[::-1], SERVE)
+        operator.finalize()
+        level_3.call(send, f"POST /v1/orders/{number}/cancel", body={})
+        operator.start_old_code_on_a_new_journal("order-1")
         assert operator.reported("incarnation") == incarnations
 
     play_under_load(old_store, scenario, tmp_path)
