@@ -12,6 +12,7 @@ NOT_SHOWN = {
 FIRST_SEEDS = {
     "length-only log sync": 42,
     "no no-op": 17,
+    "a new order leader answers before it has registered": 56,
     "decide when proposing": 47,
     "refusal not recorded": 123,
     "accept an old fill": 84,

@@ -18,6 +18,7 @@ from emporium.contracts import (
     order_requests,
     shop_requests,
 )
+from emporium.contracts._attributes import ItemAttributes, OrderAttributes
 from emporium.contracts.catalog_requests import Change, ChangeItem, Sale, Take, TakeStock
 from emporium.contracts.order_requests import RecordSales
 from emporium.replication import messages
@@ -50,6 +51,10 @@ def value_of(annotation: Any, random: Random) -> Any:
         return random.choice((None, Entry(1, 2, "noop", "", "c")))
     if isinstance(annotation, type) and issubclass(annotation, Record | events.Part):
         return record_of(annotation, random)
+    if annotation is ItemAttributes:
+        return ItemAttributes(limit_per_customer=random.randrange(3))
+    if annotation is OrderAttributes:
+        return OrderAttributes(customer=random.choice(("", "Zoë")))
     if origin is typing.Literal:
         return random.choice(arguments)
     if origin in (types.UnionType, typing.Union):
