@@ -174,7 +174,8 @@ def plan_of(seed: int, kind: str = "") -> Plan:
         plan = plan.changed(level=levels.NEWEST, clients=random.choice((1, 2)))
         if random.randrange(5):
             return plan
-        return plan.changed(level=EVENTS_LEVEL, finalize_ms=random.uniform(0, plan.fault_ms / 2))
+        earlier = Random(f"earlier level {seed}").randrange(EVENTS_LEVEL, levels.NEWEST)
+        return plan.changed(level=earlier, finalize_ms=random.uniform(0, plan.fault_ms / 2))
     return plan.changed(level=older, clients=2, finalize_ms=random.uniform(0, plan.fault_ms / 2))
 
 
