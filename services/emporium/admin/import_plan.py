@@ -9,6 +9,12 @@ from typing import Any, Final, NamedTuple
 
 from emporium.admin._converted_ids import ConvertedIds
 from emporium.client.catalog import ReadItem
+from emporium.contracts._attributes import (
+    ITEM_ATTRIBUTES,
+)
+from emporium.contracts._extended import (
+    item_values,
+)
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.catalog_requests import MOST_STOCK
 from emporium.contracts.limits import QUANTITY_LIMIT
@@ -154,22 +160,23 @@ def _stable_ids(file: ItemFile, stored: Mapping[str, ReadItem]) -> list[str]:
 
 def _initial_values(item: InitialItem) -> dict[str, Any]:
     values = {name: getattr(item, name) for name in ("title", "topic", "price", "stock")}
-    if not item.on_sale:
-        values["on_sale"] = False
-    if item.limit_per_customer:
-        values["limit_per_customer"] = item.limit_per_customer
-    return values
+    stored = item_values(item)
+    return values | {
+        each.name: each.kind.to_json(stored[each.name])
+        for each in ITEM_ATTRIBUTES
+        if stored[each.name] != each.default
+    }
 
 
 def _changes(item: InitialItem, source: ItemSource, before: ReadItem) -> dict[str, Any]:
-    changes = {}
+    changes, stored = {}, item_values(item)
+    attributes = {each.name: each.kind.to_json(stored[each.name]) for each in ITEM_ATTRIBUTES}
     for name in source.given:
-        old, new = getattr(before, name), getattr(item, name)
+        old = getattr(before, name)
+        new = attributes[name] if name in attributes else getattr(item, name)
         if name == "stock":  # the file counts unsold units, and some of them may be held
             new = max(0, new + source.held - before.held)
-        elif name == "limit_per_customer":
-            new = new or None
         # The reader trims cells, which is no reason to change a stored text.
-        if (old.strip() != new.strip()) if isinstance(old, str) else (old != new):
+        if (old.strip() != new.strip()) if type(old) is type(new) is str else (old != new):
             changes[name] = new
     return changes

@@ -2,10 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 from typing import Final, get_args
 
+import msgspec
+
+from emporium.contracts._attribute_kinds import Attribute
+from emporium.contracts._attributes import (
+    LATER_ORDER_ATTRIBUTES,
+)
+from emporium.contracts._extended import (
+    extension,
+    order_values,
+)
 from emporium.contracts.catalog_requests import LedgerRecord, Order
 from emporium.contracts.csv_table import Table, csv_lines
 from emporium.contracts.events import (
@@ -41,12 +51,20 @@ class OrderHistory:
         self._states = bytearray([_STATES.index(CONFIRMED)]) * (ledger.orders + 1)
         self.has_details = False  # there is a cart or a cancellation
         self.is_ascii = True
+        self._set: set[str] = set()  # the later attributes that an order sets
         for page in self._records() if ledger.length > ledger.orders else ():
             for record in page:
                 if isinstance(record, LedgerEvent) and isinstance(record.change, OrderChange):
                     self._states[record.change.number] = _STATES.index(record.change.state)
                     self.has_details |= bool(record.fingerprint or record.change.previous)
                     self.is_ascii &= record.change.customer.isascii()
+                    if attributes := extension(record.change):
+                        values = msgspec.to_builtins(attributes)  # omits defaults
+                        self._set.update(values)
+                        self.is_ascii &= str(values).isascii()
+
+    def _attributes_in_use(self) -> list[Attribute]:
+        return [each for each in LATER_ORDER_ATTRIBUTES if each.name in self._set]
 
     def pages(self) -> Iterator[list[Order]]:
         """The orders by ascending number."""
@@ -64,15 +82,17 @@ class OrderHistory:
             yield page
 
 
-def detail_lines(orders: Iterable[Order]) -> str:
-    """A row of `DETAILS` for each line of each order. Idempotency keys are secret and omitted."""
+def detail_lines(orders: Iterable[Order], later: Sequence[Attribute] = ()) -> str:
+    """A row of `DETAILS` for each line of each order, followed by the attributes `later`.
+    Idempotency keys are secret and omitted."""
     rows = []
     for order in orders:
         expiry = _timestamp(order.expires_at) if order.state in (HELD, EXPIRED) else ""
         customer = for_spreadsheet(order.customer)
         shared = (order.side, order.state, customer, _timestamp(order.stamp), expiry)
+        cells = [each.kind.cell(order_values(order)[each.name]) for each in later]
         rows += [
-            (order.number, line.item, line.quantity, format_price(line.price), *shared)
+            (order.number, line.item, line.quantity, format_price(line.price), *shared, *cells)
             for line in order.lines
         ]
     return csv_lines(rows)

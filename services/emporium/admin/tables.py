@@ -18,6 +18,9 @@ from emporium.admin.replay import (
 )
 from emporium.catalog.inventory import details_of
 from emporium.catalog.state_machine import CatalogState
+from emporium.contracts._extended import (
+    in_use,
+)
 from emporium.contracts._spreadsheet import is_converted
 from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import SHOP, Edition
@@ -87,6 +90,8 @@ def _items(catalog: CatalogState, edition: Edition, like: str) -> Iterator[str]:
     )
     if extended:
         table = replace(table, columns=tuple(dict.fromkeys(table.columns + SALE_COLUMNS)))
+    later = tuple(each.name for each in in_use(items) if each.name not in table.columns)
+    table = replace(table, columns=table.columns + later)
     if "title" in table.columns and any(is_converted(item.item) for item in items):
         # The reader prefers this protected column. Programs still find the plain id in `name`.
         table = replace(table, columns=(*table.columns, "id"))
@@ -95,10 +100,12 @@ def _items(catalog: CatalogState, edition: Edition, like: str) -> Iterator[str]:
 
 
 def _orders(name: str, history: OrderHistory, table: Table, progress: Progress) -> Iterator[str]:
-    yield BOM + table.header if table is DETAILS and not history.is_ascii else table.header
+    later = history._attributes_in_use() if table is DETAILS else []  # noqa: SLF001
+    header = replace(table, columns=(*table.columns, *(each.name for each in later))).header
+    yield BOM + header if table is DETAILS and not history.is_ascii else header
     with _reading(name, progress):
         for page in history.pages():
-            yield detail_lines(page) if table is DETAILS else order_lines(table, page)
+            yield detail_lines(page, later) if table is DETAILS else order_lines(table, page)
 
 
 @contextlib.contextmanager

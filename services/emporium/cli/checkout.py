@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import sys
 
+from emporium.cli._attribute_options import add_options, values_of
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
 from emporium.cli.shop import cents
@@ -18,6 +19,9 @@ from emporium.cli.store_client import (
 )
 from emporium.client.http_client import Line, OrderOutcome, Refused, Unknown
 from emporium.client.responses import MALFORMED_STATUSES
+from emporium.contracts._attributes import (
+    LATER_ORDER_ATTRIBUTES,
+)
 from emporium.contracts.limits import ITEM_ID, LAST_NUMBER, QUANTITY_LIMIT
 from emporium.contracts.prices import format_price
 from emporium.contracts.shop_limits import MAX_HOLD_SECONDS
@@ -50,6 +54,7 @@ def register(commands: Commands) -> None:
         type=idempotency_key,
         help="idempotency key, which makes it safe to repeat the command (default: a new key)",
     )
+    add_options(parser, LATER_ORDER_ATTRIBUTES)
     add_json(parser)
     parser.set_defaults(run=buy)
     for name, summary in (
@@ -86,7 +91,8 @@ def buy(arguments: argparse.Namespace, console: Console) -> int:
     with operator_of(arguments) as store:
         try:
             outcome = store.place_order(
-                arguments.lines, arguments.customer or "", arguments.hold, arguments.key or ""
+                *(arguments.lines, arguments.customer or "", arguments.hold, arguments.key or ""),
+                **values_of(arguments, LATER_ORDER_ATTRIBUTES),
             )
         except KeyboardInterrupt:
             Console(sys.stderr).line("The order may have been placed; see `emporium orders`.")

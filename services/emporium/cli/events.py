@@ -8,11 +8,16 @@ import sys
 from collections.abc import Iterator
 from dataclasses import asdict
 
+from emporium.cli._attribute_options import set_texts
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
 from emporium.cli.shop_output import order_document
 from emporium.cli.store_client import add_store_options, operator_of
 from emporium.client.http_client import CursorInvalidError, Event, NoAnswerError
+from emporium.contracts._attributes import (
+    LATER_ITEM_ATTRIBUTES,
+    ORDER_ATTRIBUTES,
+)
 from emporium.contracts.prices import format_price
 from emporium.local.errors import LocalError
 
@@ -79,9 +84,10 @@ def _as_text(event: Event) -> str:
         if len(order.lines) > len(lines):
             lines.append(f"and {len(order.lines) - len(lines)} more")
         parts = [f"order {order.number}", " ".join(lines), f"total {format_price(order.total)}"]
-        parts += [f"customer {order.customer}"] if order.customer else []
+        parts += map(" ".join, set_texts(order, ORDER_ATTRIBUTES).items())
     elif item := event.item:
         parts = [f"item {item.item}", f"price {format_price(item.price)}", f"stock {item.stock}"]
         parts += [f"limit {item.limit_per_customer}"] if item.limit_per_customer else []
+        parts += map(" ".join, set_texts(item, LATER_ITEM_ATTRIBUTES).items())
         parts += [item.title] if item.on_sale else ["not on sale", item.title]
     return f"{event.at or '-':24}  {event.type:15}  {', '.join(parts)}"

@@ -10,6 +10,7 @@ from typing import Any
 from urllib.parse import urlencode
 
 from emporium.cli import shop_output
+from emporium.cli._attribute_options import add_options, values_of
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
 from emporium.cli.store_client import (
@@ -20,6 +21,9 @@ from emporium.cli.store_client import (
 )
 from emporium.client.catalog import item_from
 from emporium.client.http_client import Client, StoreError
+from emporium.contracts._attributes import (
+    ITEM_ATTRIBUTES,
+)
 from emporium.contracts.catalog_requests import MOST_STOCK
 from emporium.contracts.limits import ITEM_ID, LAST_NUMBER
 from emporium.contracts.prices import format_price
@@ -30,7 +34,7 @@ from emporium.ops.config.arguments import whole_number
 MOST_PIECES = 1_000_000
 MOST_SHOWN = 100_000
 PAGE = 256
-_ITEM_FIELDS = ("price", "stock", "title", "topic", "on_sale", "limit_per_customer")
+_ITEM_FIELDS = ("price", "stock", "title", "topic")
 
 
 def register(commands: Commands) -> None:
@@ -117,14 +121,7 @@ def _add_item_fields(parser: argparse.ArgumentParser, *, is_new: bool) -> None:
     option("--stock", "units that can be bought, excluding held units", "", type=units, metavar="N")
     option("--title", "name shown to customers", "the ID")
     option("--topic", "category", "none")
-    option("--on-sale", "whether it can be bought", "yes", action=argparse.BooleanOptionalAction)
-    option(
-        "--limit-per-customer",
-        "maximum units per customer; 0 for no limit",
-        "0",
-        type=units,
-        metavar="N",
-    )
+    add_options(parser, ITEM_ATTRIBUTES, is_new=is_new)
     add_json(parser)
 
 
@@ -231,18 +228,22 @@ def _show_order(arguments: argparse.Namespace, console: Console) -> int:
     return 0
 
 
+def _item_fields(arguments: argparse.Namespace) -> dict[str, Any]:
+    fields = {name: getattr(arguments, name) for name in _ITEM_FIELDS}
+    return fields | values_of(arguments, ITEM_ATTRIBUTES)
+
+
 def add_item(arguments: argparse.Namespace, console: Console) -> int:
     """Create an item, and print it."""
-    fields = {name: getattr(arguments, name) for name in _ITEM_FIELDS}
     with operator_of(arguments) as store:
-        item = store.create_item(arguments.item, **fields)
+        item = store.create_item(arguments.item, **_item_fields(arguments))
     shop_output.print_item(console, item, as_json=arguments.json)
     return 0
 
 
 def edit_item(arguments: argparse.Namespace, console: Console) -> int:
     """Change an item, and print it."""
-    fields = {name: getattr(arguments, name) for name in _ITEM_FIELDS}
+    fields = _item_fields(arguments)
     if all(value is None for value in fields.values()):
         options = ", ".join(f"--{name.replace('_', '-')}" for name in fields)
         raise CommandLineError(f"nothing to change; pass at least one of {options}")

@@ -7,9 +7,18 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from typing import Any
 
+from emporium.cli._attribute_options import default_texts, set_texts, texts_of
 from emporium.cli.console import Console
 from emporium.client.catalog import ReadItem
 from emporium.client.orders import CONFIRMED, Order, order_from
+from emporium.contracts._attribute_kinds import json_values
+from emporium.contracts._attributes import (
+    ITEM_ATTRIBUTES,
+    ORDER_ATTRIBUTES,
+)
+from emporium.contracts._extended import (
+    item_values,
+)
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.prices import format_price
 
@@ -24,14 +33,21 @@ def print_items(
             str(each.stock),
             str(getattr(each, "held", 0)),
             format_price(each.price),
-            "yes" if each.on_sale else "no",
-            str(each.limit_per_customer or "-"),
+            *texts_of(_values(each), ITEM_ATTRIBUTES),
             *(getattr(each, name) for name in texts),
         )
         for each in items
     ]
-    header = ("item", "stock", "held", "price", "on_sale", "limit", *texts)
-    _print_table(console, header, rows, {"held": "0", "on_sale": "yes", "limit": "-"})
+    optional = {
+        "limit" if name == "limit_per_customer" else name: text
+        for name, text in default_texts(ITEM_ATTRIBUTES).items()
+    }
+    header = ("item", "stock", "held", "price", *optional, *texts)
+    _print_table(console, header, rows, {"held": "0"} | optional)
+
+
+def _values(item: ReadItem | InitialItem) -> dict[str, Any]:
+    return json_values(item, ITEM_ATTRIBUTES) if isinstance(item, ReadItem) else item_values(item)
 
 
 def print_item(console: Console, item: ReadItem, *, as_json: bool) -> None:
@@ -57,11 +73,11 @@ def print_orders(console: Console, documents: Sequence[Mapping[str, Any]]) -> No
             each.request_id or "-",
             format_price(each.total) if has_carts else "",
             each.state,
-            each.customer or "-",
+            *texts_of(json_values(each, ORDER_ATTRIBUTES), ORDER_ATTRIBUTES),
         )
         for each in orders
     ]
-    optional = {"total": "", "state": CONFIRMED, "customer": "-"}
+    optional = {"total": "", "state": CONFIRMED} | default_texts(ORDER_ATTRIBUTES)
     header = ("number", "item", "quantity", "side", "price", "committed_at", "request_id")
     _print_table(console, (*header, *optional), rows, optional)
 
@@ -84,13 +100,13 @@ def print_order(console: Console, order: Order, *, as_json: bool) -> None:
     ]
     console.table(("item", "quantity", "price", "amount"), rows)
     details = {
-        "Total": format_price(order.total),
-        "Customer": order.customer,
-        "Key": order.request_id,
+        "total": format_price(order.total),
+        **set_texts(order, ORDER_ATTRIBUTES),
+        "key": order.request_id,
     }
-    for label, value in details.items():
+    for name, value in details.items():
         if value:
-            console.line(f"{label}: {value}")
+            console.line(f"{name.replace('_', ' ').capitalize()}: {value}")
 
 
 def _print_table(

@@ -6,10 +6,16 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from emporium.client._attribute_fields import received, sent, with_fields
 from emporium.client.errors import StoreError
+from emporium.contracts._attributes import (
+    ITEM_ATTRIBUTES,
+    LATER_ITEM_ATTRIBUTES,
+)
 
 
 @dataclass(frozen=True, slots=True)
+@with_fields(LATER_ITEM_ATTRIBUTES)
 class ReadItem:
     """An item as read. `price` is in cents; `cached`: it came from a copy, not from a catalog
     replica. `stock` can be bought now and excludes the `held` units."""
@@ -38,8 +44,7 @@ def item_from(fields: Mapping[str, Any], *, cached: bool = False) -> ReadItem:
             int(fields.get("commit_index", -1)),
             cached,
             int(fields.get("held", 0)),
-            bool(fields.get("on_sale", True)),
-            fields.get("limit_per_customer"),
+            **received(fields, ITEM_ATTRIBUTES),
         )
     except (KeyError, TypeError, ValueError) as error:
         raise StoreError(f"invalid item in the response {fields}: {error}") from error
@@ -47,6 +52,4 @@ def item_from(fields: Mapping[str, Any], *, cached: bool = False) -> ReadItem:
 
 def request_item(fields: Mapping[str, Any]) -> dict[str, Any]:
     """The item's fields in a request, where "no limit" is null instead of 0."""
-    if fields.get("limit_per_customer") == 0:
-        return {**fields, "limit_per_customer": None}
-    return dict(fields)
+    return sent(fields, ITEM_ATTRIBUTES)

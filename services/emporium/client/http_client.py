@@ -15,6 +15,7 @@ from typing import Any, Literal, TypeVar
 from urllib.parse import quote, urlencode
 
 from emporium.client import outcomes, responses
+from emporium.client._attribute_fields import keywords, sent
 from emporium.client.catalog import ReadItem, item_from, request_item
 from emporium.client.errors import CursorInvalidError, NoAnswerError, RejectedError, StoreError
 from emporium.client.feed import Event, EventIterator, EventPage, event_from
@@ -46,6 +47,10 @@ from emporium.client.outcomes import (
     Unknown,
 )
 from emporium.client.responses import KEY_HEADER, HttpAnswer
+from emporium.contracts._attributes import (
+    ITEM_ATTRIBUTES,
+    ORDER_ATTRIBUTES,
+)
 from emporium.ops.random_ids import new_request_id
 
 __all__ = [
@@ -113,11 +118,13 @@ class Client(FrontendPool):
         hold_seconds: int | None = None,
         request_id: str = "",
         deadline_s: float | None = None,
+        **attributes: Any,
     ) -> OrderOutcome:
         """Buy all lines or none, or hold them for `hold_seconds`. Keys and retries work as in
         `buy`. A retry returns the order in its current state, which may be `expired`."""
         named = None if customer == "" else customer  # the store rejects an id such as 0
         body = _given(lines=request_lines(lines), customer=named, hold_seconds=hold_seconds)
+        body |= sent(keywords(attributes, ORDER_ATTRIBUTES), ORDER_ATTRIBUTES)
         judge, key = partial(outcomes.of_cart, body), request_id or new_request_id()
         return self._decide(
             "POST", "/v1/orders", body, judge, key, deadline_s, is_open=bool(request_id)
@@ -351,10 +358,12 @@ class Client(FrontendPool):
         limit_per_customer: int | None = None,
         request_id: str = "",
         deadline_s: float | None = None,
+        **attributes: Any,
     ) -> ReadItem:
         """Add an item (price in cents). Retries and errors are as in `change`."""
         fields = _given(item=item, price=price, stock=stock, title=title, topic=topic)
-        body = request_item(fields | _given(on_sale=on_sale, limit_per_customer=limit_per_customer))
+        attributes |= {"on_sale": on_sale, "limit_per_customer": limit_per_customer}
+        body = request_item(fields | keywords(attributes, ITEM_ATTRIBUTES))
         return item_from(
             self._write("POST", "/v1/items", body, f"item {item}", request_id, deadline_s)
         )
@@ -390,13 +399,15 @@ class Client(FrontendPool):
         topic: str | None = None,
         on_sale: bool | None = None,
         limit_per_customer: int | None = None,
+        **attributes: Any,
     ) -> dict[str, Any]:
         """Change an item (price in cents), with retries under one request id. `restock` adds to the
         available stock and `stock` replaces it. A `limit_per_customer` of 0 removes the limit.
         Returns the item after the change. Raises RejectedError if the store rejects it, and
         NoAnswerError, which has the request id, if the outcome is unknown."""
         fields = _given(price=price, restock=restock, stock=stock, title=title, topic=topic)
-        body = request_item(fields | _given(on_sale=on_sale, limit_per_customer=limit_per_customer))
+        attributes |= {"on_sale": on_sale, "limit_per_customer": limit_per_customer}
+        body = request_item(fields | keywords(attributes, ITEM_ATTRIBUTES))
         path = f"/v1/items/{quote(item)}"
         return self._write("PATCH", path, body, f"item {item}", request_id, deadline_s)
 

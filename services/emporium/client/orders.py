@@ -6,6 +6,11 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from emporium.client._attribute_fields import received, with_fields
+from emporium.contracts._attributes import (
+    LATER_ORDER_ATTRIBUTES,
+)
+
 READ, BUY, SELL, RESTOCK = "read", "buy", "sell", "restock"
 CONFIRMED, CANCELLED = "confirmed", "cancelled"
 
@@ -24,6 +29,7 @@ Cart = Mapping[str, int] | Iterable[Line | tuple[str, int] | Mapping[str, Any]]
 
 
 @dataclass(frozen=True, slots=True)
+@with_fields(LATER_ORDER_ATTRIBUTES, compare=False)
 class Order:
     """An order as read. With several lines, `item` is empty and `quantity` is the sum.
     `request_id` and `customer` are empty if the caller may not see them. Times are RFC 3339.
@@ -60,6 +66,7 @@ def order_from(fields: Mapping[str, Any], *, repeated: bool = False) -> Order:
         fields.get("expires_at"),
         fields.get("committed_at", ""),
         repeated,
+        **received(fields, LATER_ORDER_ATTRIBUTES),
     )
 
 

@@ -7,7 +7,15 @@ from __future__ import annotations
 
 from typing import Annotated, Final
 
-from emporium.contracts._attribute_kinds import About, Attributes, Count, Flag, Label, declared
+from emporium.contracts._attribute_kinds import (
+    About,
+    Attributes,
+    Count,
+    Flag,
+    Label,
+    declared,
+    later,
+)
 
 
 class ItemAttributes(Attributes, frozen=True):
@@ -25,5 +33,7 @@ class OrderAttributes(Attributes, frozen=True):
 
 ITEM_ATTRIBUTES: Final = declared(ItemAttributes)
 ORDER_ATTRIBUTES: Final = declared(OrderAttributes)
+LATER_ITEM_ATTRIBUTES: Final = later(ItemAttributes)
+LATER_ORDER_ATTRIBUTES: Final = later(OrderAttributes)
 NO_ITEM_ATTRIBUTES: Final = ItemAttributes()
 NO_ORDER_ATTRIBUTES: Final = OrderAttributes()

@@ -7,7 +7,7 @@ only where one of those is set, so every other record keeps its released encodin
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Final, TypeVar, cast
 
 from msgspec import Struct
@@ -19,12 +19,14 @@ from emporium.contracts import shop_requests as shop
 from emporium.contracts._attribute_kinds import EXTENDED_LEVEL, Attribute, Attributes
 from emporium.contracts._attributes import (
     ITEM_ATTRIBUTES,
+    LATER_ITEM_ATTRIBUTES,
     NO_ITEM_ATTRIBUTES,
     NO_ORDER_ATTRIBUTES,
     ORDER_ATTRIBUTES,
     ItemAttributes,
     OrderAttributes,
 )
+from emporium.replication.wire import Int64, Record
 
 R = TypeVar("R", bound=Struct)
 Batch = TypeVar("Batch", events.ItemBatch, shop.CreateItems, shop.EditItems)
@@ -45,6 +47,18 @@ _RELEASED: Final = {extended: released for released, extended in _EXTENDED.items
 _OWN_FIELDS: Final = frozenset(
     each.name for each in (*ITEM_ATTRIBUTES, *ORDER_ATTRIBUTES) if each.level < EXTENDED_LEVEL
 )
+
+
+class LevelProbe(Record, frozen=True):
+    """Gets LevelTooLow from a replica below `level`, and Malformed from any other. Releases before
+    EXTENDED_LEVEL do not know this record, so it cannot probe for their levels."""
+
+    level: Int64
+
+    @property
+    def min_level(self) -> int:  # type: ignore[override]
+        """The level that is probed."""
+        return max(self.level, EXTENDED_LEVEL)
 
 
 def released_type(record: object) -> type:
@@ -107,6 +121,28 @@ def edited_values(edit: shop.ItemEdit) -> dict[str, Any]:
         for name, value in item_values(edit).items()
         if (value is not None if name in _OWN_FIELDS else name in names)
     }
+
+
+def without_resets(request: shop.EditItems) -> shop.EditItems:
+    """The request for a store below its level, where that level's attributes have their defaults
+    already. Its level drops unless it sets one of them to another value."""
+    level, edits = request.min_level, []
+    resets = [(each.name, each.default) for each in LATER_ITEM_ATTRIBUTES if each.level == level]
+    for edit in request.items:
+        values = dict(each for each in edited_values(edit).items() if each not in resets)
+        released = shop.ItemEdit(*astuple(edit)[: len(shop.ItemEdit.__struct_fields__)])
+        edits.append(editing(released, values))
+    return batch_of(shop.EditItems(request.request_id, tuple(edits)))
+
+
+def in_use(items: Sequence[object]) -> list[Attribute]:
+    """The later attributes that any of the items sets. Files have no column for the others."""
+    extensions = list(filter(None, map(extension, items)))
+    return [
+        each
+        for each in LATER_ITEM_ATTRIBUTES
+        if any(getattr(values, each.name) != each.default for values in extensions)
+    ]
 
 
 def batch_of(batch: Batch) -> Batch:

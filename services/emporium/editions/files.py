@@ -11,6 +11,14 @@ import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
+from emporium.contracts._attribute_kinds import EXTENDED_LEVEL
+from emporium.contracts._attributes import (
+    ITEM_ATTRIBUTES,
+)
+from emporium.contracts._extended import (
+    in_use,
+    item_values,
+)
 from emporium.contracts._spreadsheet import has_formula
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.csv_table import csv_lines
@@ -63,14 +71,16 @@ def items_as_table(items: Iterable[InitialItem]) -> str:
 
 
 def items_as_lines(items: Iterable[InitialItem]) -> str:
-    """The items as an init file, which `parse_items` reads. Init lines cannot express `on_sale`, a
-    limit or an escaped formula, so items that need any of these are written as a table."""
+    """The items as an init file, which `parse_items` reads. Init lines cannot express an attribute
+    or an escaped formula, so items that need either are written as a table."""
     items = tuple(items)
-    if all(each.on_sale and not each.limit_per_customer for each in items):
+    later = in_use(items)
+    if not later and all(each.on_sale and not each.limit_per_customer for each in items):
         lines = "".join([f"{init_line(item)}\n" for item in items])
         if not has_formula(lines):
             return lines
-    header = ("id", "title", "topic", "price", "stock", "on_sale", "limit_per_customer")
+    columns = [each for each in ITEM_ATTRIBUTES if each.level < EXTENDED_LEVEL] + later
+    header = ("id", "title", "topic", "price", "stock", *(each.name for each in columns))
     rows = (
         (
             each.item,
@@ -78,10 +88,9 @@ def items_as_lines(items: Iterable[InitialItem]) -> str:
             for_spreadsheet(each.topic),
             cents_as_text(each.price),
             each.stock,
-            str(each.on_sale).lower(),
-            each.limit_per_customer or "",
+            *(column.kind.cell(values[column.name]) for column in columns),
         )
-        for each in items
+        for each, values in zip(items, map(item_values, items), strict=True)
     )
     return csv_lines([header, *rows])
 

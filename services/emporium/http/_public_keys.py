@@ -5,7 +5,8 @@ Only the outcome tells: the request may be the retry of a one-line cart, whose k
 
 from __future__ import annotations
 
-from emporium.contracts.catalog_requests import Order, Sale
+from emporium.contracts._plain_purchases import is_cart
+from emporium.contracts.catalog_requests import Sale
 from emporium.contracts.order_requests import OrderRecorded
 from emporium.http import logged_keys
 from emporium.http.current import current_request
@@ -15,5 +16,5 @@ from emporium.http.limits import Limits
 def note_outcome(limits: Limits, outcome: object) -> None:
     """Mark the current request's key as public if `outcome` is an order that shows it."""
     sale = outcome.sale if isinstance(outcome, OrderRecorded) else outcome
-    if isinstance(sale, Sale) and not (isinstance(sale, Order) and sale.cart):
+    if isinstance(sale, Sale) and not is_cart(sale):
         logged_keys.mark_public(current_request().environ, limits)

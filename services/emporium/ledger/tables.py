@@ -8,6 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Final
 
+from emporium.contracts import _attributes
+from emporium.contracts._extended import (
+    item_values,
+)
 from emporium.contracts._spreadsheet import as_text, unescaped, without_formulas
 from emporium.contracts.audit_requests import ColumnCopy
 from emporium.contracts.catalog_requests import ItemView, Order, Sale
@@ -34,12 +38,13 @@ _ITEM_FORMATS: Final[Mapping[str, Callable[[Any], object]]] = {
     "price": format_price,
     "stock": int,
     "held": int,
-    "on_sale": lambda on_sale: "true" if on_sale else "false",
-    "limit_per_customer": lambda limit: limit or "",
+    **{each.name: each.kind.cell for each in _attributes.ITEM_ATTRIBUTES},
 }
 
 
 def _item_column(attribute: str) -> Callable[[ItemView], object]:
+    if any(each.name == attribute for each in _attributes.LATER_ITEM_ATTRIBUTES):
+        return lambda view: _ITEM_FORMATS[attribute](item_values(view)[attribute])
     return lambda view: _ITEM_FORMATS[attribute](getattr(view, attribute))
 
 

@@ -6,6 +6,9 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
+from emporium.contracts._attributes import (
+    LATER_ITEM_ATTRIBUTES,
+)
 from emporium.editions.item_files._column_names import (
     MEASURE,
     NOT_MONEY,
@@ -23,6 +26,7 @@ matches in one rank are ambiguous."""
 SALE_RULES: Final[Synonyms] = {
     "on_sale": ("onsale",),
     "limit_per_customer": ("limitpercustomer maxpercustomer maximumpercustomer",),
+    **{each.name: (each.name.replace("_", ""),) for each in LATER_ITEM_ATTRIBUTES},
 }
 """Optional columns of every kind of table."""
 SYNONYMS: Final[Synonyms] = {

@@ -10,6 +10,9 @@ from typing import Final, NamedTuple
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.text import in_a_line
 from emporium.editions.item_files import _invalid_rows
+from emporium.editions.item_files._draft import NO_CELL as NO_CELL  # noqa: PLC0414 - released here
+from emporium.editions.item_files._draft import Draft as Draft  # noqa: PLC0414 - released here
+from emporium.editions.item_files._draft import FileCell as FileCell  # noqa: PLC0414 - released here
 
 MAX_LINES_SHOWN: Final = 20
 
@@ -29,18 +32,6 @@ class ReadOptions:
     ignored_columns: tuple[str, ...] = ()
 
 
-class FileCell(NamedTuple):
-    """A value and its position. `column` is the name in the file."""
-
-    text: str
-    line: int
-    column: str
-
-    def holding(self, text: str) -> FileCell:
-        """Another value at the same position."""
-        return FileCell(text, self.line, self.column)
-
-
 class CellError(ValueError):
     """An invalid value. The reader adds the file's name."""
 
@@ -48,25 +39,6 @@ class CellError(ValueError):
         column = f"{cell.column}: " if cell.column else ""
         super().__init__(in_a_line(f"{cell.line}: {column}{cause}"))
         self.cell = cell
-
-
-NO_CELL: Final = FileCell("", 0, "")
-
-
-class Draft(NamedTuple):
-    """An item before validation. An empty stock or topic gets the default."""
-
-    item: FileCell
-    stock: FileCell
-    price: FileCell
-    topic: FileCell
-    title: FileCell
-    on_sale: FileCell = NO_CELL
-    limit_per_customer: FileCell = NO_CELL
-    held: FileCell = NO_CELL
-    other_names: tuple[str, ...] = ()
-    adjustments: tuple[tuple[str, FileCell], ...] = ()  # of the price, see `_prices.charged`
-    sold_out: bool = False
 
 
 class ItemSource(NamedTuple):

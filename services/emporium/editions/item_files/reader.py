@@ -11,6 +11,9 @@ from pathlib import Path
 from typing import Final
 
 from emporium.contracts import shop_limits
+from emporium.contracts._attributes import (
+    ItemAttributes,
+)
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.limits import ITEM_ID, LONGEST_TITLE, LONGEST_TOPIC
 from emporium.contracts.text import RULE, in_a_line, is_text
@@ -159,6 +162,7 @@ def _validated(
                 _text(draft.title, LONGEST_TITLE),
                 sale_rules.on_sale_of(draft.on_sale),
                 sale_rules.limit_of(draft.limit_per_customer, mark),
+                _attributes(draft),
             )
             if options.is_import:
                 report.sources.append(_source(draft, options, mark, report))
@@ -203,6 +207,17 @@ def _quantity(draft: Draft, options: ReadOptions, mark: str) -> int | None:
     return amounts.stock_of(stock, mark)
 
 
+def _attributes(draft: Draft) -> ItemAttributes | None:
+    values = {}
+    for each, cell in draft.attributes:
+        try:
+            if (text := cell.text.strip()) and (value := each.kind.parse(text)) != each.default:
+                values[each.name] = value
+        except ValueError as error:
+            raise CellError(cell, f"{cell.text[:40]!r} {error}") from None
+    return ItemAttributes(**values) if values else None
+
+
 def _source(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> ItemSource:
     # A title that only repeats the id's cell is a default. Init lines report no columns.
     in_title_column = not report.columns or draft.title.column == report.columns.get("title")
@@ -214,6 +229,8 @@ def _source(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> 
         "on_sale": draft.on_sale.text.strip(),
         "limit_per_customer": draft.limit_per_customer.column,
     }
+    for each, cell in draft.attributes:  # an empty cell removes a value, but keeps a flag
+        given[each.name] = each.kind.empty is not None or cell.text.strip()
     has_held = options.stock is None and amounts.readings(draft.held.text)
     return ItemSource(
         draft.item.line,

@@ -8,6 +8,9 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final, NamedTuple
 
+from emporium.contracts._attributes import (
+    LATER_ITEM_ATTRIBUTES,
+)
 from emporium.editions.item_files.amounts import could_be_one_number, readings
 from emporium.editions.item_files.columns import (
     SYNONYMS,
@@ -143,7 +146,9 @@ class Sheet:
             self.keys.get("held"),
         )
         on_sale, limit, held = (NO_CELL if at is None else self.cell(row, at) for at in indexes)
-        return Draft(*draft[:5], on_sale, limit, held, other_names)
+        later = [each for each in LATER_ITEM_ATTRIBUTES if each.name in self.fields]
+        cells = tuple((each, self.field(row, each.name)) for each in later) if later else ()
+        return Draft(*draft[:5], on_sale, limit, held, other_names, attributes=cells)
 
     def field(self, row: SheetRow, field: str) -> FileCell:
         """The row's value of a field; empty if the field has no column."""

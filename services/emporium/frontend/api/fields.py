@@ -8,6 +8,10 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from emporium.contracts._attributes import (
+    ITEM_ATTRIBUTES,
+    LATER_ORDER_ATTRIBUTES,
+)
 from emporium.contracts.catalog_requests import BUY, MOST_STOCK
 from emporium.contracts.limits import (
     ITEM_ID,
@@ -27,6 +31,7 @@ from emporium.contracts.shop_limits import (
     MAX_LINES,
 )
 from emporium.contracts.text import PATTERN, RULE
+from emporium.frontend.api._attribute_fields import with_fields
 from emporium.frontend.monitor.controls import GROUPS, OF_PROCESSES, OF_REPLICAS
 from emporium.http import web
 from emporium.http.validation import Parameter, string
@@ -100,6 +105,7 @@ class CartLine(Struct, forbid_unknown_fields=True):
     price: Price | UnsetType = UNSET
 
 
+@with_fields(LATER_ORDER_ATTRIBUTES, kw_only=True)
 class _CartOptions(Struct, forbid_unknown_fields=True, kw_only=True):
     customer: Customer | UnsetType = UNSET
     hold_seconds: Annotated[int, Meta(ge=1, le=MAX_HOLD_SECONDS)] | UnsetType = UNSET
@@ -120,6 +126,7 @@ class SingleItemCart(_CartOptions):
     quantity: Quantity
 
 
+@with_fields(ITEM_ATTRIBUTES)
 class NewItem(Struct, forbid_unknown_fields=True):
     """An item to create, with its price in cents. The title defaults to the id."""
 
@@ -128,8 +135,6 @@ class NewItem(Struct, forbid_unknown_fields=True):
     stock: Stock
     title: Title | UnsetType = UNSET
     topic: ShortText = ""
-    on_sale: bool = True
-    limit_per_customer: CustomerLimit | None = None
 
 
 class NewItems(Struct, forbid_unknown_fields=True):
@@ -138,6 +143,7 @@ class NewItems(Struct, forbid_unknown_fields=True):
     items: Annotated[list[NewItem], Meta(min_length=1, max_length=MAX_CREATED_ITEMS)]
 
 
+@with_fields(ITEM_ATTRIBUTES, "unset")
 class ItemChange(Struct, forbid_unknown_fields=True):
     """New values for an item, with the price in cents. Either `restock` adds to the available stock
     (negative to reduce it) or `stock` replaces it. A null `limit_per_customer` removes the
@@ -148,8 +154,6 @@ class ItemChange(Struct, forbid_unknown_fields=True):
     stock: Stock | UnsetType = UNSET
     title: Title | UnsetType = UNSET
     topic: ShortText | UnsetType = UNSET
-    on_sale: bool | UnsetType = UNSET
-    limit_per_customer: CustomerLimit | UnsetType | None = UNSET
 
 
 class BatchedItemChange(ItemChange, kw_only=True):

@@ -33,6 +33,7 @@ from emporium.frontend.api.openapi_blocks import (
     ref,
     with_headers,
 )
+from emporium.frontend.api.write_requests import CART_FIELDS
 from emporium.ops.telemetry.meanings import VERSION
 
 _CONTROLS: Final = ("/v1/cluster/faults", "/v1/cluster/load", "/v1/scenarios")
@@ -322,7 +323,9 @@ def _schemas(sides: Sequence[str]) -> Document:
     both = {name: {"type": "integer"} for name in ("stock", "restock")}
     for name, count in (("ItemChange", 1), ("BatchedItemChange", 2)):
         found[name] |= {"minProperties": count, "not": {"required": list(both), "properties": both}}
-    found["SingleItemCart"]["anyOf"] = [{"required": ["customer"]}, {"required": ["hold_seconds"]}]
+    found["SingleItemCart"]["anyOf"] = [
+        {"required": [name]} for name in CART_FIELDS if name != "lines"
+    ]
     found["Purchase"]["properties"]["side"]["enum"] = list(sides)
     found |= openapi_cluster.schemas() | openapi_books.schemas() | openapi_events.schemas()
     for name in found.keys() & vars(fields).keys():  # the request bodies

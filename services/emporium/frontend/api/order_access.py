@@ -1,11 +1,15 @@
-"""Decides who sees an order's key and customer, and who may confirm or cancel it."""
+"""Decides who sees an order's key and attributes, and who may confirm or cancel it."""
 
 from __future__ import annotations
 
 import hmac
 from dataclasses import dataclass
 
-from emporium.contracts.catalog_requests import Order, Sale
+from emporium.contracts._attributes import (
+    ORDER_ATTRIBUTES,
+)
+from emporium.contracts._plain_purchases import is_cart
+from emporium.contracts.catalog_requests import Sale
 from emporium.frontend.api import responses
 from emporium.frontend.api.representations import order_of
 from emporium.http import access
@@ -40,8 +44,9 @@ class Viewer:
             if self.scope < access.SELL and self._key_is_secret(sale):
                 order.request_id = ""
             if self.scope < access.READ:
-                order.customer = None
+                for each in ORDER_ATTRIBUTES:
+                    setattr(order, each.name, each.kind.to_json(each.default))
         return order
 
     def _key_is_secret(self, sale: Sale) -> bool:
-        return self.all_keys_secret or (isinstance(sale, Order) and sale.cart)
+        return self.all_keys_secret or is_cart(sale)

@@ -8,9 +8,11 @@ from functools import lru_cache
 
 from msgspec import UNSET
 
-from emporium.contracts.catalog_requests import ItemDetails, ItemView, Order, Sale
+from emporium.contracts._plain_purchases import as_order
+from emporium.contracts.catalog_requests import ItemDetails, ItemView, Sale
 from emporium.contracts.events import EXPIRED, HELD, Line
 from emporium.frontend.api import responses
+from emporium.frontend.api._attribute_fields import filled
 
 
 @lru_cache(64)  # the orders of a batch share their time
@@ -39,18 +41,19 @@ def item_of(view: ItemView) -> responses.Item:
     """The response body for an item."""
     base = (view.item, view.title, view.topic, view.price, view.stock, view.commit_index)
     if isinstance(view, ItemDetails):
-        return responses.Item(*base, view.held, view.on_sale, view.limit_per_customer or None)
+        item = responses.Item(*base, view.held, view.on_sale, view.limit_per_customer or None)
+        return filled(item, view)
     return responses.Item(*base, held=0, on_sale=True, limit_per_customer=None)
 
 
 def order_of(sale: Sale) -> responses.Order:
     """The response body for an order, including its secrets (see `order_access.Viewer`). A plain
     `Sale` has no `state`."""
-    order = sale if isinstance(sale, Order) else None
-    lines = order.lines if order else (Line(sale.item, sale.quantity, sale.price),)
+    order = as_order(sale)
+    lines = order.lines
     # Released clients read `item`, `quantity` and `price` from every order in a list.
     summary = lines[0] if len(lines) == 1 else Line("", sum(line.quantity for line in lines), 0)
-    return responses.Order(
+    body = responses.Order(
         number=sale.number,
         item=summary.item,
         quantity=summary.quantity,
@@ -60,7 +63,8 @@ def order_of(sale: Sale) -> responses.Order:
         committed_at=timestamp(sale.stamp),
         lines=lines_of(lines),
         total=total_of(lines),
-        customer=(order.customer or None) if order else None,
-        expires_at=expiry(order.state, order.expires_at) if order else None,
-        state=order.state if order else UNSET,
+        customer=order.customer or None,
+        expires_at=expiry(order.state, order.expires_at),
+        state=order.state if order is sale else UNSET,
     )
+    return filled(body, order)

@@ -9,7 +9,12 @@ from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from emporium.contracts._attributes import (
+    LATER_ITEM_ATTRIBUTES,
+    LATER_ORDER_ATTRIBUTES,
+)
 from emporium.contracts.events import OrderStatus
+from emporium.frontend.api._attribute_fields import with_fields
 from emporium.frontend.api.fields import Action, ReplicaId
 from emporium.http.documents import SCOPE
 
@@ -18,6 +23,7 @@ Timestamp = Annotated[str, Meta(extra_json_schema={"format": "date-time"})]
 Conclusion = Annotated[bool | None, Meta(description="null if the comparison was inconclusive")]
 
 
+@with_fields(LATER_ITEM_ATTRIBUTES)
 class Item(Struct):
     """An item, as of the catalog's log index `commit_index`. `stock` can be bought now, and
     excludes the `held` units."""
@@ -56,6 +62,7 @@ class OrderLine(Struct):
     price: Cents
 
 
+@with_fields(LATER_ORDER_ATTRIBUTES)
 class Order(Struct):
     """An order. `item`, `quantity` and `price` repeat its only line; with several lines they are
     "", the sum of the quantities, and 0. `request_id` is its idempotency key. A caller who may not

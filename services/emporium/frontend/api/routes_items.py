@@ -5,6 +5,9 @@ from __future__ import annotations
 from flask import Blueprint, Response, request
 from msgspec import structs
 
+from emporium.contracts._extended import (
+    without_resets,
+)
 from emporium.contracts.catalog_requests import (
     MOST_STOCK,
     STOCK_LIMIT,
@@ -127,7 +130,15 @@ def _write(
 ) -> tuple[list[responses.Item], bool, dict[str, str]]:
     """The written items, whether this was a retry, and the response headers."""
     key = write.request_id
-    outcome, timings = dependencies.writer.submit("catalog", write, key, in_turn=False)
+    try:
+        outcome, timings = dependencies.writer.submit("catalog", write, key, in_turn=False)
+    except errors.FeatureNotEnabled:
+        if (
+            isinstance(write, EditItems)
+            and (lower := without_resets(write)).min_level < write.min_level
+        ):
+            return _write(dependencies, lower, started)
+        raise
     headers = write_headers(timings, dependencies.clock.now_ms() - started) | {KEY_HEADER: key}
     if isinstance(write, ChangeItem):
         return [item_of(_changed(outcome, write))], False, headers

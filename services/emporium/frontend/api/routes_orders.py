@@ -7,6 +7,7 @@ from typing import Any, Literal
 from flask import Blueprint
 from msgspec import UNSET, to_builtins
 
+from emporium.contracts._plain_purchases import as_order
 from emporium.contracts.catalog_requests import REASONS, SELL, UNKNOWN_ITEM, Sale
 from emporium.contracts.events import CANCELLED, CONFIRMED
 from emporium.contracts.limits import LINEARIZABLE
@@ -25,7 +26,7 @@ from emporium.frontend.api.answer_headers import NO_STORE, write_headers
 from emporium.frontend.api.order_access import Viewer
 from emporium.frontend.api.representations import order_of
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.frontend.routing.order_reader import OrderReader, confirmed
+from emporium.frontend.routing.order_reader import OrderReader
 from emporium.frontend.routing.permits import single_permit
 from emporium.frontend.routing.purchasing import PurchaseOutcome
 from emporium.http import _public_keys, access, documents, request_ids, validation, web
@@ -51,19 +52,30 @@ def shown(sale: Sale) -> dict[str, object]:
 
 def recorded(outcome: PurchaseOutcome, purchase: Purchase) -> OrderRecorded:
     """The order of a purchase. Raises NotFound, OutOfStock, Conflict where there is none."""
-    key = purchase.request_id
+    if isinstance(outcome, OrderRecorded):
+        return outcome
+    raise _error_of(outcome, purchase)
+
+
+def _error_of(
+    outcome: PurchaseConflict | PurchaseRefused | Rejection, request: Purchase | PlaceOrder
+) -> errors.EmporiumError:
+    key = request.request_id
+    items = (
+        [request.item] if isinstance(request, Purchase) else [each.item for each in request.lines]
+    )
     match outcome:
-        case OrderRecorded():
-            return outcome
         case PurchaseConflict():
-            raise errors.Conflict().settling(key)
-        case PurchaseRefused(reason=reason) if reason == UNKNOWN_ITEM:
-            raise errors.NotFound(f"there is no item {purchase.item}").settling(key)
+            return errors.Conflict().settling(key)
+        case Rejection():
+            return rejections.error_of(outcome, key, items)
         case PurchaseRefused(reason=reason) if reason not in REASONS:
-            raise rejections.error_of(Rejection(reason, line=0), key, [purchase.item])
+            return rejections.error_of(Rejection(reason, line=0), key, items)
+        # The rejections of the first release keep their responses, which name no line.
+        case PurchaseRefused(reason=reason) if reason == UNKNOWN_ITEM:
+            return errors.NotFound(f"there is no item {items[0]}").settling(key)
         case PurchaseRefused(reason=reason):
-            detail = f"item {purchase.item}: {reason.replace('_', ' ')}"
-            raise errors.OutOfStock(detail).settling(key)
+            return errors.OutOfStock(f"item {items[0]}: {reason.replace('_', ' ')}").settling(key)
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
@@ -154,36 +166,25 @@ def place(
 async def _place(
     dependencies: FrontendDependencies, purchase: Purchase | PlaceOrder, started: float
 ) -> tuple[Sale, bool, dict[str, str]]:
-    if isinstance(purchase, PlaceOrder):
-        order, repeated, timings = await _place_cart(dependencies, purchase)
-    else:
-        order, repeated, timings = await _place_purchase(dependencies, purchase)
+    writer = dependencies.writer
+    order: Sale
+    async with single_permit():
+        outcome, timings = await (
+            writer.place_async(purchase)
+            if isinstance(purchase, PlaceOrder)
+            else writer.purchase_async(purchase)
+        )
+        match outcome:
+            case OrderResult():
+                order, repeated = outcome.order, outcome.repeated
+            case OrderRecorded(sale, repeated):  # it has no state, which may have changed since
+                orders = OrderReader(dependencies.cluster, dependencies.reader)
+                order = await orders.current(sale) if repeated else as_order(sale)
+            case _:
+                raise _error_of(outcome, purchase)
     headers = write_headers(timings, dependencies.clock.now_ms() - started)
     headers["Location"] = f"{ROUTE}/{order.number}"
     return order, repeated, headers
-
-
-async def _place_purchase(
-    dependencies: FrontendDependencies, purchase: Purchase
-) -> tuple[Sale, bool, dict[str, float]]:
-    async with single_permit():
-        outcome, timings = await dependencies.writer.purchase_async(purchase)
-        order = recorded(outcome, purchase)
-        if not order.repeated:
-            return confirmed(order.sale), False, timings
-        orders = OrderReader(dependencies.cluster, dependencies.reader)
-        return await orders.current(order.sale), True, timings
-
-
-async def _place_cart(
-    dependencies: FrontendDependencies, cart: PlaceOrder
-) -> tuple[Sale, bool, dict[str, float]]:
-    outcome, timings = await dependencies.writer.place_async(cart)
-    if isinstance(outcome, Rejection):
-        raise rejections.error_of(outcome, cart.request_id, [line.item for line in cart.lines])
-    if isinstance(outcome, PurchaseConflict):
-        raise errors.Conflict().settling(cart.request_id)
-    return outcome.order, outcome.repeated, timings
 
 
 async def _settle_route(

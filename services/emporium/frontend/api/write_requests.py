@@ -8,6 +8,17 @@ from msgspec import UNSET, structs
 from werkzeug.exceptions import RequestEntityTooLarge
 
 from emporium.contracts import shop_limits
+from emporium.contracts._attribute_kinds import json_values
+from emporium.contracts._attributes import (
+    ITEM_ATTRIBUTES,
+    LATER_ORDER_ATTRIBUTES,
+)
+from emporium.contracts._extended import (
+    batch_of,
+    editing,
+    with_item_values,
+    with_order_values,
+)
 from emporium.contracts.catalog_requests import ChangeItem
 from emporium.contracts.events import ItemState
 from emporium.contracts.shop_requests import (
@@ -26,7 +37,12 @@ from emporium.ops import errors
 
 Document = dict[str, Any]
 R = TypeVar("R", PlaceOrder, CreateItems, EditItems)
-CART_FIELDS: Final = ("lines", "customer", "hold_seconds")
+CART_FIELDS: Final = (
+    "lines",
+    "customer",
+    "hold_seconds",
+    *(each.name for each in LATER_ORDER_ATTRIBUTES),
+)
 """Any of these makes an order a cart."""
 
 
@@ -56,7 +72,10 @@ def cart(key: str, document: Document) -> PlaceOrder:
     else:
         body = validation.convert(document, fields.SingleItemCart)
         lines = (CartLine(body.item, body.quantity),)
-    return _within_limits(PlaceOrder(key, lines, body.customer or "", body.hold_seconds or 0))
+    request = PlaceOrder(key, lines, body.customer or "", body.hold_seconds or 0)
+    if values := json_values(body, LATER_ORDER_ATTRIBUTES):
+        request = with_order_values(request, values)
+    return _within_limits(request)
 
 
 def new_items(key: str, document: Document) -> CreateItems:
@@ -66,14 +85,13 @@ def new_items(key: str, document: Document) -> CreateItems:
     else:
         items = [validation.convert(document, fields.NewItem)]
     states = tuple(
-        ItemState(
-            *(each.item, each.title or each.item, each.topic, each.price, each.stock),
-            on_sale=each.on_sale,
-            limit_per_customer=each.limit_per_customer or 0,
+        with_item_values(
+            ItemState(each.item, each.title or each.item, each.topic, each.price, each.stock),
+            json_values(each, ITEM_ATTRIBUTES),
         )
         for each in items
     )
-    return _within_limits(CreateItems(key, states))
+    return _within_limits(batch_of(CreateItems(key, states)))
 
 
 def item_change(key: str, item: str, change: fields.ItemChange) -> ChangeItem | EditItems:
@@ -82,28 +100,29 @@ def item_change(key: str, item: str, change: fields.ItemChange) -> ChangeItem | 
     fields.ITEM.parse(item)
     if edit == ItemEdit(item, price=edit.price, restock=edit.restock):
         return ChangeItem(item, edit.price, edit.restock, key)
-    return EditItems(key, (edit,))
+    return batch_of(EditItems(key, (edit,)))
 
 
 def item_changes(key: str, document: Document) -> EditItems:
     """An `ItemChanges`."""
     changes = validation.convert(document, fields.ItemChanges).items
     edits = tuple(_edit(each.item, each, f"items[{at}].") for at, each in enumerate(changes))
-    return _within_limits(EditItems(key, edits))
+    return _within_limits(batch_of(EditItems(key, edits)))
 
 
 def _edit(item: str, change: fields.ItemChange, prefix: str) -> ItemEdit:
+    attributes = json_values(change, ITEM_ATTRIBUTES)
     values: Document = {
-        name: 0 if value is None else value  # only `limit_per_customer` can be null
+        name: value
         for name, value in structs.asdict(change).items()
-        if value is not UNSET and name != "item"
+        if value is not UNSET and name != "item" and name not in attributes
     }
-    if not values:
+    if not values and not attributes:
         names = ", ".join(validation.field_names(fields.ItemChange))
         raise errors.BadRequest(f"{prefix}price", f"at least one of {names} is required")
     if {"stock", "restock"} <= values.keys():
         raise errors.BadRequest(f"{prefix}stock", f"{prefix}stock cannot be combined with restock")
-    return ItemEdit(item, **values)
+    return editing(ItemEdit(item, **values), attributes)
 
 
 def _within_limits(request: R) -> R:

@@ -11,8 +11,13 @@ from typing import Annotated, Final, Literal
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from emporium.contracts._attributes import (
+    LATER_ITEM_ATTRIBUTES,
+    LATER_ORDER_ATTRIBUTES,
+)
 from emporium.contracts.events import CHANGED, ItemState, OrderChange, OrderStatus
 from emporium.contracts.shop_requests import FeedEntry, FeedPage
+from emporium.frontend.api._attribute_fields import filled, with_fields
 from emporium.frontend.api.representations import expiry, lines_of, timestamp, total_of
 from emporium.frontend.api.responses import Cents, OrderLine, Timestamp
 from emporium.frontend.events.cursors import Cursor
@@ -23,6 +28,7 @@ TYPES: Final = (
 )
 
 
+@with_fields(LATER_ORDER_ATTRIBUTES)
 class EventOrder(Struct):
     """An order as the event left it, without its idempotency key. An order with one line also has
     that line's `item`, `quantity` and `price`."""
@@ -40,6 +46,7 @@ class EventOrder(Struct):
     price: Cents | UnsetType = UNSET
 
 
+@with_fields(LATER_ITEM_ATTRIBUTES)
 class EventItem(Struct):
     """An item as the event left it. `stock` and `held` are absolute values."""
 
@@ -115,11 +122,9 @@ def _order(change: OrderChange) -> EventOrder:
     )
     if len(lines) == 1:
         order.item, order.quantity, order.price = msgspec.structs.astuple(lines[0])
-    return order
+    return filled(order, change)
 
 
 def _item(item: ItemState) -> EventItem:
-    limit = item.limit_per_customer or None
-    return EventItem(
-        item.item, item.title, item.topic, item.price, item.stock, item.held, item.on_sale, limit
-    )
+    base = (item.item, item.title, item.topic, item.price, item.stock, item.held)
+    return filled(EventItem(*base, item.on_sale, item.limit_per_customer or None), item)

@@ -1,4 +1,4 @@
-"""Determines whether the store has reached the feature level of carts and events.
+"""Determines whether the store has reached a feature level, by default that of carts and events.
 
 A heartbeat at that level proves that it has. Neither heartbeats nor a replica's LevelTooLow prove
 the opposite: the order group follows the catalog with a delay, and a restarted replica passes
@@ -7,6 +7,9 @@ through old levels while it replays its log.
 
 from __future__ import annotations
 
+from emporium.contracts._extended import (
+    LevelProbe,
+)
 from emporium.contracts.catalog_requests import AskLedgerLength
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.limits import LOCAL
@@ -17,37 +20,38 @@ from emporium.ops import errors
 from emporium.replication import levels
 
 
-def known_enabled(cluster: ClusterClient) -> bool:
+def known_enabled(cluster: ClusterClient, level: int = EVENTS_LEVEL) -> bool:
     """Whether a replica has announced the level."""
     return any(
-        levels.of_heartbeat(heartbeat) >= EVENTS_LEVEL
+        levels.of_heartbeat(heartbeat) >= level
         for role in GROUPS
         for heartbeat in cluster.heartbeats(role)
     )
 
 
-async def confirmed_disabled(cluster: ClusterClient, deadline: float) -> bool:
+async def confirmed_disabled(
+    cluster: ClusterClient, deadline: float, level: int = EVENTS_LEVEL
+) -> bool:
     """Whether the catalog confirms that the store was below the level when this call began."""
     leader = cluster.leader("catalog")
-    if leader is None or known_enabled(cluster):
+    if leader is None or known_enabled(cluster, level):
         return False
+    probe = LevelProbe(level) if level > EVENTS_LEVEL else SearchItems("", "", LOCAL, limit=1)
     try:
         # After a linearizable read, the replica has applied every earlier change of the level.
         await cluster.call_async("catalog", leader.route, AskLedgerLength(), deadline)
-        await cluster.call_async(
-            "catalog", leader.route, SearchItems("", "", LOCAL, limit=1), deadline
-        )
+        await cluster.call_async("catalog", leader.route, probe, deadline)
     except errors.EmporiumError as error:
         return isinstance(error, errors.FeatureNotEnabled)
     return False
 
 
 async def verified(
-    error: errors.EmporiumError, cluster: ClusterClient, deadline: float
+    error: errors.EmporiumError, cluster: ClusterClient, deadline: float, request: object = None
 ) -> errors.EmporiumError:
-    """`error`, except that an unconfirmed FeatureNotEnabled becomes a reason to retry."""
-    if isinstance(error, errors.FeatureNotEnabled) and not await confirmed_disabled(
-        cluster, deadline
-    ):
-        return errors.NotServing("the replica has not applied the required feature level")
+    """`error`, except that an unconfirmed FeatureNotEnabled becomes a reason to retry `request`."""
+    if isinstance(error, errors.FeatureNotEnabled):
+        level = max(levels.required_by(request), EVENTS_LEVEL)
+        if not await confirmed_disabled(cluster, deadline, level):
+            return errors.NotServing("the replica has not applied the required feature level")
     return error

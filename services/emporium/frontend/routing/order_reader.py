@@ -10,10 +10,8 @@ from dataclasses import dataclass
 from math import inf
 from typing import Final
 
-from msgspec import structs
-
+from emporium.contracts._plain_purchases import as_order
 from emporium.contracts.catalog_requests import Order, Sale
-from emporium.contracts.events import CONFIRMED, Line
 from emporium.contracts.limits import LAST_NUMBER, LINEARIZABLE, LOCAL
 from emporium.contracts.order_requests import OrderFound, OrderMissing, ReadOrder
 from emporium.contracts.shop_requests import ListOrders, OrderList
@@ -35,13 +33,8 @@ class Page:
     watermark: int
 
 
-def confirmed(sale: Sale) -> Order:
-    """The order of a sale that is known not to be cancelled."""
-    if isinstance(sale, Order):
-        return sale
-    lines = (Line(sale.item, sale.quantity, sale.price),)
-    fields = (*structs.astuple(sale), lines, "", CONFIRMED, 0, False)
-    return Order(*fields)
+confirmed: Final = as_order
+"""The order of a sale that is known not to be cancelled."""
 
 
 @dataclass(frozen=True, slots=True)

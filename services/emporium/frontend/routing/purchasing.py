@@ -125,7 +125,8 @@ class Writer:
                         role, target, payload, deadline, within_leadership=True
                     )
                 except errors.EmporiumError as error:
-                    tries.failed(target, await feature_level.verified(error, cluster, deadline))
+                    cause = await feature_level.verified(error, cluster, deadline, payload)
+                    tries.failed(target, cause)
                 else:
                     if tries.perhaps_done and may_hide_success(payload, answer):
                         break

@@ -185,7 +185,7 @@ class Reader:
                 try:
                     return (await self._cluster.call_async(role, target, query, until))[0]
                 except errors.EmporiumError as error:
-                    cause = await feature_level.verified(error, self._cluster, until)
+                    cause = await feature_level.verified(error, self._cluster, until, query)
                     if not isinstance(cause, errors.ServiceError | errors.Misdirected):
                         raise
                     reason = cause.detail

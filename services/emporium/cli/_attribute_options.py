@@ -1,0 +1,58 @@
+"""The declared attributes on the command line: their options, and how they are printed."""
+
+from __future__ import annotations
+
+import argparse
+from collections.abc import Iterable, Mapping
+from functools import partial
+from typing import Any
+
+from emporium.contracts._attribute_kinds import Attribute, Kind, json_values
+
+
+def add_options(
+    parser: argparse.ArgumentParser, attributes: Iterable[Attribute], *, is_new: bool = True
+) -> None:
+    """Add the options. Unless `is_new`, an omitted option keeps the current value."""
+    for each in attributes:
+        kind, options = each.kind, dict[str, Any](action=argparse.BooleanOptionalAction)
+        initial = kind.shown(each.default)
+        if kind.metavar:
+            options = {"type": partial(_argument, kind), "metavar": kind.metavar}
+            initial = str(each.default) or "none"
+        text = f"{each.meaning}{kind.hint} (default: {initial if is_new else 'unchanged'})"
+        name = f"--{each.name.replace('_', '-')}"
+        parser.add_argument(name, help=text.replace("%", "%%"), **options)
+
+
+def values_of(arguments: argparse.Namespace, attributes: Iterable[Attribute]) -> dict[str, Any]:
+    """The options as keyword arguments for the SDK. An omitted one is None."""
+    return {each.name: getattr(arguments, each.name, None) for each in attributes}
+
+
+def texts_of(values: Mapping[str, Any], attributes: Iterable[Attribute]) -> list[str]:
+    """The cells of a table row, from stored values."""
+    return [each.kind.shown(values[each.name]) for each in attributes]
+
+
+def default_texts(attributes: Iterable[Attribute]) -> dict[str, str]:
+    """The cell of each column for a row that does not set the attribute."""
+    return {each.name: each.kind.shown(each.default) for each in attributes}
+
+
+def set_texts(source: object, attributes: tuple[Attribute, ...]) -> dict[str, str]:
+    """The attributes of an SDK object that differ from their defaults."""
+    values = json_values(source, attributes)
+    return {
+        each.name: each.kind.shown(values[each.name])
+        for each in attributes
+        if values[each.name] != each.default
+    }
+
+
+def _argument(kind: Kind, text: str) -> Any:
+    try:
+        value = kind.parse(text)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(f"{text!r} {error}") from None
+    return value if value == kind.empty else kind.to_json(value)

@@ -1,0 +1,41 @@
+"""The declared attributes in the SDK's classes and calls. Their values are those of JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import field
+from typing import Any, TypeVar
+
+from emporium.contracts._attribute_kinds import Attribute
+
+T = TypeVar("T")
+
+
+def with_fields(attributes: Iterable[Attribute], **options: Any) -> Callable[[type[T]], type[T]]:
+    """A class decorator, to put below `@dataclass`, that appends a field for each attribute."""
+
+    def decorate(cls: type[T]) -> type[T]:
+        for each in attributes:
+            cls.__annotations__[each.name] = "Any"
+            setattr(cls, each.name, field(default=each.kind.to_json(each.default), **options))
+        return cls
+
+    return decorate
+
+
+def received(fields: Mapping[str, Any], attributes: Iterable[Attribute]) -> dict[str, Any]:
+    """The attributes in a response. A store of an earlier release lacks some."""
+    return {each.name: fields[each.name] for each in attributes if each.name in fields}
+
+
+def sent(fields: Mapping[str, Any], attributes: Iterable[Attribute]) -> dict[str, Any]:
+    """The fields of a request, in which an empty value such as a limit of 0 is null."""
+    empty = {each.name: each.kind.empty for each in attributes}
+    return {name: None if value == empty.get(name) else value for name, value in fields.items()}
+
+
+def keywords(given: Mapping[str, Any], attributes: Iterable[Attribute]) -> dict[str, Any]:
+    """The keyword arguments that are not None. Raises TypeError unless each is an attribute."""
+    if unknown := given.keys() - {each.name for each in attributes}:
+        raise TypeError(f"unexpected keyword argument {min(unknown)!r}")
+    return {name: value for name, value in given.items() if value is not None}

@@ -1,0 +1,49 @@
+"""Gives the bodies of requests and responses a field for each declared attribute."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Annotated, Any, Literal, TypeVar, cast
+
+from msgspec import UNSET, Meta, Struct, UnsetType, defstruct
+
+from emporium.contracts._attribute_kinds import EXTENDED_LEVEL, Attribute, declared
+from emporium.contracts._extended import extension
+
+S = TypeVar("S", bound=Struct)
+
+
+def with_fields(
+    attributes: Iterable[Attribute], absent: Literal["default", "unset"] = "default", **options: Any
+) -> Callable[[type[S]], type[S]]:
+    """A class decorator that appends an optional field for each attribute. `absent` is the value of
+    an omitted field, and `options` are those of a struct."""
+
+    def decorate(struct: type[S]) -> type[S]:
+        fields = [
+            (each.name, _type(each) | UnsetType, UNSET)
+            if absent == "unset"
+            else (each.name, _type(each), each.kind.to_json(each.default))
+            for each in attributes
+        ]
+        namespace = {"__doc__": struct.__doc__, "__module__": struct.__module__}
+        made = defstruct(struct.__name__, fields, bases=(struct,), namespace=namespace, **options)
+        return cast("type[S]", made)
+
+    return decorate
+
+
+def _type(attribute: Attribute) -> Any:
+    value = attribute.kind.json_type
+    if attribute.level >= EXTENDED_LEVEL:  # the bodies' descriptions explain the earlier ones
+        value = Annotated[value, Meta(description=attribute.meaning)]
+    return value if attribute.kind.empty is None else value | None
+
+
+def filled(body: S, record: object) -> S:
+    """A response body, after setting the later attributes of `record`. Most records have none."""
+    if (values := extension(record)) is not None:
+        for each in declared(type(values)):
+            if each.level >= EXTENDED_LEVEL:
+                setattr(body, each.name, each.kind.to_json(getattr(values, each.name)))
+    return body
