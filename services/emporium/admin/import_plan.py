@@ -9,12 +9,8 @@ from typing import Any, Final, NamedTuple
 
 from emporium.admin._converted_ids import ConvertedIds
 from emporium.client.catalog import ReadItem
-from emporium.contracts._attributes import (
-    ITEM_ATTRIBUTES,
-)
-from emporium.contracts._extended import (
-    item_values,
-)
+from emporium.contracts._attributes import ITEM_ATTRIBUTES
+from emporium.contracts._extended import item_values
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.catalog_requests import MOST_STOCK
 from emporium.contracts.limits import QUANTITY_LIMIT

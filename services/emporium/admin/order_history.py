@@ -9,13 +9,8 @@ from typing import Final, get_args
 import msgspec
 
 from emporium.contracts._attribute_kinds import Attribute
-from emporium.contracts._attributes import (
-    LATER_ORDER_ATTRIBUTES,
-)
-from emporium.contracts._extended import (
-    extension,
-    order_values,
-)
+from emporium.contracts._attributes import LATER_ORDER_ATTRIBUTES
+from emporium.contracts._extended import extension, order_values
 from emporium.contracts.catalog_requests import LedgerRecord, Order
 from emporium.contracts.csv_table import Table, csv_lines
 from emporium.contracts.events import (

@@ -18,9 +18,7 @@ from emporium.admin.replay import (
 )
 from emporium.catalog.inventory import details_of
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._extended import (
-    in_use,
-)
+from emporium.contracts._extended import in_use
 from emporium.contracts._spreadsheet import is_converted
 from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import SHOP, Edition

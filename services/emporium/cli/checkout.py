@@ -19,9 +19,7 @@ from emporium.cli.store_client import (
 )
 from emporium.client.http_client import Line, OrderOutcome, Refused, Unknown
 from emporium.client.responses import MALFORMED_STATUSES
-from emporium.contracts._attributes import (
-    LATER_ORDER_ATTRIBUTES,
-)
+from emporium.contracts._attributes import LATER_ORDER_ATTRIBUTES
 from emporium.contracts.limits import ITEM_ID, LAST_NUMBER, QUANTITY_LIMIT
 from emporium.contracts.prices import format_price
 from emporium.contracts.shop_limits import MAX_HOLD_SECONDS

@@ -14,10 +14,7 @@ from emporium.cli.options import Commands
 from emporium.cli.shop_output import order_document
 from emporium.cli.store_client import add_store_options, operator_of
 from emporium.client.http_client import CursorInvalidError, Event, NoAnswerError
-from emporium.contracts._attributes import (
-    LATER_ITEM_ATTRIBUTES,
-    ORDER_ATTRIBUTES,
-)
+from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
 from emporium.contracts.prices import format_price
 from emporium.local.errors import LocalError
 

@@ -21,9 +21,7 @@ from emporium.cli.store_client import (
 )
 from emporium.client.catalog import item_from
 from emporium.client.http_client import Client, StoreError
-from emporium.contracts._attributes import (
-    ITEM_ATTRIBUTES,
-)
+from emporium.contracts._attributes import ITEM_ATTRIBUTES
 from emporium.contracts.catalog_requests import MOST_STOCK
 from emporium.contracts.limits import ITEM_ID, LAST_NUMBER
 from emporium.contracts.prices import format_price

@@ -12,13 +12,8 @@ from emporium.cli.console import Console
 from emporium.client.catalog import ReadItem
 from emporium.client.orders import CONFIRMED, Order, order_from
 from emporium.contracts._attribute_kinds import json_values
-from emporium.contracts._attributes import (
-    ITEM_ATTRIBUTES,
-    ORDER_ATTRIBUTES,
-)
-from emporium.contracts._extended import (
-    item_values,
-)
+from emporium.contracts._attributes import ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
+from emporium.contracts._extended import item_values
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.prices import format_price
 

@@ -8,10 +8,7 @@ from typing import Any
 
 from emporium.client._attribute_fields import received, sent, with_fields
 from emporium.client.errors import StoreError
-from emporium.contracts._attributes import (
-    ITEM_ATTRIBUTES,
-    LATER_ITEM_ATTRIBUTES,
-)
+from emporium.contracts._attributes import ITEM_ATTRIBUTES, LATER_ITEM_ATTRIBUTES
 
 
 @dataclass(frozen=True, slots=True)

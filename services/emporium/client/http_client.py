@@ -47,10 +47,7 @@ from emporium.client.outcomes import (
     Unknown,
 )
 from emporium.client.responses import KEY_HEADER, HttpAnswer
-from emporium.contracts._attributes import (
-    ITEM_ATTRIBUTES,
-    ORDER_ATTRIBUTES,
-)
+from emporium.contracts._attributes import ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
 from emporium.ops.random_ids import new_request_id
 
 __all__ = [

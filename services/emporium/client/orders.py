@@ -7,9 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from emporium.client._attribute_fields import received, with_fields
-from emporium.contracts._attributes import (
-    LATER_ORDER_ATTRIBUTES,
-)
+from emporium.contracts._attributes import LATER_ORDER_ATTRIBUTES
 
 READ, BUY, SELL, RESTOCK = "read", "buy", "sell", "restock"
 CONFIRMED, CANCELLED = "confirmed", "cancelled"

@@ -12,13 +12,8 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from emporium.contracts._attribute_kinds import EXTENDED_LEVEL
-from emporium.contracts._attributes import (
-    ITEM_ATTRIBUTES,
-)
-from emporium.contracts._extended import (
-    in_use,
-    item_values,
-)
+from emporium.contracts._attributes import ITEM_ATTRIBUTES
+from emporium.contracts._extended import in_use, item_values
 from emporium.contracts._spreadsheet import has_formula
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.csv_table import csv_lines

@@ -9,9 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from emporium.contracts import _attributes
-from emporium.contracts._extended import (
-    item_values,
-)
+from emporium.contracts._extended import item_values
 from emporium.contracts._spreadsheet import as_text, unescaped, without_formulas
 from emporium.contracts.audit_requests import ColumnCopy
 from emporium.contracts.catalog_requests import ItemView, Order, Sale

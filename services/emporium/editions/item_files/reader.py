@@ -11,9 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from emporium.contracts import shop_limits
-from emporium.contracts._attributes import (
-    ItemAttributes,
-)
+from emporium.contracts._attributes import ItemAttributes
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.limits import ITEM_ID, LONGEST_TITLE, LONGEST_TOPIC
 from emporium.contracts.text import RULE, in_a_line, is_text

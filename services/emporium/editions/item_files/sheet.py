@@ -8,9 +8,7 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final, NamedTuple
 
-from emporium.contracts._attributes import (
-    LATER_ITEM_ATTRIBUTES,
-)
+from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES
 from emporium.editions.item_files.amounts import could_be_one_number, readings
 from emporium.editions.item_files.columns import (
     SYNONYMS,

@@ -8,10 +8,7 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from emporium.contracts._attributes import (
-    ITEM_ATTRIBUTES,
-    LATER_ORDER_ATTRIBUTES,
-)
+from emporium.contracts._attributes import ITEM_ATTRIBUTES, LATER_ORDER_ATTRIBUTES
 from emporium.contracts.catalog_requests import BUY, MOST_STOCK
 from emporium.contracts.limits import (
     ITEM_ID,

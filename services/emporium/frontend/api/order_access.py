@@ -5,9 +5,7 @@ from __future__ import annotations
 import hmac
 from dataclasses import dataclass
 
-from emporium.contracts._attributes import (
-    ORDER_ATTRIBUTES,
-)
+from emporium.contracts._attributes import ORDER_ATTRIBUTES
 from emporium.contracts._plain_purchases import is_cart
 from emporium.contracts.catalog_requests import Sale
 from emporium.frontend.api import responses

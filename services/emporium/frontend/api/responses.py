@@ -9,10 +9,7 @@ from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from emporium.contracts._attributes import (
-    LATER_ITEM_ATTRIBUTES,
-    LATER_ORDER_ATTRIBUTES,
-)
+from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES, LATER_ORDER_ATTRIBUTES
 from emporium.contracts.events import OrderStatus
 from emporium.frontend.api._attribute_fields import with_fields
 from emporium.frontend.api.fields import Action, ReplicaId

@@ -5,9 +5,7 @@ from __future__ import annotations
 from flask import Blueprint, Response, request
 from msgspec import structs
 
-from emporium.contracts._extended import (
-    without_resets,
-)
+from emporium.contracts._extended import without_resets
 from emporium.contracts.catalog_requests import (
     MOST_STOCK,
     STOCK_LIMIT,

@@ -9,16 +9,8 @@ from werkzeug.exceptions import RequestEntityTooLarge
 
 from emporium.contracts import shop_limits
 from emporium.contracts._attribute_kinds import json_values
-from emporium.contracts._attributes import (
-    ITEM_ATTRIBUTES,
-    LATER_ORDER_ATTRIBUTES,
-)
-from emporium.contracts._extended import (
-    batch_of,
-    editing,
-    with_item_values,
-    with_order_values,
-)
+from emporium.contracts._attributes import ITEM_ATTRIBUTES, LATER_ORDER_ATTRIBUTES
+from emporium.contracts._extended import batch_of, editing, with_item_values, with_order_values
 from emporium.contracts.catalog_requests import ChangeItem
 from emporium.contracts.events import ItemState
 from emporium.contracts.shop_requests import (

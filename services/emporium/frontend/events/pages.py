@@ -11,10 +11,7 @@ from typing import Annotated, Final, Literal
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from emporium.contracts._attributes import (
-    LATER_ITEM_ATTRIBUTES,
-    LATER_ORDER_ATTRIBUTES,
-)
+from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES, LATER_ORDER_ATTRIBUTES
 from emporium.contracts.events import CHANGED, ItemState, OrderChange, OrderStatus
 from emporium.contracts.shop_requests import FeedEntry, FeedPage
 from emporium.frontend.api._attribute_fields import filled, with_fields

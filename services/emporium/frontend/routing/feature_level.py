@@ -7,9 +7,7 @@ through old levels while it replays its log.
 
 from __future__ import annotations
 
-from emporium.contracts._extended import (
-    LevelProbe,
-)
+from emporium.contracts._extended import LevelProbe
 from emporium.contracts.catalog_requests import AskLedgerLength
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.limits import LOCAL
