@@ -15,6 +15,8 @@ def list_keys(items: Sequence[Item]) -> tuple[str, ...]:
 
 def cache_keys(items: Sequence[Item]) -> tuple[str, ...]:
     """The keys of the items and of their lists."""
+    if len(items) == 1:  # most orders
+        return (item_key(items[0].item), topic_key(items[0].topic), LISTS)
     return (*[item_key(item.item) for item in items], *list_keys(items))
 
 

@@ -103,25 +103,25 @@ class Ordering:
     ) -> Outcome:
         """Place an order that has no `rejection`. A plain purchase has no `fingerprint`, and its
         fact is StockTaken. `append` replaces `Ledger.add_event`."""
-        lines = [
-            Line(item, quantity, self._inventory[item].price)
-            for item, quantity in shop_limits.summed(cart.lines).items()
-        ]
+        inventory, customer, hold_ms = self._inventory, cart.customer, 1000 * cart.hold_seconds
+        quantities = shop_limits.summed(cart.lines)
+        lines = [Line(item, units, inventory[item].price) for item, units in quantities.items()]
         change = OrderChange(
             number=self._ledger.orders + 1,
-            state=HELD if cart.hold_seconds else CONFIRMED,
+            state=HELD if hold_ms else CONFIRMED,
             previous=NEW,
-            side=cast("Literal['buy', 'sell']", side),
-            customer=cart.customer,
+            side="sell" if side == SELL else "buy",
+            customer=customer,
             placed_at=stamp,
-            expires_at=stamp + 1000 * cart.hold_seconds if cart.hold_seconds else 0,
-            lines=self._with_customer_units(cart.customer, lines, 1),
+            expires_at=stamp + hold_ms if hold_ms else 0,
+            lines=self._with_customer_units(customer, lines, 1) if customer else tuple(lines),
         )
-        change = extended(change, extension(cart))
+        if type(cart) is not PlaceOrder:
+            change = extended(change, extension(cart))
         updates = self._allocate(change)
         row = (append or self._ledger.add_event)(index, stamp, change, cart.request_id, fingerprint)
         fact = _result(row, row, repeated=False) if fingerprint else StockTaken(row)
-        return Outcome(fact, self.keys([line.item for line in lines]), updates)
+        return Outcome(fact, cache_keys([inventory[item] for item in quantities]), updates)
 
     def current(self, placed: LedgerRecord) -> OrderResult:
         """The response to a request that leaves the order unchanged."""

@@ -19,7 +19,7 @@ from typing import Any
 
 from emporium.catalog import snapshots
 from emporium.catalog._earlier_levels import EarlierLevels
-from emporium.catalog.cache_keys import merged
+from emporium.catalog.cache_keys import cache_keys, merged
 from emporium.catalog.data_sets import DATA_KEYS, data_set, first_row, sells_within_stock_of
 from emporium.catalog.fingerprints import KeyedRequest, fingerprint_of, located, ranked
 from emporium.catalog.holds import Holds
@@ -32,7 +32,6 @@ from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
 from emporium.contracts._plain_purchases import as_cart, as_refusal
 from emporium.contracts.activity import InitialItem, ItemUpdated
-from emporium.contracts.cache_requests import LISTS, item_key, topic_key
 from emporium.contracts.catalog_requests import (
     BUY,
     MOST_STOCK,
@@ -155,7 +154,7 @@ class CatalogState:
         if type(record) not in self._handlers or record.min_level > self.level:
             raise unsupported.unknown("catalog command", name)
         for each in record.commands if isinstance(record, shop.OrderBatch) else (record,):
-            if (request := _request_in(each)).min_level > self.level:
+            if type(each) is not Take and (request := _request_in(each)).min_level > self.level:
                 raise unsupported.unknown(f"request at feature level {self.level}:", request)
             if problem := _limit_problem(each):
                 value = getattr(getattr(each, "request", each), problem.field, "")
@@ -264,7 +263,7 @@ class CatalogState:
     def copies_of(self, name: str) -> tuple[str, ...]:
         """The keys of the copies that a change of this item makes old."""
         item = self.inventory.get(name)
-        return () if item is None else _keys(item)
+        return () if item is None else cache_keys([item])
 
     def _apply_level(self, index: int, command: SetLevel) -> Outcome:
         had_events = self.has_events
@@ -394,7 +393,7 @@ class CatalogState:
         updated = ItemUpdated(item.item, request.price, request.restock)
         if self.has_events:
             self._item_writes.record_changes(index, self.stamp, [item])
-        return Outcome(ItemChanged(self.view(item, index)), _keys(item), (updated,))
+        return Outcome(ItemChanged(self.view(item, index)), cache_keys([item]), (updated,))
 
     # --- the automatic restock ---
 
@@ -408,7 +407,7 @@ class CatalogState:
             updates.append(ItemUpdated(item.item, None, pieces))
         if self.has_events:
             self._item_writes.record_changes(index, self.stamp, items)
-        keys = dict.fromkeys(key for item in items for key in _keys(item))
+        keys = dict.fromkeys(key for item in items for key in cache_keys([item]))
         return Outcome(ItemsRestocked(len(items)), tuple(keys), tuple(updates))
 
     # --- order groups ---
@@ -486,8 +485,3 @@ def _limit_problem(command: wire.Record) -> Malformed | None:
         case RestockItems() if not 0 < command.below <= command.level <= MOST_STOCK:
             return Malformed("below", f"needs 1 to level, and level up to {MOST_STOCK}")
     return None
-
-
-def _keys(item: Item) -> tuple[str, ...]:
-    """The keys of the copies that show the item (PROTOCOL 4.4)."""
-    return (item_key(item.item), topic_key(item.topic), LISTS)

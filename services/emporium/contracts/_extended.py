@@ -72,7 +72,9 @@ def extension(record: object) -> Attributes | None:
 
 
 def extended(record: R, attributes: Attributes | None) -> R:
-    """A released record that ends with `attributes`, if any of them is set."""
+    """The record with exactly these later attributes, in released form if none is set."""
+    if released := _RELEASED.get(type(record)):
+        record = released(*astuple(record)[:-1])
     if attributes is None or attributes in (NO_ITEM_ATTRIBUTES, NO_ORDER_ATTRIBUTES):
         return record
     return cast("R", _EXTENDED[type(record)](*astuple(record), attributes))
@@ -89,7 +91,7 @@ def order_values(order: object) -> dict[str, Any]:
 
 
 def with_item_values(item: R, values: Mapping[str, Any]) -> R:
-    """An ItemState or ItemDetails with these attributes."""
+    """An ItemState or ItemDetails with these attributes. Other later ones are reset."""
     own, later = split(values, ItemAttributes)
     return extended(replace(item, **own), later)
 
@@ -147,7 +149,7 @@ def in_use(items: Sequence[object]) -> list[Attribute]:
 
 def batch_of(batch: Batch) -> Batch:
     """A batch in the form that can carry its items. Call this on every new batch."""
-    if not any(map(extension, batch.items)):
+    if type(batch) in _RELEASED or not any(map(extension, batch.items)):
         return batch
     items = (
         each if extension(each) else _EXTENDED[type(each)](*astuple(each)) for each in batch.items

@@ -10,6 +10,7 @@ The states are:
 
 from __future__ import annotations
 
+from functools import cache
 from typing import Final, NamedTuple
 
 from emporium.replication import unsupported
@@ -54,6 +55,7 @@ def transition(previous: str, state: str) -> Transition:
         raise unsupported.unknown("transition", (previous, state)) from None
 
 
+@cache
 def stock_effect(previous: str, state: str, side: str) -> tuple[int, int, int]:
     """What each unit of a line adds to its item's units bought, sold back and held."""
     ordered, held, _ = transition(previous, state)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import NamedTuple
 
 from emporium.contracts._ledger_rows import LedgerRows, RecordRows, RowTaken
 from emporium.contracts.catalog_requests import LedgerPart, LedgerRecord, Sale, StockTaken
@@ -12,12 +11,8 @@ from emporium.contracts.order_requests import RecordSales
 from emporium.ledger.sales import _sale, row_of
 from emporium.replication import levels
 
-
-class ReceivedRow(NamedTuple):
-    """A row whose hash has not been verified yet."""
-
-    record: LedgerRecord
-    text: str
+ReceivedRow = tuple[LedgerRecord, str]
+"""A decoded row and its text, whose hash has not been verified yet."""
 
 
 def rows_in(
@@ -28,16 +23,16 @@ def rows_in(
     Below feature level 5, only the records are sent. Their layouts are frozen, so encoding them
     restores the stored text."""
     if isinstance(message, LedgerRows | RecordRows):
-        return [ReceivedRow(_sale(text), text) for text in message.rows]
+        return [(_sale(text), text) for text in message.rows]
     if isinstance(message, RowTaken):
-        return [ReceivedRow(_sale(message.row), message.row)]
+        return [(_sale(message.row), message.row)]
     records = (message.sale,) if isinstance(message, StockTaken) else message.sales
-    return [ReceivedRow(record, row_of(0, record)) for record in records]
+    return [(record, row_of(0, record)) for record in records]
 
 
 def records_only(callback: Callable[..., None]) -> Callable[..., None]:
     """Adapts a callback of release 0.2.0, which takes a context and records, to received rows."""
-    return lambda context, *rows: callback(context, *[row.record for row in rows])
+    return lambda context, *rows: callback(context, *[record for record, _ in rows])
 
 
 def required_level(record: LedgerRecord) -> int:

@@ -235,11 +235,11 @@ class LedgerFollower:
         sequencer = self._recorder.sequencer
         missing = part.after > sequencer.reach
         rows = rows_in(part)
-        new = [row for row in rows if row.record.number > sequencer.reach]
+        new = rows[max(sequencer.reach - part.after, 0) :]
         if isinstance(part, LedgerRows):  # as the sender counts them
-            self._received_bytes += sum([len(row.text) for row in new])
+            self._received_bytes += sum([len(text) for _, text in new])
         else:
-            self._received_bytes += sum([payload_bytes(row.record) for row in new])
+            self._received_bytes += sum([payload_bytes(sale) for sale, _ in new])
         self._sales_observed(context, *rows)
         if missing:
             self.fetch_missing(context)

@@ -213,7 +213,7 @@ class OrderLookups:
 
     def _order_of(self, context: Context, row: ReceivedRow, deadline: float) -> Steps:
         """Reply once a sale that the catalog returned has joined this replica's hash chain."""
-        orders, registration, sale = self._orders, self._registration, row.record
+        orders, registration, sale = self._orders, self._registration, row[0]
         self._sale_observed(context, row)
         yield from self.wait(
             context, lambda: orders.newest >= sale.number or bool(registration.mismatch), deadline

@@ -77,7 +77,7 @@ class OrderService:
             state,
             self._pending,
             lambda context, _sale, _index: self._submissions.tick(context),
-            lambda context, _sale: self._submissions.retry_all(context),
+            self._interrupted,
             pause_ms=RECORD_PAUSE_MS if sold else 0.0,
         )
         self._orders = KnownOrders(state, self._recorder.sequencer, sold=sold)
@@ -252,12 +252,12 @@ class OrderService:
                 sequencer.reject(sale)
                 break
             sequencer.add(sale, text)
-            self._submissions.decided(context, TakeDecided(0, sale.request_id, StockTaken(sale)))
+            self._submissions._row_seen(context, sale)  # noqa: SLF001 - not a released name
         self._recorder.flush(context)
         if (conflict := sequencer.take_conflict()) is not None:
             self._follower.contradicted(context, conflict)
             self._end_what_cannot_succeed(context)
-        elif rows and rows[0].record.number > sequencer.reach:
+        elif rows and rows[0][0].number > sequencer.reach:
             self._follower.fetch_missing(context)
 
     def _contradicts_orders(self, sale: LedgerRecord) -> bool:
@@ -265,6 +265,10 @@ class OrderService:
         if sale.number <= self.state.watermark:
             return self.state.orders.sale(sale.number) != sale
         return self.state.orders.find(sale.request_id) is not None
+
+    def _interrupted(self, context: Context, sale: LedgerRecord) -> None:
+        if sale.number == self._recorder.sequencer.proposed:  # the last one
+            self._submissions.retry_all(context)
 
     def _committing(self, row: int) -> bool:
         return bool(self._recorder.proposed) and row <= self._recorder.sequencer.proposed

@@ -111,11 +111,11 @@ class OrderState:
         for sale, _ in rows:
             if isinstance(sale, Sale):
                 check_side(sale.number, sale.side)
-            elif self.level < required_level(sale):
+            elif self.level < levels.NEWEST and self.level < required_level(sale):
                 raise unsupported.unknown(f"record at feature level {self.level}:", sale)
         self.rows.prefetch([sale.request_id for sale, _ in rows])
         for sale, text in rows:
-            if self.orders.sale(sale.number) != sale and not self._record(index, sale, text):
+            if not self._record(index, sale, text) and self.orders.sale(sale.number) != sale:
                 reason = f"order {self.watermark + 1} of the ledger is next, not sale {sale.number}"
                 return Outcome(Unavailable(reason))
         return Outcome(SalesRecorded(self.watermark))

@@ -20,8 +20,8 @@ from typing import Any, Final
 from emporium.contracts import shop_limits
 from emporium.contracts._retries import may_hide_success
 from emporium.contracts.catalog_requests import (
+    LedgerRecord,
     Order,
-    StockTaken,
     TakeConflict,
     TakeDecided,
     TakeFenced,
@@ -64,7 +64,7 @@ from emporium.order.known_orders import KnownOrders
 from emporium.order.ledger_follower import RETRY_MS, LedgerFollower
 
 RESUBMIT_MS: Final = 500.0
-"""Doubles with each unanswered attempt at the same catalog leader."""
+"""For an order of several lines, it doubles with each unanswered attempt at the same leader."""
 MAX_LINES_IN_FLIGHT: Final = 10 * shop_limits.MAX_LINES
 """Keeps the catalog's backlog short enough that resubmissions do not add to it. Orders of one line
 do not count."""
@@ -79,6 +79,7 @@ class _Submission:
     request: _Write
     deadline: float
     epoch: int
+    lines: int = 0  # 0 for an order of one line
     uncertain: bool = False  # an earlier request with its key has an unknown outcome
     numbers: list[int] = field(default_factory=list)  # of its attempts
     sent_at: float = 0.0  # of the first attempt
@@ -129,10 +130,12 @@ class Submissions:
             ended = yield JoinWaiters(earlier.queued)
             if ended is None:
                 return HeldReply(OutcomeUnknown(key))
-            submission.uncertain |= isinstance(ended, OutcomeUnknown)
+            if isinstance(ended, OutcomeUnknown):  # its attempts now count for this request
+                submission.uncertain = True
+                submission.sent_stamp = min(submission.sent_stamp, earlier.sent_stamp)
         if isinstance(request, Purchase) and (row := self._orders.find(key)):
             return HeldReply(_purchases.response(request, row))
-        lines = self._weight(request)
+        lines = submission.lines = 0 if isinstance(request, Purchase) else self._weight(request)
         if len(self._open) >= _MAX_OPEN or self._lines + lines > MAX_LINES_IN_FLIGHT:
             return HeldReply(OutcomeUnknown(key) if submission.uncertain else Overloaded())
         self._open[submission] = None
@@ -154,16 +157,12 @@ class Submissions:
         return HeldReply(response, timings=timings)
 
     def decided(self, context: Context, decided: TakeDecided) -> bool:
-        """Handle the catalog's response, or a new ledger row as StockTaken. Returns whether it
-        belongs to a request here."""
+        """Handle the catalog's response. Returns whether it belongs to a request here."""
         outcome, submission = decided.outcome, self._by_number.get(decided.number)
-        if isinstance(outcome, StockTaken):  # counts whichever attempt has caused it
-            submission = self._by_key.get(decided.request_id)
-            submission = submission if submission and type(submission.request) is Purchase else None
         if submission is None or submission.outcome is not None:
             return submission is not None
         match outcome:
-            case StockTaken() | OrderResult() | Rejection() | OrderMissing() | Malformed():
+            case OrderResult() | Rejection() | OrderMissing() | Malformed():
                 self._decide(context, submission, outcome)
             case TakeRefused(reason=reason):
                 self._decide(context, submission, PurchaseRefused(reason))
@@ -178,6 +177,12 @@ class Submissions:
             case _ if decided.number == submission.numbers[-1]:
                 self._retry(submission, context.now + self._pause_ms(submission, outcome))
         return True
+
+    def _row_seen(self, context: Context, row: LedgerRecord) -> None:
+        """A row decides the plain purchase with its key, whichever attempt has caused it."""
+        submission = self._by_key.get(row.request_id)
+        if submission and submission.outcome is None and type(submission.request) is Purchase:
+            self._decide(context, submission, row)
 
     def retry_all(self, context: Context) -> None:
         """Resubmit or fail every request at the next `tick`, because a leader has changed."""
@@ -200,7 +205,7 @@ class Submissions:
         """When `tick` is next needed."""
         return self._wake_at
 
-    def _weight(self, request: _Write) -> int:
+    def _weight(self, request: PlaceOrder | SettleOrder) -> int:
         order = self._orders.order(request.number) if isinstance(request, SettleOrder) else request
         return len(order.lines) if isinstance(order, PlaceOrder | Order) and order.lines[1:] else 0
 
@@ -218,15 +223,15 @@ class Submissions:
         if isinstance(outcome, OrderResult):
             joined = yield from self._joined(context, submission, outcome.sequence, outcome.chain)
             return outcome if joined else None
-        if isinstance(outcome, StockTaken) and isinstance(request, Purchase):
-            row = outcome.sale
-            joined = yield from self._joined(context, submission, row.number, row.chain)
-            return _purchases.response(request, row, submission.sent_stamp) if joined else None
+        if isinstance(request, Purchase) and isinstance(outcome, LedgerRecord):
+            joined = yield from self._joined(context, submission, outcome.number, outcome.chain)
+            return _purchases.response(request, outcome, submission.sent_stamp) if joined else None
         return outcome
 
     def _attempt(self, context: Context, submission: _Submission) -> None:
         if not submission.numbers:
-            submission.sent_at, submission.sent_stamp = context.now, self._cluster_time(context.now)
+            submission.sent_at = context.now
+            submission.sent_stamp = min(submission.sent_stamp, self._cluster_time(context.now))
         number = self._next_number(context)
         submission.numbers.append(number)
         self._by_number[number] = submission
@@ -239,7 +244,7 @@ class Submissions:
             message = SubmitOrder(number, request, context.group, context.epoch, until)
         context.push("catalog", self._watch.leader, message)
         self._schedule(submission, context.now + submission.wait_ms)
-        submission.wait_ms *= 2
+        submission.wait_ms *= 2 if submission.lines else 1
 
     def _resent(self, submission: _Submission) -> _Write:
         """Always the client's own request: its key is what makes another attempt harmless."""

@@ -36,8 +36,8 @@ def test_cancellations_count_with_the_lines_of_their_orders(store):
 
 
 def test_resubmissions_back_off(store):
-    """A catalog that is behind must not get a copy of every request twice a second."""
-    store.orders.ask(cart(("a", 1)), "cart")
+    """A catalog that is behind must not get a copy of every cart twice a second."""
+    store.orders.ask(cart(("a", 1), ("b", 1)), "cart")
     sent = []
     for _ in range(7):
         pushes = store.orders.context.take_pushes()

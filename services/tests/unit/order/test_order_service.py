@@ -34,7 +34,7 @@ from emporium.order.ledger_follower import RETRY_MS
 from emporium.order.service import OrderService
 from emporium.order.submissions import _MAX_OPEN, _MAX_QUEUED, RESUBMIT_MS
 from emporium.replication.effects import OVERLOADED
-from tests.support.catalog_data import START
+from tests.support.catalog_data import START, sales_of
 from tests.support.fake_context import heartbeat
 from tests.support.orders_bench import SALES, buy, only_purchases, purchase, registered
 
@@ -149,6 +149,28 @@ def test_a_request_behind_an_unknown_outcome_gets_no_definite_failure() -> None:
     replica.hear(replica.call(TakeStock), Overloaded(5))
     replica.wait(20)
     assert replica.said().payload == OutcomeUnknown("request-1")
+
+
+@only_purchases
+def test_a_request_behind_one_that_timed_out_gets_its_order_as_new() -> None:
+    """Nobody else was told of it."""
+    replica, sale = registered(), sales_of(1, START + 5)[0]
+    replica.ask(purchase(), "first", 100)
+    replica.ask(purchase(), "retry")
+    replica.see(heartbeat(stamp=START + 100))
+    replica.wait(100)
+    replica.said()
+    replica.page(sale)
+    assert replica.said().payload == OrderRecorded(sale, repeated=False)
+
+
+def test_an_order_of_one_line_is_resubmitted_without_backoff() -> None:
+    """It adds little to the catalog's backlog."""
+    replica = registered()
+    replica.ask(purchase())
+    for _ in range(4):
+        replica.call(TakeStock)
+        replica.wait(RESUBMIT_MS)
 
 
 def test_the_deadline_of_a_request_that_was_answered_ends_no_later_one() -> None:
