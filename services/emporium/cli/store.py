@@ -211,7 +211,7 @@ def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> N
     started = time.monotonic()
     count = plural(len(launcher.plan.endpoints), "process", "processes")
     console.line(f"Starting {count}; data in {launcher.folder.root}")
-    launcher.start_all()
+    launcher.start_all(fork=True)
     fetching = wait_until_answers(
         launcher, READY_S, lambda reason: console.line(f"  waiting: {reason}", "dim")
     )

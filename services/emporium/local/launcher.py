@@ -294,16 +294,19 @@ class Launcher:
         add_event(self.folder.events_file, "start", endpoint.name)
         return key
 
-    def start_all(self) -> None:
-        """Start every process of the plan, after `prepare`. Where possible they are forks, which
-        share their imports. A process that starts later is executed, so that it runs the code that
-        is installed then."""
+    def start_all(self, *, fork: bool = False) -> None:
+        """Start every process of the plan, after `prepare`. With `fork`, they share their imports
+        where possible. A process that starts later is executed, so that it runs the code that is
+        installed then."""
         forks = None
-        if self.command == (sys.executable, "-m", _SERVE_MODULE) and self.plan.endpoints:
+        if fork and self.command == (sys.executable, "-m", _SERVE_MODULE) and self.plan.endpoints:
             forks = _forks.server_for(self.environment(self.plan.endpoints[0]))
         for endpoint in self.plan.endpoints:
-            with self.folder.locked(), shielded():
-                self._start(endpoint, forks)
+            if forks is None:
+                self.start(endpoint.name)
+            else:
+                with self.folder.locked(), shielded():
+                    self._start(endpoint, forks)
 
     def _spawn(self, endpoint: Endpoint, forks: _forks.ForkServer | None) -> _Child:
         """A process that waits behind its gate. Raises LocalError."""

@@ -174,7 +174,7 @@ def rotate_tokens(store):
     for path in files.values():
         path.unlink()
     store.launcher.prepare()
-    store.launcher.start_all()
+    store.launcher.start_all(fork=True)
     wait_until_answers(store.launcher, 60)
     return {rank: path.read_text().strip() for rank, path in files.items()} | old
 

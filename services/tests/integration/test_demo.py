@@ -66,8 +66,8 @@ def test_demo(mark, monkeypatch, tmp_path, capsys):
     smallest = "catalog-0"
     start_all = Launcher.start_all
 
-    def start_all_and_one_again(launcher: Launcher) -> None:
-        start_all(launcher)
+    def start_all_and_one_again(launcher: Launcher, **options) -> None:
+        start_all(launcher, **options)
         replicas = LocalCluster(launcher).replicas
         wait_until_answers(launcher, START_S)
         assert marked(mark)

@@ -34,7 +34,7 @@ def run(store, *words):
 def start_and_check(store):
     """Start the stopped store, and check its data."""
     store.launcher.prepare()
-    store.launcher.start_all()
+    store.launcher.start_all(fork=True)
     wait_until_answers(store.launcher, 60)
     level_3.expect_everything_kept(level_3.sender(store))
     run(store, "verify", "--all")

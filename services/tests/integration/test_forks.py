@@ -38,7 +38,7 @@ def prepare(tmp_path):
 
 def started(launcher):
     """The store, once it answers."""
-    launcher.start_all()
+    launcher.start_all(fork=True)
     wait_until_answers(launcher, 60)
     return launcher
 
@@ -91,7 +91,7 @@ def test_a_fork_that_is_not_in_the_run_file_never_runs(prepare, monkeypatch):
     store = prepare()
     monkeypatch.setattr("emporium.local.folder.write_private", full)
     with pytest.raises(LocalError, match="No space"):
-        store.start_all()
+        store.start_all(fork=True)
     assert processes_in(store.folder.root) == []
 
 

@@ -65,7 +65,7 @@ def launcher(make: Make) -> Launcher:
     """A store of stand-ins that answers."""
     store = make()
     store.prepare()
-    store.start_all()
+    store.start_all(fork=True)
     wait_until_answers(store, DEADLINE_S)
     return store
 

@@ -261,7 +261,7 @@ def test_released_replicas_serve_existing_requests_and_reject_new_ones(tmp_path)
     launcher = Launcher(StoreFolder(tmp_path / "data"), plan, released)
     try:
         launcher.prepare()
-        launcher.start_all()
+        launcher.start_all(fork=True)
         cluster = LocalCluster(launcher)
         cluster.kill("frontend-0")
         launcher.command = SERVE

@@ -102,7 +102,7 @@ class LocalCluster(HttpCluster):
             prepare(folder)
             launcher = Launcher(folder, plan)
             launcher.prepare()
-            launcher.start_all()
+            launcher.start_all(fork=True)
             wait_until_answers(launcher, READY_S)
             yield cls(launcher)
         finally:
