@@ -170,6 +170,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "Watch": "ContinuousBuyers",
     },
     "lab.workload.store": {
+        "Unknown": "client.outcomes:Unknown",
         "CONNECT_TIMEOUT_S": "client.frontends:CONNECT_TIMEOUT_S",
         "ANSWER_TIMEOUT_S": "client.frontends:ANSWER_TIMEOUT_S",
         "PAUSE_S": "client.frontends:PAUSE_S",
