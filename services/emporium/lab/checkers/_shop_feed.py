@@ -57,7 +57,7 @@ class ShopFeed:
         """Check the history, all `orders` and all items of a store at rest against its feed.
 
         Clients outside the history may place and settle their own orders, and write items. They may
-        change the stock only of `shared_items` and of items that the history does not use. Raises
+        set the stock only of `shared_items` and of items that the history does not use. Raises
         StoreError.
         """
         items = tuple(_item(msgspec.to_builtins(each)) for each in client.items())

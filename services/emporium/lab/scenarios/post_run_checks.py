@@ -116,7 +116,8 @@ def check_store(
     context.result.checks += conservation.check_all(digests, orders, history)
     new = [order for order in orders if order.number > ordered]
     rule = next((digest.restock for digest in digests if digest.restock), None)
-    shared, carts = context.items_with_holds, _has_carts(context)
+    shared = context.items_with_holds
+    carts = _has_carts(context) or any("lines" in each._request for each in history)
     plain = plain_part(history, shared)
     later = {each.request_id for each in history} - {each.request_id for each in plain}
     items = {each.item for each in (plain if carts else new)} - shared

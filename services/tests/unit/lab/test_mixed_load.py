@@ -356,3 +356,14 @@ def test_a_kind_that_never_succeeds_is_not_a_pass(tmp_path):
         (result,) = runner.run(cluster, [], tmp_path, lambda _line: None, options, known).results
     assert result.verdict == NOT_SHOWN, result
     assert "cancelled plain purchases" in findings(result)[ALL_KINDS].detail
+
+
+def test_carts_are_checked_even_if_the_replicas_report_no_level(tmp_path, monkeypatch):
+    """The buyers learn the level from a frontend."""
+    replica = FakeCluster._replica
+    monkeypatch.setattr(
+        FakeCluster, "_replica", lambda *each: dataclasses.replace(replica(*each), feature_level=0)
+    )
+    with store(keeps_cancelled_stock()) as cluster:
+        (result,) = play(cluster, tmp_path).results
+    assert not findings(result)[HISTORY].passed
