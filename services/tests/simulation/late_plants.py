@@ -233,7 +233,7 @@ LATE_PLANTS = (
         "a change makes no copy old",
         "4.4",
         state_machine,
-        "_keys",
+        "cache_keys",
         _no_keys,
         1,
         "prices",
