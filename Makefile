@@ -10,14 +10,14 @@ PARALLEL = -n $(WORKERS) --dist loadfile --no-loadscope-reorder
 PYTEST = $(RUN) -m pytest $(PARALLEL)
 PAGE_TESTS ?= not long
 REPOSITORY_TESTS := services/tests/repository
-REGULAR := not long and not acceptance
+REGULAR := not long and not acceptance and not planted
 
 # Tests start hundreds of processes, each of which would compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
 
 N ?= 50
 SEEDS ?= 200
-WORKERS ?= 3
+WORKERS ?= 4
 CLIENTS ?= 1,3,5,9
 REQUESTS ?= 1000
 ROOM ?= replication
@@ -139,12 +139,16 @@ test-quick: $(READY) ## Run the unit and HTTP tests and a few simulation seeds
 	  services/tests/simulation/test_simulation.py $(ARGS)
 
 .PHONY: test
-test: $(READY) ## Run the unit, simulation and integration tests (TESTS=PATH WORKERS=3)
+test: $(READY) ## Run the unit, simulation and integration tests (TESTS=PATH WORKERS=4)
 	@$(PYTEST) -m "$(REGULAR)" $(TESTS) $(ARGS)
 
 .PHONY: test-acceptance
 test-acceptance: $(READY) ## Run the commands in the README and lessons, and the local scenarios
 	@$(PYTEST) -m "acceptance and not long" $(TESTS) $(ARGS)
+
+.PHONY: test-planted
+test-planted: $(READY) ## Check that the simulation detects each injected bug
+	@$(RUN) -m pytest -q --timeout 0 -m "planted and not long" services/tests/simulation $(ARGS)
 
 .PHONY: test-long
 test-long: $(READY) ## Run the tests that `make test` omits: more modes, sizes and seeds
@@ -192,7 +196,7 @@ mutants: $(READY) ## Run mutation tests on a package (ROOM=cache SAMPLE=100, or 
 test-page: $(READY) build/page/installed ## Test the web UI in Chromium; screenshots go to output/page/
 	@command -v chromium >/dev/null || command -v chromium-browser >/dev/null || { \
 	  echo "make test-page: needs chromium (Debian: apt-get install chromium)" >&2; exit 1; }
-	@PYTHONPATH=build/page $(RUN) -m pytest -q -n $(WORKERS) --dist loadfile --timeout 120 \
+	@PYTHONPATH=build/page $(RUN) -m pytest -q -n 3 --dist loadfile --timeout 120 \
 	  -m "$(PAGE_TESTS)" services/tests/browser $(ARGS)
 
 .PHONY: page-pictures

@@ -171,6 +171,7 @@ def test_services_listen_on_their_listed_ipv6_address(by_hand):
     "cache_mode",
     ["server", *(pytest.param(m, marks=pytest.mark.long) for m in ("frontend", "off"))],
 )
+@pytest.mark.acceptance
 def test_a_store_delay_may_exceed_every_timeout(by_hand, cache_mode):
     """Only the replicas are given the delay."""
     short = ["--request-timeout-ms=2000"]

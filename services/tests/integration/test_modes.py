@@ -150,6 +150,7 @@ def test_frontends_pick_the_greatest_id_and_no_customer_notices(cluster: LocalCl
     assert "resync,1" in cluster.logs("order-2")
 
 
+@pytest.mark.acceptance
 def test_frontends_that_contradict_each_other_or_die_harm_nothing(
     cluster: LocalCluster, tmp_path: Path
 ) -> None:

@@ -115,6 +115,7 @@ class Crowd:
             self._come(selector, *stranger)
 
 
+@pytest.mark.acceptance
 def test_a_store_with_few_descriptors_sells_among_strangers(
     tmp_path: Path, many_files: None
 ) -> None:

@@ -5,6 +5,8 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from emporium import Client, Order
 from emporium.cli.main import main
 from emporium.lab.cluster.local import LocalCluster
@@ -15,6 +17,7 @@ ITEMS = "id,price,stock\nticket,45,1000000\n"
 NEW = "a-new-sell-token-0123456789"
 
 
+@pytest.mark.acceptance
 def test_no_order_fails_while_the_sell_token_is_rotated():
     """A backend orders throughout, and a command that reads the file works at every stage."""
     with (

@@ -9,6 +9,8 @@ from tests.simulation.planting import Plant
 from tests.simulation.plants import PLANTS
 from tests.simulation.plants_by_mode import PLANTS_BY_MODE
 
+pytestmark = pytest.mark.planted
+
 REGULAR = [*PLANTS, *filter(concerns_orders, CART_PLANTS)]
 LONG = [*PLANTS_BY_MODE, *(each for each in CART_PLANTS if not concerns_orders(each))]
 

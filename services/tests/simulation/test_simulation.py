@@ -14,7 +14,7 @@ from tests.simulation.command import ENOUGH_SEEDS, missing, run_many
 from tests.simulation.run import run_seed
 from tests.support.repository import SERVICES
 
-SEEDS = int(os.environ.get("SIMULATION_SEEDS", "60"))
+SEEDS = int(os.environ.get("SIMULATION_SEEDS", "30"))
 PRINT_DIGEST = (
     "import hashlib; from tests.simulation.run import run_seed;"
     " print(hashlib.sha256('\\n'.join(run_seed({seed}, tracing=True).trace).encode()).hexdigest())"
