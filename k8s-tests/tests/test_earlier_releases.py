@@ -204,7 +204,8 @@ def expect_holds_and_feed(shop: Shop) -> None:
         held = client.place_order({"ticket": 2, LOAD_ITEMS[0]: 1}, "ada", hold_seconds=600)
         assert isinstance(held, Order), held
         assert client.confirm(held.number) == replace(held, state="confirmed")
-        assert client.cancel(1) == client.order(1)
+        first = next(each.number for each in client.orders() if each.state == "confirmed")
+        assert client.cancel(first) == client.order(first)
         for event in client.events():
             consumer.apply(event)
         findings = check_feed(consumer, client.items(), client.orders())
