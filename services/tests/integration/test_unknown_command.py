@@ -19,7 +19,9 @@ pytestmark = pytest.mark.acceptance
 
 OLD = "catalog-2"
 NEWER_RELEASE = """
-import os, pathlib
+import os, pathlib, sys
+if "emporium.http._fork_server" in sys.orig_argv:
+    os._exit(1)  # forks would share one release, so each role is executed instead
 name = pathlib.Path(os.environ.get("EMPORIUM_DATA_DIR", "none")).name
 if pathlib.Path(__file__).with_name(name).exists():
     from emporium.catalog import service, state_machine
