@@ -192,7 +192,7 @@ def test_bench_measures_the_gap_that_a_kill_leaves() -> None:
     assert 0 < injection.gap_s < failover.TAKEOVER_S
 
 
-@pytest.mark.acceptance
+@pytest.mark.long  # test_lost_disk.py and test_large_store.py cover the store's behavior
 @pytest.mark.timeout(900)  # 90 s of CPU-bound work, beside other load tests
 @pytest.mark.usefixtures("_small")
 def test_bench_measures_a_store_that_has_sold_a_lot(
