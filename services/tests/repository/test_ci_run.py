@@ -146,7 +146,7 @@ def test_nothing_runs_without_the_virtual_environment(checkout):
 @pytest.mark.parametrize("options", [(), ("--full",)])
 def test_the_suggested_command_resumes_at_the_first_failure(checkout, options):
     """It also installs and builds what the remaining steps need."""
-    _, output = checkout.run(*options, FAIL="compose-test fuzz")
+    _, output = checkout.run(*options, FAIL="compose-test test-lowest")
     assert "compose-test --old-file=images" in checkout.calls()
     status, output = checkout.run(*resume_arguments(output))
     found = results(output)
