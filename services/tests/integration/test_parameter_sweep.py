@@ -19,7 +19,11 @@ pytestmark = [pytest.mark.slow, pytest.mark.local]
 
 @pytest.mark.parametrize(
     "edition",
-    [editions.OURS[0], *(pytest.param(each, marks=pytest.mark.long) for each in editions.OURS[1:])],
+    [
+        pytest.param(each, marks=[] if each == editions.OURS[0] else [pytest.mark.long])
+        for each in editions.OURS
+        if each != "shop"  # it starts without items
+    ],
 )
 def test_clients_with_one_try_notice_no_kill_of_the_leader(
     edition: str, tmp_path: Path, monkeypatch
