@@ -36,6 +36,7 @@ def status_shows(cluster, capsys):
     """Waits until the local and the remote status have this exit code and flag these replicas."""
 
     def status(flag, *source):
+        capsys.readouterr()
         code = cli.main(["status", "--json", *source])
         rows = json.loads(capsys.readouterr().out)
         return code, [f"{row['role']}-{row['id']}" for row in rows if row[flag]]
@@ -75,7 +76,9 @@ def test_a_diverged_leader_is_named_and_no_order_number_is_reused(cluster, statu
 
 @pytest.mark.long
 def test_rebuilding_the_replica_clears_the_alarm(cluster, status_shows):
-    """This is the procedure in docs/RECOVERY.md."""
+    """This is the procedure in docs/RECOVERY.md. The replica follows, because a leader's wrong item
+    change would reach the orders' ledger."""
+    assert cli.main(["switchover", "catalog", "--to", "1", "--data", str(cluster.folder.root)]) == 0
     with Client(cluster.frontends(), token=cluster.operator_token()) as client:
         client.change("4", restock=7)
         assert client.buy("4").number == 1
