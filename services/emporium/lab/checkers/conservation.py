@@ -173,10 +173,11 @@ def replicas_equal(digests: Iterable[Digest]) -> Finding:
                 ours, theirs = getattr(first, field), getattr(other, field)
                 if ours != theirs:
                     wrong.append(f"{field}: {first.name} {ours}, {other.name} {theirs}")
-    ledgers = {(digest.length, digest.chain) for digest in replicas if digest.length}
-    ledgers |= {
-        (0, "") for digest in replicas if not digest.length
-    }  # the chain starts with the first sale
+    # The chain starts with the first sale. Only the row count shows a missing cancellation.
+    ledgers = {
+        (each.length, each.rows or each.length, each.chain if each.length else "")
+        for each in replicas
+    }
     if len(ledgers) > 1 and not wrong:
         wrong.append(f"the groups' ledgers differ: {sorted(ledgers)}")
     return _finding("replicas equal", wrong, f"{len(replicas)} replicas")

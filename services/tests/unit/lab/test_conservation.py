@@ -137,3 +137,12 @@ def test_each_violation_is_found(violate: Callable[[World], None], name: str) ->
     world = correct()
     violate(world)
     assert name in failed(check_all(*world))
+
+
+def test_a_group_that_lacks_a_cancellation_has_not_converged() -> None:
+    """A cancellation adds a ledger row, but no order."""
+    digests, orders, history = correct()
+    behind = [replace(each, rows=4 if each.role == "catalog" else 3) for each in digests]
+    assert failed(check_all(behind, orders, history)) == {"replicas equal"}
+    mixed_releases = [replace(each, rows=3) for each in digests[:4]] + digests[4:]
+    assert not failed(check_all(mixed_releases, orders, history))
