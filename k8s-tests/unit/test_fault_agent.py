@@ -123,8 +123,8 @@ def test_an_unexpected_error_prevents_no_other_recovery(
 
 @pytest.fixture
 def _handlers() -> Iterator[None]:
-    """Restore the signal handlers of the process."""
-    before = {number: signal.getsignal(number) for number in signals.SIGNALS}
+    """Handle every signal, also SIGHUP under nohup, and restore the handlers afterwards."""
+    before = {number: signal.signal(number, signal.SIG_DFL) for number in signals.SIGNALS}
     yield
     for number, handler in before.items():
         signal.signal(number, handler)
