@@ -136,8 +136,7 @@ class Inventory:
         self._index.put(item.place, item.item, item.title, item.topic)
         self.columns.added(item.place)
         if item.attributes is not NO_ITEM_ATTRIBUTES:
-            attributes, item.attributes = item.attributes, NO_ITEM_ATTRIBUTES
-            self._set_attributes(item, attributes)
+            self._set_attributes(item, item.attributes, were_set=False)
         self._count(item, item.bought, item.sold_back, item.held)
 
     def edit(self, item: Item, edit: ItemEdit) -> None:
@@ -155,7 +154,8 @@ class Inventory:
                 setattr(item, name, value)
                 self.columns.changed(item.place, name)
         if later := {name: value for name, value in values.items() if name not in own}:
-            self._set_attributes(item, replace(item.attributes, **later))
+            were_set = item.attributes is not NO_ITEM_ATTRIBUTES
+            self._set_attributes(item, replace(item.attributes, **later), were_set=were_set)
             self.columns.changed(item.place, _ATTRIBUTES, *later)
         if edit.title is not None or edit.topic is not None:
             self._index.put(item.place, item.item, item.title, item.topic)
@@ -163,9 +163,9 @@ class Inventory:
             item, edit.price, edit.restock if edit.stock is None else edit.stock - item.stock
         )
 
-    def _set_attributes(self, item: Item, attributes: ItemAttributes) -> None:
+    def _set_attributes(self, item: Item, attributes: ItemAttributes, *, were_set: bool) -> None:
         is_set = attributes != NO_ITEM_ATTRIBUTES
-        self._extended_items += is_set - (item.attributes is not NO_ITEM_ATTRIBUTES)
+        self._extended_items += is_set - were_set
         item.attributes = attributes if is_set else NO_ITEM_ATTRIBUTES
         self._column_names[len(_COLUMNS) :] = [_ATTRIBUTES] if self._extended_items else []
 

@@ -140,7 +140,11 @@ def row_for_new_group(text: str) -> str:
     """The row of a sale for another group, in whose log its index means nothing. Raises
     Unsupported."""
     _sale(text)
-    return f"{text[: text.rindex(',')]},0]"
+    return _with_index(text, 0)
+
+
+def _with_index(text: str, index: int) -> str:
+    return f"{text[: text.rindex(',')]},{index}]"
 
 
 def _keys(record: LedgerRecord) -> str:
@@ -183,7 +187,7 @@ class Ledger:
 
     def append(self, index: int, sale: LedgerRecord, text: str = "") -> None:
         """Add `sale`, which `fits` and was applied at log index `index`."""
-        row = f"{text[: text.rindex(',')]},{index}]" if text else row_of(index, sale)
+        row = _with_index(text, index) if text else row_of(index, sale)
         self._rows.append(_keys(sale), row)
         self._appended(index, order_count(sale), sale.chain)
 
