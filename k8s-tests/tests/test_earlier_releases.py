@@ -5,7 +5,8 @@ from __future__ import annotations
 import json
 import re
 import shlex
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any
 
@@ -40,18 +41,24 @@ HEALTH_PORTS = {"catalog": 10001, "order": 10011}
 FIRST_REPLACED = f"{STORE}-catalog-2"
 
 
-@pytest.fixture
-def store(release: str, cluster: Cluster, settings: Settings, steps: Steps) -> Iterator[Shop]:
-    """A store of an earlier release, whose upgrades use the current chart."""
+@pytest.fixture(scope="module", autouse=True)
+def _can_import_images(cluster: Cluster, settings: Settings) -> None:
     if settings.names:
         pytest.skip("NAMES selects scenarios only")
     if cluster.kind == CONTEXT:
         pytest.skip("the tests cannot import images into an existing cluster")
-    if release == FULL_STOP and not settings.full:
-        pytest.skip("e2e-full only: requires another image build")
+
+
+def import_images(release: str, cluster: Cluster, steps: Steps) -> None:
+    """Give the nodes the images of an earlier release."""
     with steps.step(f"build and import the images of {release}"):
         cluster.import_images(build_release_images(release))
-    shop = Shop(cluster, f"{settings.namespace}-{release}", release)
+
+
+@contextmanager
+def installed(release: str, cluster: Cluster, steps: Steps) -> Iterator[Shop]:
+    """A store of an earlier release, whose upgrades use the current chart."""
+    shop = Shop(cluster, f"{cluster.settings.namespace}-{release}", release)
     with shop.temporary_namespace():
         shop.helm = replace(shop.helm, chart=checkout(release) / "charts" / "emporium")
         with steps.step(f"install {release}"):
@@ -129,11 +136,9 @@ def expect_fencing_and_recover(shop: Shop) -> None:
     assert b"set-aside" not in shop.kubectl.execute(FIRST_REPLACED, "ls", "-R", "/data")
 
 
-@pytest.mark.parametrize("release", [ROLLING])
-def test_rolling_upgrade_rollback_and_fencing(
-    store: Shop, settings: Settings, steps: Steps
-) -> None:
-    """No purchase fails, the history is linearizable, and every replica keeps its journal."""
+def upgrade_and_fence(store: Shop, steps: Steps) -> None:
+    """After finalizing, the earlier release rejects the journal."""
+    settings = store.cluster.settings
     with store.evidence_of_failure(), checked_load(store, NEW_IMAGES):
         incarnations = replica_status(store, "incarnation")
         with pytest.raises(ToolError, match=r"upgrade\.finalize=false"):
@@ -160,13 +165,10 @@ def test_rolling_upgrade_rollback_and_fencing(
                 store.helm.raw("rollback", RELEASE, str(old_revision))
                 expect_fencing_and_recover(store)
         assert replica_status(store, "incarnation") == incarnations
-    with store.evidence_of_failure():
-        expect_holds_and_feed(store)
 
 
-@pytest.mark.parametrize("release", [SHOP_RELEASE])
-def test_open_holds_survive_an_upgrade_and_its_rollback(store: Shop, steps: Steps) -> None:
-    """Each release confirms a hold of the other, and no purchase fails meanwhile."""
+def upgrade_with_open_holds(store: Shop, steps: Steps) -> None:
+    """Each release confirms a hold of the other, and a hold survives the finalization."""
 
     def hold(customer: str) -> Order:
         with store.open_store() as client:
@@ -179,7 +181,7 @@ def test_open_holds_survive_an_upgrade_and_its_rollback(store: Shop, steps: Step
             assert client.confirm(held.number) == replace(held, state="confirmed")
 
     with store.open_store() as client:
-        client.create_item(HELD_ITEM, price=100, stock=5, limit_per_customer=2)
+        client.create_item(HELD_ITEM, price=100, stock=6, limit_per_customer=2)
     with store.evidence_of_failure(), checked_load(store, NEW_IMAGES):
         incarnations, held = replica_status(store, "incarnation"), hold("before")
         with steps.step(f"upgrade from {SHOP_RELEASE}"):
@@ -191,9 +193,41 @@ def test_open_holds_survive_an_upgrade_and_its_rollback(store: Shop, steps: Step
             store.helm.rollback(wait_s=ROLL_S)
             wait_for_tags(store, SHOP_RELEASE)
         confirm(held)
+        held = hold("last")
+        with steps.step(f"upgrade from {SHOP_RELEASE} again, and finalize"):
+            store.helm.upgrade(NEW_IMAGES, wait_s=ROLL_S)
+            wait_for_tags(store, VERSION)
+            finalize(store, from_level=4)
+        confirm(held)
         assert replica_status(store, "incarnation") == incarnations
-    with store.evidence_of_failure():
-        expect_holds_and_feed(store)
+
+
+UPGRADES = {ROLLING: upgrade_and_fence, SHOP_RELEASE: upgrade_with_open_holds}
+
+
+@pytest.fixture(scope="module")
+def upgrades(
+    start: Callable[..., Callable[[], None]], cluster: Cluster, steps: Steps
+) -> dict[str, Callable[[], None]]:
+    """A function per release that completes its upgrade."""
+
+    def upgrade(release: str) -> None:
+        with installed(release, cluster, steps) as store:
+            UPGRADES[release](store, steps)
+            with store.evidence_of_failure():
+                expect_holds_and_feed(store)
+
+    for release in UPGRADES:
+        import_images(release, cluster, steps)
+    return {release: start(upgrade, release) for release in UPGRADES}
+
+
+@pytest.mark.parametrize("release", UPGRADES)
+def test_rolling_upgrade_and_rollback(
+    upgrades: dict[str, Callable[[], None]], release: str
+) -> None:
+    """No purchase fails, the history is linearizable, and every replica keeps its journal."""
+    upgrades[release]()
 
 
 def expect_holds_and_feed(shop: Shop) -> None:
@@ -243,10 +277,15 @@ def start_unchecked_rollout(shop: Shop) -> None:
     shop.wait_ready(*replaced)
 
 
-@pytest.mark.parametrize("release", [FULL_STOP])
-def test_full_stop_upgrade(store: Shop, steps: Steps) -> None:
+@pytest.mark.usefixtures("full")
+def test_full_stop_upgrade(cluster: Cluster, steps: Steps) -> None:
     """Orders, stock and idempotency keys survive, even after an attempted rolling upgrade."""
-    with store.evidence_of_failure(), steps.step(f"upgrade from {FULL_STOP}"):
+    import_images(FULL_STOP, cluster, steps)
+    with (
+        installed(FULL_STOP, cluster, steps) as store,
+        store.evidence_of_failure(),
+        steps.step(f"upgrade from {FULL_STOP}"),
+    ):
         numbers, pods = buy(store, range(50)), pod_tags(store)
         with pytest.raises(ToolError, match="scale statefulset") as rejection:
             upgrade_reusing_values(store)

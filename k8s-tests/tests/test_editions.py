@@ -6,10 +6,8 @@ The full set repeats the deletion scenarios in each mode.
 from __future__ import annotations
 
 import shutil
-from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable
 from dataclasses import replace
-from functools import partial
 
 import pytest
 import yaml  # type: ignore[import-untyped]
@@ -115,16 +113,10 @@ def run_lifecycle(edition: str, cluster: Cluster, steps: Steps) -> None:
 
 @pytest.fixture(scope="module")
 def lifecycles(
-    cluster: Cluster, settings: Settings, steps: Steps
-) -> Iterator[dict[str, Callable[[], None]]]:
-    """A function per edition that completes its lifecycle. The editions run concurrently, except
-    on an existing cluster, which may have room for only one, and with timed scenarios."""
-    if settings.names:
-        pytest.skip("NAMES selects scenarios only")
-    runs = {edition: partial(run_lifecycle, edition, cluster, steps) for edition in HELM}
-    serial = cluster.kind == CONTEXT or modes_of(settings)
-    with ThreadPoolExecutor() as pool:
-        yield {edition: run if serial else pool.submit(run).result for edition, run in runs.items()}
+    start: Callable[..., Callable[[], None]], cluster: Cluster, steps: Steps
+) -> dict[str, Callable[[], None]]:
+    """A function per edition that completes its lifecycle."""
+    return {edition: start(run_lifecycle, edition, cluster, steps) for edition in HELM}
 
 
 @pytest.mark.parametrize("edition", HELM)
