@@ -69,12 +69,19 @@ class StoreAudit:
             f"{was} changed to {now.get(n)}" for n, was in self._known.items() if now.get(n) != was
         ]
         context.check("orders never change", not lost, "; ".join(lost[:5]))
-        differs = [
-            f"{number}: {alone[number]}" for number in sample if alone[number] != now[number]
-        ]
+        differs = [f"{n}: {alone[n]}" for n in sample if not _same(alone[n], now[n])]
         context.check("each order can be read by its number", not differs, "; ".join(differs[:5]))
         self._known = now
         return found
+
+
+def _same(read: Order | None, listed: Order) -> bool:
+    """`==` ignores these fields. A slow store may omit the state of a plain purchase."""
+    return (
+        read == listed
+        and (read.lines, read.customer) == (listed.lines, listed.customer)
+        and (read.state == listed.state or "unknown" in (read.state, listed.state))
+    )
 
 
 def _digests(context: ScenarioContext) -> list[Digest]:

@@ -137,11 +137,12 @@ class Buyer:
     def close(self) -> None:
         """Cancel the holds that may be open, so that nothing expires while the store is checked."""
         try:
-            for order in self._open:
-                if order.number and order.request.get("hold_seconds"):
+            for order in [each for each in self._open if each.request.get("hold_seconds")]:
+                outcome = None if order.number else self._send(order, BUY, CLOSE_S)
+                if order.number:
                     outcome = self._send(order, CANCEL, CLOSE_S)
-                    if isinstance(outcome, Unknown):
-                        break
+                if isinstance(outcome, Unknown):
+                    break
         finally:
             for client in self._clients.values():
                 client.close()
@@ -163,15 +164,14 @@ class Buyer:
 
     def _step(self, order: _OpenOrder) -> None:
         """Send the order's next request. It is sent again later if its outcome is unknown."""
+        placed = bool(order.number)
         outcome = self._send(order, order.steps[0])
         order.due = time.monotonic() + self._chance.uniform(0, MAX_STEP_DELAY_S)
         if isinstance(outcome, Unknown):
             return
         del order.steps[0]
-        if not order.number and isinstance(outcome, Order | Recorded):
-            order.number = outcome.number
-            if order.request.get("hold_seconds") == SHORT_HOLD_S:
-                order.due += SHORT_HOLD_S
+        if not placed and order.request.get("hold_seconds") == SHORT_HOLD_S:
+            order.due += SHORT_HOLD_S
         if not order.steps or (isinstance(outcome, Refused) and not order.number):
             self._open.remove(order)
 
@@ -187,10 +187,12 @@ class Buyer:
             outcome = settle(order.number, order.key, deadline_s)
             request = request | {"number": order.number}
         elif cart:
-            outcome = client.place_order(**request, request_id=order.key)
+            outcome = client.place_order(**request, request_id=order.key, deadline_s=deadline_s)
         else:
             outcome = client.buy(**request, request_id=order.key)
         order.key = order.key or outcome.request_id
+        if isinstance(outcome, Order | Recorded):
+            order.number = order.number or outcome.number
         self._shopping.record(operation(self._name, kind, request, invoked, outcome))
         return outcome
 

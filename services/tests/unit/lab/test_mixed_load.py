@@ -5,9 +5,10 @@ The store is the real frontend, catalog and order service, connected in memory.
 
 import dataclasses
 import json
+import random
 import time
 import types
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from functools import partial
 
 import pytest
@@ -16,8 +17,8 @@ from msgspec.structs import asdict, replace
 from emporium.contracts import shop_requests as shop
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.catalog_requests import AskDigest, ItemFound
-from emporium.contracts.events import CANCELLED, CONFIRMED, EVENTS_LEVEL
-from emporium.contracts.failures import LevelTooLow
+from emporium.contracts.events import CANCELLED, CONFIRMED, EVENTS_LEVEL, HELD
+from emporium.contracts.failures import LevelTooLow, OutcomeUnknown
 from emporium.lab.checkers import history
 from emporium.lab.report.results import FAILED, NOT_SHOWN
 from emporium.lab.scenarios import fault_scenarios, runner
@@ -25,6 +26,7 @@ from emporium.lab.scenarios.context import Options
 from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium.lab.workload import _buyer
 from emporium.lab.workload.recording import LoadSettings
+from emporium.lab.workload.store import Store
 from emporium.replication.messages import LevelHeartbeat
 from tests.support import fakes, wired_shop
 from tests.support.fake_cluster import FakeCluster
@@ -331,6 +333,45 @@ def test_a_mishandled_order_fails_the_run(make_bug, diagnosis, tmp_path):
         (result,) = play(cluster, tmp_path, read_everything, options=options).results
     assert result.verdict == FAILED
     assert diagnosis in findings(result)[HISTORY].detail, result
+
+
+def test_a_stale_state_of_a_single_order_fails_the_run(tmp_path):
+    """The list of all orders is right."""
+
+    def always_held(request, execute):
+        response = execute(request)
+        if isinstance(request, shop.ListOrders) and request.limit == 1:
+            return replace(response, orders=tuple(replace(x, state=HELD) for x in response.orders))
+        return response
+
+    with store(always_held) as cluster:
+        (result,) = play(cluster, tmp_path).results
+    assert not findings(result)["each order can be read by its number"].passed
+
+
+def test_a_buyer_who_leaves_cancels_a_hold_of_unknown_outcome(monkeypatch):
+    """It would expire while the store is checked."""
+
+    def loses_responses(request, execute):
+        response = execute(request)
+        return OutcomeUnknown(request.request_id) if isinstance(request, lost) else response
+
+    lost = shop.PlaceOrder
+    monkeypatch.setattr(_buyer, "PLANS", [_buyer.Plan(cart=True, hold_s=_buyer.LONG_HOLD_S)])
+    with store(loses_responses) as cluster:
+        shopping = _buyer.Shopping(
+            connect=lambda _first, token: Store([cluster.url], token=token, retry_s=0.5),
+            record=lambda _operation: None,
+            choose=lambda _chance: LOAD_ITEMS[0],
+            quantities=(1, 1),
+            sell_share=0,
+            operator_token=str,
+            features=_buyer.StoreFeatures([cluster.url]),
+        )
+        with closing(_buyer.Buyer(0, random.Random(1), shopping)) as buyer:
+            buyer.shop(lambda: False)
+            lost = ()
+        assert cluster.shop.states() == ["cancelled"]
 
 
 @pytest.mark.parametrize(("make_bug", "passed"), [(lambda: correct, True), (repeats_a_cart, False)])
