@@ -66,7 +66,7 @@ def test_a_released_secret_is_kept_and_rotated(empty: Shop) -> None:
     persistent = "--set=catalog.persistence.enabled=true"
     with empty.evidence_of_failure():
         secret = apply(empty, "--show-only=templates/secrets.yaml", chart=released)
-        assert apply(empty, persistent) == secret
+        assert apply(empty, persistent).items() >= secret.items()  # it gains the newer tokens
         buy(empty, 1)
         rotated = apply(empty, persistent, "--set=secrets.generation=2,secrets.acceptPrevious=true")
         assert {key for key in secret if rotated[key] != secret[key]} == {"internal"}
