@@ -22,7 +22,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, NamedTuple, Self
 
-from emporium.client.orders import Order
 from emporium.lab.cluster import fault_injection
 from emporium.lab.report import results as job_report
 from emporium.lab.scenarios.items import scenario_items
@@ -191,10 +190,10 @@ class Shop:
         what = f"all pods are ready (exceptions: {', '.join(missing) or 'none'})"
         wait_until(what, READY_S, lambda: self.ready_pods() == expected, difference)
 
-    def orders(self) -> list[Order]:
-        """Every order of the store."""
+    def orders(self) -> list[tuple[object, ...]]:
+        """Every order of the store, with the fields that the comparison of orders ignores."""
         with self.open_store() as store:
-            return store.orders()
+            return [(each, each.state, each.lines, each.customer) for each in store.orders()]
 
     @contextlib.contextmanager
     def open_store(self) -> Iterator[Store]:

@@ -149,13 +149,13 @@ def upgrade_and_fence(store: Shop, steps: Steps) -> None:
         with steps.step(f"roll back to {ROLLING}"):
             old_revision = store.helm.rollback(wait_s=ROLL_S)
             wait_for_tags(store, ROLLING)
-        with steps.step("upgrade again"):
+        with steps.step(f"upgrade from {ROLLING} again"):
             store.helm.upgrade(NEW_IMAGES, wait_s=ROLL_S)
             wait_for_tags(store, VERSION)
         if settings.full:
             with steps.step("try to finalize with an old cache"):
                 expect_blocked_finalize(store)
-        with steps.step("finalize"):
+        with steps.step(f"finalize the upgrade from {ROLLING}"):
             finalize(store)
         with steps.step("start a replica on the old image"):
             store.helm.begin_upgrade(f"--set=upgrade.finalize=false,image.tags.catalog={ROLLING}")
@@ -240,6 +240,7 @@ def expect_holds_and_feed(shop: Shop) -> None:
         assert client.confirm(held.number) == replace(held, state="confirmed")
         first = next(each.number for each in client.orders() if each.state == "confirmed")
         assert client.cancel(first) == client.order(first)
+        assert client.order(first).state in ("cancelled", "unknown")
         for event in client.events():
             consumer.apply(event)
         findings = check_feed(consumer, client.items(), client.orders())

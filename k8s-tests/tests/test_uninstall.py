@@ -6,7 +6,6 @@ import re
 
 import pytest
 
-from emporium.client.orders import Order
 from emporium_e2e.client import wait_until
 from emporium_e2e.session import RunResult
 from emporium_e2e.workload import GONE_S, STORE, Shop
@@ -19,7 +18,7 @@ SMOKE_POD = f"pod/{STORE}-smoke"
 
 
 @pytest.fixture(scope="module")
-def orders(shop: Shop, found: RunResult) -> list[Order]:
+def orders(shop: Shop, found: RunResult) -> list[tuple[object, ...]]:
     """All orders, after all scenarios."""
     assert found.verdicts
     return shop.orders()
@@ -35,7 +34,7 @@ def left(shop: Shop) -> list[str]:
     return sorted(set(names.split()) - DEFAULT_OBJECTS - {SMOKE_POD})
 
 
-def test_uninstall_leaves_only_the_claims(shop: Shop, orders: list[Order]) -> None:
+def test_uninstall_leaves_only_the_claims(shop: Shop, orders: list[tuple[object, ...]]) -> None:
     """The claims of catalog and order stay, and no other object."""
     assert orders
     claims = [name for name in left(shop) if CLAIM.fullmatch(name)]
@@ -49,7 +48,7 @@ def test_uninstall_leaves_only_the_claims(shop: Shop, orders: list[Order]) -> No
     )
 
 
-def test_a_new_installation_has_every_order(shop: Shop, orders: list[Order]) -> None:
+def test_a_new_installation_has_every_order(shop: Shop, orders: list[tuple[object, ...]]) -> None:
     """The chart on the old claims gives a healthy store with the same orders."""
     shop.install()
     assert "Phase:          Succeeded" in shop.smoke()
