@@ -96,11 +96,14 @@ def upgrade_reusing_values(shop: Shop, *options: str) -> None:
     shop.helm.raw(*words, deadline_s=ROLL_S)
 
 
-def finalize(shop: Shop, from_level: int = 1) -> None:
+def finalize(shop: Shop, from_level: int = 1, *, reuse_values: bool = False) -> None:
     """Raise the feature level with the chart value, which must replace no pod."""
     before = pod_tags(shop)
     assert set(replica_status(shop, "feature_level")) == {from_level}
-    shop.helm.upgrade(FINALIZE, wait_s=ROLL_S)
+    if reuse_values:
+        upgrade_reusing_values(shop, FINALIZE)
+    else:
+        shop.helm.upgrade(FINALIZE, wait_s=ROLL_S)
     wait_until(
         "the level rises",
         READY_S,
@@ -306,5 +309,5 @@ def test_full_stop_upgrade(cluster: Cluster, steps: Steps) -> None:
         assert buy(store, range(100)) == numbers
         assert (store.orders(), stock(store)) == before
         assert buy(store, range(100, 101)) == [numbers[-1] + 1]
-        finalize(store, from_level=2)
+        finalize(store, from_level=2, reuse_values=True)
         expect_holds_and_feed(store)
