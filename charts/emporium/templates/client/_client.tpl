@@ -2,7 +2,8 @@
 images resolve through an alias table. This keeps the chart working with a pinned older image. */}}
 
 {{/* The spec of a client's pod, but for what it runs; `token`: may it ask the API server?
-`nodeSelector`: where it runs, if not where every pod may. */}}
+`nodeSelector`: where it runs, if not where every pod may. The container's `ephemeral-storage` limit
+also bounds the report. */}}
 {{- define "emporium.clientPod" -}}
 {{- $v := .root.Values -}}
 restartPolicy: Never
@@ -11,8 +12,7 @@ terminationGracePeriodSeconds: 5
 volumes:
   {{- include "emporium.volumes" . | nindent 2 }}
   - name: report
-    emptyDir:
-      sizeLimit: 64Mi
+    emptyDir: {}
 containers:
   - name: client
     image: {{ include "emporium.image" . | quote }}
