@@ -1,6 +1,6 @@
 """Gives the shop checker what HTTP clients saw of a real store: their history, and the feed."""
 
-# ruff: noqa: SLF001 (the fields of `Operation` for this module are not public API)
+# ruff: noqa: SLF001 (members that are shared within the lab, but are not public API)
 
 from __future__ import annotations
 
@@ -33,18 +33,19 @@ Fields = Mapping[str, Any]
 
 
 class ShopFeed:
-    """The feed of one store. Successive runs read and replay each event only once."""
+    """The feed of one store. Successive runs read and replay each event only once, and keep only
+    the resulting state."""
 
     def __init__(self) -> None:
         self._model = ShopModel()
         self._pending: list[Event] = []  # read, but not yet in the model
         self._cursor = ""
-        self._start = 0  # the number of events before the current run
+        self._start = 0  # the number of pending events before the current run
 
     def begin(self, client: Client) -> None:
         """Note where a run begins. Raises StoreError."""
         self._read(client)
-        self._start = len(self._model.events) + len(self._pending)
+        self._start = len(self._pending)
 
     def check(
         self,
@@ -75,7 +76,7 @@ class ShopFeed:
         own_items = {item for each in history for item in _items(each)} - {*shared_items}
         own_items -= {each.item for each in history if each.kind == RESTOCK}
 
-        model, replayed = self._model, len(self._model.events)
+        model = self._model
 
         def foreign(position: int) -> bool:
             event = model.events[position - 1]
@@ -84,7 +85,7 @@ class ShopFeed:
             old = model.items.get(event.subject.item, position - 1)
             return old is None or old.stock == event.subject.stock or old.item not in own_items
 
-        if not replayed:
+        if not model.items:
             model.legacy = _legacy(self._pending)
         events = (
             replace(each, key=keys.get(each.subject.number, ""))
@@ -101,7 +102,9 @@ class ShopFeed:
             start=self._start,
             foreign=foreign,
         )
-        del self._pending[: len(model.events) - replayed]
+        del self._pending[: len(model.events)]
+        self._start = 0
+        model._forget_events()
         return finding
 
     def _read(self, client: Client) -> None:

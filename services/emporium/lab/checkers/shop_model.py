@@ -62,6 +62,11 @@ class _Versions(Generic[_Key, _Value]):
                 return
             yield value
 
+    def keep_newest(self) -> None:
+        """Make the newest values those of position 0."""
+        for versions in self._versions.values():
+            versions[:] = [(0, versions[-1][1])]
+
 
 def quantities(lines: tuple[CartLine, ...]) -> Counter[str]:
     """The total quantity of each item."""
@@ -122,6 +127,12 @@ class ShopModel:
             holds += held
         self._holds.append(holds)
         self.events.append(event)
+
+    def _forget_events(self) -> None:
+        """Make the current state position 0."""
+        self.legacy, self.events, self._holds = 0, [], self._holds[-1:]
+        for versions in (self.items, self.orders, self._units):
+            versions.keep_newest()
 
     def rejections(self, request: KeyedWrite, position: int) -> Iterator[Rejection]:
         """Every rejection that is justified at `position`. With none, the request must succeed."""

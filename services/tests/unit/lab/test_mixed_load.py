@@ -4,6 +4,7 @@ The store is the real frontend, catalog and order service, connected in memory.
 """
 
 import dataclasses
+import gc
 import json
 import random
 import time
@@ -20,6 +21,7 @@ from emporium.contracts.catalog_requests import AskDigest, ItemFound
 from emporium.contracts.events import CANCELLED, CONFIRMED, EVENTS_LEVEL, HELD
 from emporium.contracts.failures import LevelTooLow, OutcomeUnknown
 from emporium.lab.checkers import history
+from emporium.lab.checkers.shop_history import Event
 from emporium.lab.report.results import FAILED, NOT_SHOWN
 from emporium.lab.scenarios import fault_scenarios, runner
 from emporium.lab.scenarios.context import Options
@@ -147,6 +149,20 @@ def test_every_kind_of_order_is_placed_and_checked(limits, tmp_path):
         assert word in report.results[1].figures["checked"]
     kinds = {each.kind for each in history.read(tmp_path / "history-02.jsonl")}
     assert kinds == {"read", "buy", "confirm", "cancel", "retry"}
+
+
+def test_a_run_keeps_no_events_of_earlier_runs(tmp_path):
+    """A job of many long runs would otherwise exceed its memory limit."""
+    counts = []
+
+    def count_events(_context):
+        gc.collect()
+        counts.append(sum(type(each) is Event for each in gc.get_objects()))
+
+    with store() as cluster:
+        report = play(cluster, tmp_path, count_events, count_events)
+    assert report.passed, report.to_text()
+    assert counts[1] <= counts[0]
 
 
 def test_carts_begin_when_an_upgrade_enables_them(tmp_path):
