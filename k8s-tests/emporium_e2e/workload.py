@@ -392,15 +392,18 @@ def job_values(job: JobSettings, verbs: Sequence[str], hostname: str) -> dict[st
     ]
     if job.next_tag:
         arguments.append(f"--next-tag={job.next_tag}")
+    # The checks keep every order and one scenario's history in memory.
+    memory = {"limits": {"memory": "1Gi"}} if job.repeats * job.rounds > 1 else {}
     return {
         "client": {
+            "resources": memory,
             "job": {
                 "enabled": True,
                 "run": "scenarios",
                 "args": [*arguments, *job.extra_args],
                 "deadlineSeconds": int(job.deadline_s),
                 "nodeSelector": {HOSTNAME: hostname},
-            }
+            },
         }
     }
 
