@@ -176,6 +176,12 @@ class ReplicatedStore(FakeStore):
                 return self._handle_direct(process, request)
             if request.path == "/v1/cluster":
                 return json_response(self.view_of(name))
+            if request.path.startswith("/v1/cluster/leaders/"):
+                role = request.path.rpartition("/")[2]
+                self.primaries[role] = f"{role}-{request.get_json()['id']}"
+                self.epochs[role] += 1
+                self.elect()
+                return json_response({})
             buys = request.method == "POST" or request.path == "/buy"
             stranded = self.bug == NO_RELAY and (self.primaries["order"], name) in self.cuts
             if not self.serves("catalog") or (buys and (stranded or not self.serves("order"))):

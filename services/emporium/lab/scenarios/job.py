@@ -187,7 +187,7 @@ def _options(chosen: argparse.Namespace) -> Options:
     return Options(
         purchases=chosen.purchases,
         healthy_s=180.0,
-        takeover_s=90.0,  # after repeated faults, a failback waits 60 s (PROTOCOL 2.4)
+        takeover_s=60.0,
         load_s=180.0,
         settle_s=60.0,
         longest_gap_s=chosen.longest_gap,

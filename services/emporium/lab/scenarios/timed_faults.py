@@ -13,6 +13,9 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
+import requests
+
+from emporium.client.addresses import direct_request
 from emporium.client.orders import BUY
 from emporium.contracts.roles import GROUPS
 from emporium.lab import downtime
@@ -118,15 +121,31 @@ def latency(operations: Sequence[Operation]) -> Latency:
     return Latency(timely / max(1, len(buys)), len(buys), max(took, default=0.0))
 
 
+def _leader_on_another_node(context: ScenarioContext, role: str) -> MemberStatus:
+    """Make replica 0 the leader, because the job never runs on its node. After repeated faults, a
+    failback would take minutes (PROTOCOL 2.4). Raises DeadlinePassedError."""
+    url = f"{context.cluster.frontends()[0]}/v1/cluster/leaders/{role}"
+    headers = {"Authorization": f"Bearer {context.cluster.operator_token()}"}
+
+    def leads() -> bool:
+        if context.primary(role).replica == 0:
+            return True
+        with contextlib.suppress(requests.RequestException):
+            direct_request("PUT", url, timeout=LATENCY_S, headers=headers, json={"id": 0})
+        return False
+
+    context.cluster.wait_until(leads, context.options.healthy_s, f"{role}-0 is the leader")
+    return context.primary(role)
+
+
 def inject_timed(
     context: ScenarioContext, role: str, inject: FaultAction, recover: FaultAction | None = None
 ) -> tuple[float, MemberStatus, MemberStatus]:
     """Inject a fault into the primary of a group, wait for a successor that sells, recover the
     replica, and wait until the store is healthy. Returns the gap in seconds and the replica before
     and after. Raises DeadlinePassedError."""
-    # A fault with a recovery takes a while to inject; a failback meanwhile would move the leader.
-    # Other faults hit the current leader: after many faults a failback is delayed (PROTOCOL 2.4).
-    before = context.primary(role) if recover is None else context.settled_primary(role)
+    # Faults with a recovery are those of nodes.
+    before = context.primary(role) if recover is None else _leader_on_another_node(context, role)
     injected = now_ns()
     with context.outage(kinds.per_process(inject, recover), before) as outage:
         context.wait_failover(outage)

@@ -359,6 +359,15 @@ class TestKubernetesScenarios:
             verbs.count(fault_injection.CUT_NODE) == verbs.count(fault_injection.HEAL_NODE) == 1
         ), result
 
+    def test_node_faults_spare_the_jobs_node_without_a_failback(self, tmp_path: Path) -> None:
+        """The job avoids only the nodes of replica 0, and a failback can wait ten minutes."""
+        with HealingCluster.open(fake_replicas.NO_FAILBACK) as cluster:
+            report = self.play_on(cluster, ["26", "25"], tmp_path, repeats=4, takeover_s=2)
+        faults = (fault_injection.CUT_NODE, fault_injection.DRAIN_NODE)
+        pods = {parameters["pod"] for verb, parameters in cluster.done if verb in faults}
+        assert pods == {"catalog-0", "order-0"}
+        assert report.passed, explain(report)
+
     def test_a_long_gap_fails(self, tmp_path: Path) -> None:
         """The longest time without a buy has a bound where one is given."""
         report = self.play("", ["21"], tmp_path, longest_gap_s=0.001)
