@@ -22,8 +22,9 @@ import provider
 from emporium_tools import terraform
 
 ROOT = Path(__file__).resolve().parents[2]
-START_S = 60
-RUN_S = 600
+# CI runs these tests at the lowest priority, so the limits only detect a hang.
+START_S = 600
+RUN_S = 1500
 COPIED = ("terraform", "charts", "images", "requirements", "services")
 MAKE = shutil.which("make") or "make"
 RANGE = 'api_allowed_cidrs = ["203.0.113.7/32"]\n'
@@ -69,7 +70,7 @@ class StandIn:
             env={**os.environ, **self.environment},
             capture_output=True,
             text=True,
-            timeout=60,
+            timeout=START_S,
             check=False,
         )
         assert done.returncode == 0, done.stderr

@@ -18,7 +18,7 @@ AWS_CONFIGURATIONS = [
     path for path in CONFIGURATIONS if "hashicorp/aws" in (path / "versions.tf").read_text("utf-8")
 ]
 SIZES = sorted((TERRAFORM / "sizes").glob("*.tfvars"))
-PLAN_S = 60
+PLAN_S = 600
 FILES = {"README.md", "main.tf", "variables.tf", "outputs.tf", "versions.tf"}
 
 

@@ -49,7 +49,7 @@ def test_preflight_reports_only_the_facts_it_could_determine(tmp_path, script, f
         (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n", "utf-8")
         (tmp_path / name).chmod(0o755)
     command = ["sh", check.HERE / "preflight.sh", "us-east-1", "cli", "address", "account"]
-    output = subprocess.check_output(command, env={"PATH": os.fspath(tmp_path)}, timeout=60)
+    output = subprocess.check_output(command, env={"PATH": os.fspath(tmp_path)}, timeout=600)
     assert json.loads(output) == facts
 
 
