@@ -13,9 +13,6 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-import requests
-
-from emporium.client.addresses import direct_request
 from emporium.client.orders import BUY
 from emporium.contracts.roles import GROUPS
 from emporium.lab import downtime
@@ -124,14 +121,12 @@ def latency(operations: Sequence[Operation]) -> Latency:
 def _leader_on_another_node(context: ScenarioContext, role: str) -> MemberStatus:
     """Make replica 0 the leader, because the job never runs on its node. After repeated faults, a
     failback would take minutes (PROTOCOL 2.4). Raises DeadlinePassedError."""
-    url = f"{context.cluster.frontends()[0]}/v1/cluster/leaders/{role}"
-    headers = {"Authorization": f"Bearer {context.cluster.operator_token()}"}
 
     def leads() -> bool:
         if context.primary(role).replica == 0:
             return True
-        with contextlib.suppress(requests.RequestException):
-            direct_request("PUT", url, timeout=LATENCY_S, headers=headers, json={"id": 0})
+        with context.operator() as store:
+            store.attempt("PUT", f"/v1/cluster/leaders/{role}", body={"id": 0})
         return False
 
     context.cluster.wait_until(leads, context.options.healthy_s, f"{role}-0 is the leader")
