@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 from typing import Final, get_args
@@ -11,7 +12,7 @@ import msgspec
 from emporium.contracts._attribute_kinds import Attribute
 from emporium.contracts._attributes import LATER_ORDER_ATTRIBUTES
 from emporium.contracts._extended import extension, order_values
-from emporium.contracts.catalog_requests import LedgerRecord, Order
+from emporium.contracts.catalog_requests import LedgerRecord, Order, Sale
 from emporium.contracts.csv_table import Table, csv_lines
 from emporium.contracts.events import (
     CONFIRMED,
@@ -22,9 +23,10 @@ from emporium.contracts.events import (
     OrderStatus,
 )
 from emporium.contracts.prices import format_price
-from emporium.ledger.records import order_count, order_of, places_order
+from emporium.ledger._row_pages import records_of
+from emporium.ledger.records import order_change_of, order_count, order_of, places_order
 from emporium.ledger.sales import Ledger
-from emporium.ledger.tables import for_spreadsheet
+from emporium.ledger.tables import for_spreadsheet, sales_of
 
 DETAILS: Final = Table(
     "order_details.csv",
@@ -47,7 +49,10 @@ class OrderHistory:
         self.has_details = False  # there is a cart or a cancellation
         self.is_ascii = True
         self._set: set[str] = set()  # the later attributes that an order sets
-        for page in self._records() if ledger.length > ledger.orders else ():
+        # The first event is the baseline, which places no order. Only sales precede it.
+        rows = range(1, ledger.length + 1)
+        self._sale_count = bisect_left(rows, 1, key=lambda row: row - ledger.orders_at(row))
+        for page in self._records(after=self._sale_count):
             for record in page:
                 if isinstance(record, LedgerEvent) and isinstance(record.change, OrderChange):
                     self._states[record.change.number] = _STATES.index(record.change.state)
@@ -67,9 +72,27 @@ class OrderHistory:
             placed = filter(places_order, page)
             yield [order_of(each, _STATES[self._states[order_count(each)]]) for each in placed]
 
-    def _records(self) -> Iterator[tuple[LedgerRecord, ...]]:
-        after, length, shown = 0, self._ledger.length, -_PAGE_ROWS
-        while page := self._ledger.after(after, length, _PAGE_ROWS):
+    def _confirmed_sales(self) -> Iterator[list[Sale]]:
+        """Like `pages`, with a sale for each line of each confirmed order. It builds no `Order`."""
+        states, confirmed = self._states, _STATES.index(CONFIRMED)
+        for page in self._records():
+            sales = []
+            for record in page:
+                if isinstance(record, Sale):
+                    if states[record.number] == confirmed:
+                        sales.append(record)
+                elif states[record.orders] == confirmed and places_order(record):
+                    sales += sales_of(order_change_of(record))
+            yield sales
+
+    def _page(self, after: int) -> Sequence[LedgerRecord]:
+        if after < self._sale_count:  # sales are small, so their pages need no size limit
+            return records_of(self._ledger.rows.after(after, self._sale_count, _PAGE_ROWS))
+        return self._ledger.after(after, self._ledger.length, _PAGE_ROWS)
+
+    def _records(self, after: int = 0) -> Iterator[Sequence[LedgerRecord]]:
+        length, shown = self._ledger.length, -_PAGE_ROWS
+        while page := self._page(after):
             if after >= shown + _PAGE_ROWS:
                 shown = after
                 self._progress(f"{after:,} of {length:,}")

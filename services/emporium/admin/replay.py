@@ -21,9 +21,10 @@ from pathlib import Path
 
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts.events import BASELINE, ItemBatch
+from emporium.ledger._row_pages import rows_for_new_group
 from emporium.ledger.json_text import BadState
 from emporium.ledger.records import change_of
-from emporium.ledger.sales import Ledger, row_for_new_group
+from emporium.ledger.sales import Ledger
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.migrations.offline import read_any_journal
@@ -34,6 +35,7 @@ from emporium.replication import unsupported
 from emporium.replication.bootstrap import data_within, named_digest, voters_of
 from emporium.replication.entry_kinds import check_entry
 from emporium.replication.messages import COMMAND, Entry, Snapshot
+from emporium.replication.rows import PAGE_CHARACTERS
 from emporium.replication.voters import VoterList, Voters, majority
 from emporium.replication.wire import Unsupported
 from emporium.storage.backup import Backup, JournalReport
@@ -41,6 +43,7 @@ from emporium.storage.journal_rows import Contents
 from emporium.storage.row_table import Progress, RowsOfFile
 
 SHOWS_DAMAGE = "run `emporium verify --all` to check every journal in full"
+_PAGE_ROWS = 4_096
 
 
 class DamagedState(LocalError):
@@ -143,8 +146,11 @@ class ReplayedState:
 
     def row_texts(self) -> Iterator[str]:
         """The rows of the state as those of a new group. Raises DamagedState."""
+        rows, done = self.machine.rows, 0
         with reading(self.name):
-            yield from map(row_for_new_group, self.machine.rows.texts())
+            while page := rows.after(done, rows.length, _PAGE_ROWS, PAGE_CHARACTERS):
+                done += len(page)
+                yield from rows_for_new_group(page)
 
     @property
     def written(self) -> bool:

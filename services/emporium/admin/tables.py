@@ -102,8 +102,10 @@ def _orders(name: str, history: OrderHistory, table: Table, progress: Progress) 
     header = replace(table, columns=(*table.columns, *(each.name for each in later))).header
     yield BOM + header if table is DETAILS and not history.is_ascii else header
     with _reading(name, progress):
-        for page in history.pages():
-            yield detail_lines(page, later) if table is DETAILS else order_lines(table, page)
+        if table is DETAILS:
+            yield from (detail_lines(page, later) for page in history.pages())
+        else:
+            yield from (order_lines(table, page) for page in history._confirmed_sales())  # noqa: SLF001
 
 
 @contextlib.contextmanager

@@ -6,6 +6,7 @@ An edition names the files and their columns. Equal states give equal bytes.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from operator import attrgetter
 from typing import Any, Final
 
 from emporium.contracts import _attributes
@@ -52,11 +53,11 @@ ITEM_COLUMNS: Final = {name: _item_column(each) for name, each in ITEM_ATTRIBUTE
     "id": lambda view: as_text(view.item)
 }
 ORDER_COLUMNS: Final[Mapping[str, Callable[[Sale], object]]] = {
-    "order_no": lambda sale: sale.number,
-    "name": lambda sale: sale.item,
-    "quantity": lambda sale: sale.quantity,
+    "order_no": attrgetter("number"),
+    "name": attrgetter("item"),
+    "quantity": attrgetter("quantity"),
     "price": lambda sale: format_price(sale.price),
-    "type": lambda sale: sale.side,
+    "type": attrgetter("side"),
 }
 
 
@@ -82,8 +83,8 @@ def order_lines(table: Table, orders: Iterable[Sale]) -> str:
             sales.append(order)
         elif order.state == CONFIRMED:
             sales += sales_of(order)
-    columns = [ORDER_COLUMNS[name] for name in table.columns]
-    return csv_lines([column(sale) for column in columns] for sale in sales)
+    columns = [map(ORDER_COLUMNS[name], sales) for name in table.columns]
+    return csv_lines(zip(*columns, strict=True))
 
 
 def sales_of(order: Order | OrderChange) -> list[Sale]:

@@ -1,0 +1,36 @@
+"""Decodes a page of stored rows at once, for commands that read a whole ledger."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from operator import itemgetter
+
+import msgspec
+
+from emporium.contracts.catalog_requests import SIDES, LedgerRecord, Sale
+from emporium.ledger.sales import _decode_fields, _Fields, _sale, _with_index, row_for_new_group
+
+_side = itemgetter(Sale.__struct_fields__.index("side"))
+
+
+def records_of(texts: Sequence[str]) -> list[LedgerRecord]:
+    """The records in rows whose checksums have been verified. Raises Unsupported."""
+    if sales := _only_sales(texts):
+        return [Sale(*fields[:-1]) for fields in sales]
+    return list(map(_sale, texts))
+
+
+def rows_for_new_group(texts: Sequence[str]) -> list[str]:
+    """`row_for_new_group` of each row. Raises Unsupported."""
+    if _only_sales(texts):
+        return [_with_index(text, 0) for text in texts]
+    return list(map(row_for_new_group, texts))
+
+
+def _only_sales(texts: Sequence[str]) -> list[_Fields]:
+    """The fields of each row, or an empty list if any row is not a sale with a known side."""
+    try:
+        sales = list(map(_decode_fields, texts))
+    except msgspec.DecodeError:
+        return []
+    return sales if set(map(_side, sales)).issubset(SIDES) else []
