@@ -58,10 +58,11 @@ from emporium.storage.backup import (
     Backup,
     backup_lines,
     decode_backup,
+    encode_backup,
     read_lines,
     read_rows,
 )
-from emporium.storage.restore import retire, staged_restore
+from emporium.storage.restore import _staged_rows, retire
 
 FORMAT, VERSION = "emporium-store-backup", 3
 ROLES = ("order", "catalog")
@@ -449,7 +450,9 @@ def _replace_groups(folder: StoreFolder, backup: StoreBackup, progress: Progress
         commits = {}
         for role in ROLES:
             folders = [folder.replica(f"{role}-{n}") for n in range(backup.replicas[role])]
-            staged = staged_restore(folders, backup.lines(role, progress), keys_of_rows, progress)
+            part = decode_backup(encode_backup(backup.part(role)))  # checks the fields' types
+            texts = _counted(backup.row_texts(role), part, progress)
+            staged = _staged_rows(folders, part, texts, keys_of_rows, progress)
             commits[role] = stack.enter_context(staged)
         write_json(folder.restoring_file, {"backup": backup.catalog.chain})
         done: list[str] = []

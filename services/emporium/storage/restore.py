@@ -73,6 +73,20 @@ def staged_restore(
     disk is found before any journal is replaced. Yields the function that does the rest."""
     lines = iter(lines)
     backup = decode_backup(next(lines, ""))
+    texts = read_rows(lines, backup.ledger_length)
+    with _staged_rows(folders, backup, texts, keys_of, progress) as commit:
+        yield commit
+
+
+@contextlib.contextmanager
+def _staged_rows(
+    folders: Sequence[Path],
+    backup: Backup,
+    texts: Iterator[str],
+    keys_of: KeysOf,
+    progress: Progress,
+) -> Iterator[Callable[[], list[str]]]:
+    """`staged_restore` for a backup that is already decoded."""
     with contextlib.ExitStack() as stack:
         stack.callback(progress, "")
         for folder in folders:
@@ -90,11 +104,21 @@ def staged_restore(
         for table in tables:
             stack.callback(table.unlink, missing_ok=True)
             if table == tables[0]:
-                write_rows(table, read_rows(lines, backup.ledger_length), keys_of)
+                write_rows(table, _exactly(backup.ledger_length, texts), keys_of)
             progress(f"{table.parent.name}: writing rows")
             if table != tables[0]:
                 shutil.copy(tables[0], table)
         yield lambda: done + [place(table.parent, backup, table) for table in tables]
+
+
+def _exactly(expected: int, texts: Iterable[str]) -> Iterator[str]:
+    """The same texts. Raises Corrupt at the end if their number is another."""
+    count = 0
+    for text in texts:
+        count += 1
+        yield text
+    if count != expected:
+        raise Corrupt(f"the backup has {count} rows, expected {expected}")
 
 
 def retire(folders: Iterable[Path]) -> list[str]:
