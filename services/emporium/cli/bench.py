@@ -1,9 +1,10 @@
 """`emporium bench`: fail-over times as clients see them, ratios side by side in one run, the cost
-of a purchase in each process, the store under overload, many viewers of the page, and a store that
-has sold a lot.
+of a purchase in each process, the store under overload, many viewers of the page, a store that
+has sold a lot, and a ticket rush.
 
-The figures are information: exit code 1 means that something couldn't be measured, never that a
-time was long. Ratios carry over to other machines; rates and seconds don't.
+The figures are information: exit code 1 means that something couldn't be measured or that the rush
+had a wrong outcome, never that a time was long. Ratios carry over to other machines; rates and
+seconds don't.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from emporium.cli.console import Console
 from emporium.cli.options import Commands
 from emporium.contracts.roles import GROUPS
 from emporium.lab.bench import (
+    _rush,
     failover,
     large_catalog,
     lasting_faults,
@@ -38,8 +40,8 @@ from emporium.lab.bench.scale import ScaleFigure
 from emporium.lab.bench.sold_store import write_sold_store
 from emporium.lab.bench.throughput import Figure
 from emporium.lab.bench.tuned_results import Comparison
-from emporium.lab.report import tuned_tables, writer
-from emporium.local.errors import CommandLineError
+from emporium.lab.report import _rush_plot, tuned_tables, writer
+from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.ops.config.arguments import whole_number, whole_numbers
 
@@ -47,6 +49,7 @@ RATES = dict(zip(("cached", "uncached", "buy"), throughput.COMPARISONS, strict=T
 PARTS = ("failover", *RATES, "request", "cost", "overload", "viewers", "scale", "items")
 LASTING = {"faults": lasting_faults.measure, "busy": lasting_faults.measure_busy}  # on request
 RIVALS = "rivals"  # only on request: it needs PostgreSQL, Redis and wrk
+_RUSH = "rush"  # only on request: unlike the others, it can fail on a wrong outcome
 COST_BUYS, QUICK_COST_BUYS = 3_000, 500
 
 
@@ -67,9 +70,12 @@ def register(commands: Commands) -> None:
         " purchase), overload (1 to 512 clients), viewers (event streams), scale (large stores),"
         " items (100,000 items and holds), faults (lasting faults), busy (elections on a busy"
         " machine), rivals (comparison with PostgreSQL behind Flask and Redis, and behind"
-        " asyncpg and uvicorn) (default: all except the last three)",
+        " asyncpg and uvicorn), rush (100,000 buyers for 2,000 tickets, with a leader kill; exits"
+        " with 1 on a wrong outcome) (default: all except the last four)",
     )
-    parser.add_argument("--quick", action="store_true", help="run fewer and shorter rounds")
+    parser.add_argument(
+        "--quick", action="store_true", help="run fewer and shorter rounds, and a tenth of the rush"
+    )
     parser.add_argument(
         "--json",
         metavar="FILE",
@@ -80,7 +86,7 @@ def register(commands: Commands) -> None:
         "--plots",
         metavar="DIR",
         default="",
-        help="write the overload and scale plots to DIR (default: no plots)",
+        help="write the overload, scale and rush plots to DIR (default: no plots)",
     )
     parser.add_argument(
         "--times",
@@ -100,7 +106,7 @@ def register(commands: Commands) -> None:
 
 def run_bench(arguments: argparse.Namespace, console: Console) -> int:
     """Measure, and print the tables. Raises LocalError."""
-    known = (*PARTS, *LASTING, RIVALS)
+    known = (*PARTS, *LASTING, RIVALS, _RUSH)
     unknown = [part for part in arguments.parts if part not in known]
     if unknown:
         raise CommandLineError(
@@ -152,9 +158,29 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
             found["items"] += large_catalog.run(effort, progress)
             show_values(console, f"store with {large_catalog.ITEMS:,} items", found["items"])
         found |= _run_lasting(arguments, console, progress)
+        if _RUSH in parts:
+            found[_RUSH] = [_rush.run(_rush.QUICK if arguments.quick else _rush.FULL, progress)]
     if arguments.json:
         _write(Path(arguments.json), found, quick=arguments.quick)
+    for result in found.get(_RUSH, ()):
+        _report_rush(console, result, arguments.plots)
     return 0
+
+
+def _report_rush(console: Console, result: _rush.Result, plots: str) -> None:
+    """Print the tables and write the plot. Then raises LocalError if a check has failed."""
+    console.line()
+    console.table(("rush", "value", "unit"), result.rows())
+    console.line()
+    console.table(
+        ("check", "result", "detail"),
+        [[each.name, "passed" if each.passed else "FAILED", each.detail] for each in result.checks],
+    )
+    console.line()
+    if plots:
+        _rush_plot.draw(result, Path(plots))
+    if failed := [f"{each.name} ({each.detail})" for each in result.checks if not each.passed]:
+        raise LocalError(f"the rush failed these checks: {'; '.join(failed)}")
 
 
 def _run_lasting(

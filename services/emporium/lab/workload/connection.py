@@ -1,4 +1,4 @@
-"""The minimal HTTP/1.1 client of the fast load generator. It discards response bodies."""
+"""The minimal HTTP/1.1 client of the fast load generator. It does not decode response bodies."""
 
 from __future__ import annotations
 
@@ -94,6 +94,7 @@ class LoadConnection:
     def __init__(self, address: str, timeout_s: float) -> None:
         """`address` is host:port. `timeout_s` limits each wait for the server."""
         self.latency_ms = 0.0  # of the last request
+        self._received = b""  # the last response, for subclasses that read its body
         self._address = address
         self._timeout_s = timeout_s
         self._resolved: list[Any] = []
@@ -146,6 +147,7 @@ class LoadConnection:
         except OSError:
             response = LoadResponse(0)
         self.latency_ms = round((time.perf_counter() - began) * 1000, 4)
+        self._received = received
         if response.closes:
             self.close()
         return response

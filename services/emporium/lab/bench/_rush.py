@@ -1,0 +1,235 @@
+"""The rush: a crowd competes for few tickets in a fresh shop, whose catalog leader is killed.
+
+The leader is killed once a quarter of the tickets is confirmed. It stays down until the
+elections are counted, because failback would be a second one. It then returns for the audit, which
+is inconclusive without every replica.
+"""
+
+from __future__ import annotations
+
+import math
+import time
+from collections import Counter, defaultdict
+from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import asdict, dataclass
+from typing import Any, Final
+
+from emporium.admin.findings import Finding
+from emporium.client.http_client import Client, NoAnswerError, StoreError
+from emporium.contracts.catalog_requests import OUT_OF_STOCK
+from emporium.contracts.events import EXPIRED
+from emporium.contracts.roles import GROUPS
+from emporium.contracts.shop_requests import CUSTOMER_LIMIT
+from emporium.lab.bench._rush_checks import Stored, check
+from emporium.lab.bench.cpu_time import ROLE_ORDER
+from emporium.lab.bench.failover import bring_back, primary, wait_healthy
+from emporium.lab.bench.systems_under_test import frontends_of
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError
+from emporium.lab.downtime import longest_gap
+from emporium.lab.workload._crowd import CONFIRM, LIMIT, TICKET, Crowd, Size
+from emporium.lab.workload.latencies import percentile
+from emporium.local.errors import LocalError
+from emporium.local.layout import DEFAULT_COUNTS
+from emporium.ops import descriptors
+from emporium.ops.config._token_files import token_to_send
+from emporium.ops.telemetry.scrape import read_metrics
+
+Progress = Callable[[str], None]
+
+FULL: Final = Size(buyers=100_000, connections=2_000, tickets=2_000, items=5_000, browsers=20)
+QUICK: Final = Size(buyers=10_000, connections=200, tickets=200, items=500, browsers=2)
+KILL_AT: Final = 0.25  # of the tickets
+TOPICS: Final = 100
+PROGRESS_S, INTERVAL_S, READ_S = 2.0, 0.25, 30.0
+FIGURES: Final = {  # JSON field: label, unit, decimal places
+    "sold_out_s": ("time until the first sold-out rejection", "s", 2),
+    "last_sale_s": ("time until the last ticket is confirmed", "s", 2),
+    "all_answered_s": ("time until every buyer has an answer", "s", 2),
+    "answers_per_s": ("buyers answered", "per s", 0),
+    "p50_ms": ("wait for an answer, p50", "ms", 0),
+    "p99_ms": ("wait for an answer, p99", "ms", 0),
+    "killed_s": ("time of the leader kill", "s", 2),
+    "downtime_ms": ("write downtime at the kill", "ms", 0),
+    "write_503s": ("503s to buyers", "responses", 0),
+    "read_503s": ("503s to searches and item reads", "responses", 0),
+    "broken": ("buyers' broken connections and timeouts", "requests", 0),
+    "searches": ("searches served", "requests", 0),
+    "reads": ("item reads served", "requests", 0),
+    "abandoned": ("abandoned checkouts", "holds", 0),
+    "too_late": ("holds that expired before their confirmation", "holds", 0),
+    "over_limit": ("rejections for the customer limit", "orders", 0),
+    **{f"{role}_peak_mb": (f"peak memory, {role}", "MB", 0) for role in ROLE_ORDER},
+    "generator_cpu_percent": ("generator CPU", "% of a core", 0),
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    """A finished rush. A figure is None if its event never happened."""
+
+    size: Size
+    figures: dict[str, float | None]
+    checks: list[Finding]
+    answers: list[tuple[float, int, float, float]]  # time, buyers so far, p50 and p99 in ms
+    stock: list[tuple[float, int, int]]  # time, free tickets, held tickets
+
+    def rows(self) -> list[list[str]]:
+        """The label, value and unit of each figure."""
+        return [
+            [label, "-" if (value := self.figures[name]) is None else f"{value:.{places}f}", unit]
+            for name, (label, unit, places) in FIGURES.items()
+        ]
+
+    def to_json(self) -> dict[str, Any]:
+        """The result for programs."""
+        return asdict(self)
+
+
+def run(size: Size, progress: Progress) -> Result:
+    """Run and check a rush. Raises LocalError if it cannot be measured."""
+    needed = size.connections + size.browsers + descriptors.RESERVED
+    if (limit := descriptors.raise_limit()) < needed:
+        raise LocalError(
+            f"the rush needs {needed} open files, but the limit is {limit}",
+            "raise the hard limit (`ulimit -Hn`), or pass --quick",
+        )
+    progress(
+        f"Rush: starting a store for {size.buyers:,} buyers, {size.connections:,} connections"
+        f" and {size.tickets:,} tickets"
+    )
+    items = "".join(
+        f"init,sku-{n},100,25,topic{n % TOPICS},Souvenir number {n}\n" for n in range(size.items)
+    )
+    try:
+        with (
+            LocalCluster.fresh(DEFAULT_COUNTS, items=items, edition="shop", faults=False) as shop,
+            Client(shop.frontends(), token=shop.operator_token(), direct=True) as client,
+        ):
+            client.create_item(TICKET, price=4_500, stock=size.tickets, limit_per_customer=LIMIT)
+            wait_healthy(shop)
+            return _measure(shop, client, size, progress)
+    except (DeadlinePassedError, FaultInjectionError, NoAnswerError, StoreError) as error:
+        raise LocalError(f"the rush could not be measured: {error}") from error
+
+
+def _measure(shop: LocalCluster, client: Client, size: Size, progress: Progress) -> Result:
+    crowd = Crowd(
+        size,
+        token_to_send(shop.folder.sell_token_file),
+        {
+            "search": [f"/v1/items?q=souvenir+topic{n}&limit=20" for n in range(TOPICS)],
+            "read": [f"/v1/items/sku-{n}" for n in range(size.items)],
+        },
+    )
+    before, leader, used_s = _epochs(shop), primary(shop, "catalog"), time.process_time()
+    kill = _sell(shop, leader, crowd, progress)
+    cpu_percent = 100 * (time.process_time() - used_s) / crowd.now()
+    figures = _figures(crowd, kill) | _peak_memory(shop) | {"generator_cpu_percent": cpu_percent}
+    progress("  checking the outcomes")
+    ticket = client.lookup(TICKET, deadline_s=READ_S)
+    orders = client.orders(READ_S)
+    elections = {role: epoch - before[role] for role, epoch in _epochs(shop).items()}
+    bring_back(shop, leader)
+    stored = Stored(orders, ticket.stock, ticket.held, elections, _audit(client))
+    checks = check(size.tickets, crowd.purchases, stored)
+    return Result(size, figures, checks, _answers(crowd), crowd.stock)
+
+
+def _sell(
+    shop: LocalCluster, leader: str, crowd: Crowd, progress: Progress
+) -> tuple[float, float] | None:
+    """Run the crowd. Returns the times just before and after the kill, if it came to that."""
+    shown_s = 0.0
+    killing: list[Future[tuple[float, float]]] = []
+
+    def kill() -> tuple[float, float]:
+        began_s = crowd.now()
+        shop.kill(leader)
+        return began_s, crowd.now()
+
+    def tick() -> None:
+        nonlocal shown_s
+        if not killing and crowd.confirmed >= KILL_AT * crowd.size.tickets:
+            killing.append(pool.submit(kill))
+            progress(f"  {crowd.now():.0f} s: killing the catalog leader, {leader}")
+        if crowd.now() >= shown_s + PROGRESS_S:
+            shown_s = crowd.now()
+            progress(
+                f"  {shown_s:.0f} s: {crowd.answered:,} buyers answered,"
+                f" {crowd.confirmed:,} tickets confirmed"
+            )
+
+    with ThreadPoolExecutor(1) as pool:
+        crowd.run(frontends_of(shop), tick)
+    return killing[0].result() if killing else None
+
+
+def _epochs(shop: LocalCluster) -> dict[str, int]:
+    return {role: max(each.epoch for each in shop.replicas(role)) for role in GROUPS}
+
+
+def _audit(client: Client) -> bool | None:
+    """The first conclusive result, or None after READ_S."""
+    deadline = time.monotonic() + READ_S
+    while (good := client.get("/v1/audit", READ_S)["good"]) is None and time.monotonic() < deadline:
+        time.sleep(INTERVAL_S)
+    return None if good is None else bool(good)
+
+
+def _peak_memory(shop: LocalCluster) -> dict[str, float | None]:
+    """The highest peak among each role's surviving processes."""
+    peaks = defaultdict(list)
+    for each in shop.members():
+        if each.running and (peak := read_metrics(each.health).get("emporium_peak_memory_bytes")):
+            peaks[each.role].append(peak / 1e6)
+    return {f"{role}_peak_mb": max(peaks[role], default=None) for role in ROLE_ORDER}
+
+
+def _figures(crowd: Crowd, kill: tuple[float, float] | None) -> dict[str, float | None]:
+    counts, purchases = crowd.counts, crowd.purchases
+    answered = [each for each in crowd.buyers if each.answered_s < math.inf]
+    waits = [1000 * (each.answered_s - each.sent_s) for each in answered]
+    last_s = max((each.answered_s for each in answered), default=None)
+    sold_out = (each for each in answered if each.reason == OUT_OF_STOCK and not each.available)
+    holds = Counter((each.checkout == CONFIRM, each.told) for each in purchases if each.number)
+    return {
+        "sold_out_s": min((each.answered_s for each in sold_out), default=None),
+        "last_sale_s": crowd.last_sale_s if crowd.confirmed >= crowd.size.tickets else None,
+        "all_answered_s": last_s if len(answered) == len(crowd.buyers) else None,
+        "answers_per_s": len(answered) / last_s if last_s else None,
+        "p50_ms": percentile(waits, 0.5) if waits else None,
+        "p99_ms": percentile(waits, 0.99) if waits else None,
+        "killed_s": kill[0] if kill else None,
+        "downtime_ms": 1000 * _downtime_s(crowd, *kill) if kill else None,
+        "write_503s": counts["write 503"],
+        "read_503s": counts["search 503"] + counts["read 503"],
+        "broken": counts["write 0"],
+        "searches": counts["search 200"],
+        "reads": counts["read 200"],
+        "abandoned": sum(count for (pays, _), count in holds.items() if not pays),
+        "too_late": holds[True, EXPIRED],
+        "over_limit": sum(each.reason == CUSTOMER_LIMIT for each in purchases),
+    }
+
+
+def _downtime_s(crowd: Crowd, killed_s: float, dead_s: float) -> float:
+    """The longest time without an answered write, from the kill until the first answer that the
+    dead leader cannot have given."""
+    resumed_s = next((at for sent, at in crowd.writes if sent > dead_s), crowd.now())
+    return longest_gap((at for _, at in crowd.writes), killed_s, resumed_s)
+
+
+def _answers(crowd: Crowd) -> list[tuple[float, int, float, float]]:
+    """One row for each interval in which buyers were answered."""
+    waits = defaultdict(list)
+    for each in crowd.buyers:
+        if each.answered_s < math.inf:
+            waits[math.ceil(each.answered_s / INTERVAL_S)].append(each.answered_s - each.sent_s)
+    rows, total = [], 0
+    for interval, found in sorted(waits.items()):
+        total += len(found)
+        p50_ms, p99_ms = (round(1000 * percentile(found, share), 1) for share in (0.5, 0.99))
+        rows.append((interval * INTERVAL_S, total, p50_ms, p99_ms))
+    return rows

@@ -1,0 +1,93 @@
+"""The checks of `emporium bench rush`: what buyers were told, against what the store has. Pure."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from emporium.admin.findings import Finding
+from emporium.client.http_client import Order
+from emporium.contracts.catalog_requests import OUT_OF_STOCK
+from emporium.contracts.events import CONFIRMED, EXPIRED, HELD
+from emporium.contracts.shop_requests import CUSTOMER_LIMIT
+from emporium.lab.workload._crowd import LIMIT, REJECTED, Purchase
+
+SHOWN = 3
+
+
+@dataclass(frozen=True, slots=True)
+class Stored:
+    """The store after the rush. `elections` is the increase of each group's epoch."""
+
+    orders: Sequence[Order]
+    stock: int
+    held: int
+    elections: dict[str, int]
+    audit: bool | None
+
+
+def check(tickets: int, purchases: Sequence[Purchase], stored: Stored) -> list[Finding]:
+    """One finding for each guarantee of the rush."""
+    bought: Counter[str] = Counter()
+    for order in stored.orders:
+        if order.state == CONFIRMED:
+            bought[order.customer] += order.quantity
+    excess = [f"{name} bought {count}" for name, count in bought.items() if count > LIMIT]
+    wrong = list(_wrong_outcomes(purchases, stored.orders))
+    return [
+        Finding(
+            f"exactly {tickets:,} tickets sold",
+            (bought.total(), stored.stock, stored.held) == (tickets, 0, 0),
+            f"{bought.total():,} confirmed, {stored.stock:,} in stock, {stored.held:,} held",
+        ),
+        _finding("no customer exceeds the limit", excess, f"{len(bought):,} customers"),
+        _finding(
+            "every buyer got a true outcome",
+            wrong,
+            f"{len(purchases):,} keys, {len(stored.orders):,} orders",
+        ),
+        Finding(
+            "the kill caused the only election",
+            stored.elections == {"catalog": 1, "order": 0},
+            ", ".join(f"{role} {count}" for role, count in stored.elections.items()),
+        ),
+        Finding(
+            "the audit is good",
+            stored.audit is True,
+            {True: "good", False: "bad", None: "inconclusive"}[stored.audit],
+        ),
+    ]
+
+
+def _wrong_outcomes(purchases: Sequence[Purchase], orders: Sequence[Order]) -> Iterator[str]:
+    unclaimed = {order.number: order for order in orders}
+    by_key = {order.request_id: order for order in orders}
+    ordered: Counter[str] = Counter()  # so far, in any state
+    for each in purchases:
+        who = f"{each.customer} (key {each.key})"
+        found = None
+        if order := by_key.get(each.key):
+            unclaimed.pop(order.number, None)
+            found = (order.number, order.customer, order.quantity, order.state)
+        if not each.told:
+            yield f"{who} got no answer"
+        elif each.told == REJECTED:
+            sold_out = each.reason == OUT_OF_STOCK and each.available < each.quantity
+            over = each.reason == CUSTOMER_LIMIT and ordered[each.customer] + each.quantity > LIMIT
+            if order:
+                yield f"{who} was rejected, but has order {order.number}"
+            elif not sold_out and not over:
+                yield f"{who} was rejected with the false reason {each.reason}"
+        else:
+            ordered[each.customer] += each.quantity
+            state = EXPIRED if each.told == HELD else each.told
+            if found != (expected := (each.number, each.customer, each.quantity, state)):
+                yield f"{who} expects the order {expected}, but the store has {found or 'none'}"
+    for number in unclaimed:
+        yield f"no buyer was told of order {number}"
+
+
+def _finding(name: str, violations: Sequence[str], summary: str) -> Finding:
+    failure = f"{len(violations):,} wrong: {'; '.join(violations[:SHOWN])}"
+    return Finding(name, not violations, failure if violations else summary)

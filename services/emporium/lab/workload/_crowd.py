@@ -1,0 +1,241 @@
+"""The clients of `emporium bench rush`, on the event loop of the fast load generator.
+
+Each connection serves one buyer at a time, including the buyer's retries. A winner releases the
+connection during the checkout, and then gets the next free connection ahead of new buyers. Once
+every buyer has an answer, rejected buyers come back with new keys for the tickets that are free,
+until none is free or held. Times are seconds since the first request.
+"""
+
+from __future__ import annotations
+
+import heapq
+import math
+import random
+import time
+from collections import Counter, deque
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack, closing, suppress
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import Any, Final
+
+import msgspec
+
+from emporium.contracts.events import CONFIRMED, HELD
+from emporium.lab.workload import event_loop
+from emporium.lab.workload.connection import LoadConnection, LoadRequest
+from emporium.lab.workload.event_loop import Steps, sleep
+from emporium.lab.workload.generator import GOOD, get
+from emporium.ops.random_ids import new_request_id
+
+TICKET: Final = "ticket"
+LIMIT: Final = 2  # tickets per customer
+SEED: Final = 1
+REJECTED: Final = "rejected"
+CONFIRM, CANCEL, LEAVE = "confirm", "cancel", "leave"
+CHECKOUTS: Final = {CONFIRM: 90, CANCEL: 3, LEAVE: 7}  # percent of the buyers
+GREEDY: Final = 0.05  # the fraction of buyers who order again after paying
+CHECKOUT_SHARE: Final = (0.1, 0.4)  # the range of checkout times, as fractions of the hold
+TIMEOUT_S, RETRY_S, POLL_S, THINK_S = 30.0, 0.1, 0.1, 0.25
+STALL_S: Final = 60.0  # without an answer to a new buyer or a sale, the run is abandoned
+LATE_CONNECTIONS: Final = 64  # these poll for checkouts once no new buyer is left
+
+
+@dataclass(frozen=True, slots=True)
+class Size:
+    """The size of a rush. `browsers` search and read the `items` other items."""
+
+    buyers: int
+    connections: int
+    tickets: int
+    items: int
+    browsers: int
+    hold_s: int = 5
+
+
+@dataclass(slots=True)
+class Purchase:
+    """One idempotency key. `told` is the last order state that its buyer saw, REJECTED, the text
+    of an unexpected response, or empty while the outcome is unknown."""
+
+    customer: str
+    key: str
+    quantity: int
+    checkout: str = CONFIRM
+    checkout_s: float = 0.0
+    greedy: bool = False
+    told: str = ""
+    number: int = 0
+    reason: str = ""  # of a rejection
+    available: int = 0  # likewise
+    sent_s: float = math.inf
+    answered_s: float = math.inf
+
+
+class _Connection(LoadConnection):
+    def document(self) -> dict[str, Any]:
+        """The JSON body of the last response; empty if it has none."""
+        with suppress(msgspec.DecodeError):
+            return dict(msgspec.json.decode(self._received.partition(b"\r\n\r\n")[2]))
+        return {}
+
+
+class Crowd:
+    """The buyers and browsers of one rush, and everything that they observed."""
+
+    def __init__(self, size: Size, token: str, pages: dict[str, Sequence[str]]) -> None:
+        """`token` may sell. `pages` has the paths that browsers request, by kind."""
+        self.size = size
+        self._random = random.Random(SEED)
+        self.buyers = [self._buyer(number) for number in range(size.buyers)]
+        self.purchases = list(self.buyers)  # with second orders and returning buyers
+        self.writes: list[tuple[float, float]] = []  # when each answered write was sent, answered
+        self.stock: list[tuple[float, int, int]] = []  # time, free tickets, held tickets
+        self.counts: Counter[str] = Counter()
+        self.answered = self.confirmed = 0  # buyers; tickets
+        self.last_sale_s = 0.0
+        self._pages = pages
+        self._headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+        self._arriving = deque(self.buyers)
+        self._due: list[tuple[float, str, Purchase]] = []  # a heap
+        self._unfinished = size.buyers  # orders and checkouts that are waiting or in flight
+        self._began = time.monotonic()
+        self._progress_s = 0.0
+        self._over = False
+
+    def _buyer(self, number: int) -> Purchase:
+        choose = self._random
+        return Purchase(
+            f"buyer-{number}",
+            new_request_id(),
+            choose.randint(1, LIMIT),
+            choose.choices(list(CHECKOUTS), list(CHECKOUTS.values()))[0],
+            choose.uniform(*CHECKOUT_SHARE) * self.size.hold_s,
+            choose.random() < GREEDY,
+        )
+
+    def now(self) -> float:
+        """The seconds since the first request."""
+        return time.monotonic() - self._began
+
+    def run(self, addresses: Sequence[str], tick: Callable[[], None]) -> None:
+        """Run the sale until it ends or stalls. `tick` is called often and must not block. Raises
+        OSError if a frontend is unreachable at the start."""
+        with ExitStack() as stack:
+            watcher, *others = connections = [
+                stack.enter_context(closing(_Connection(addresses[n % len(addresses)], TIMEOUT_S)))
+                for n in range(1 + self.size.browsers + self.size.connections)
+            ]
+
+            def connect_all() -> Steps[None]:
+                for connection in connections:
+                    yield from connection.connect()
+
+            event_loop.run([connect_all()])
+            browsing = map(self._browse, others[: self.size.browsers])
+            buying = [self._serve(n, each) for n, each in enumerate(others[self.size.browsers :])]
+            self._began = time.monotonic()
+            event_loop.run([self._supervise(tick), self._watch(watcher), *browsing, *buying])
+
+    def _supervise(self, tick: Callable[[], None]) -> Steps[None]:
+        while not self._over:
+            tick()
+            self._over = self.now() > self._progress_s + STALL_S
+            yield from sleep(event_loop.TICK_S)
+
+    def _serve(self, number: int, connection: _Connection) -> Steps[None]:
+        while not self._over:
+            if self._due and self._due[0][0] <= self.now():
+                purchase = heapq.heappop(self._due)[2]
+                yield from (self._check_out if purchase.told else self._order)(connection, purchase)
+            elif self._arriving:
+                purchase = self._arriving.popleft()
+                yield from self._order(connection, purchase)
+                self.answered += bool(purchase.told)
+                self._progress_s = self.now()
+            elif number < LATE_CONNECTIONS:
+                yield from sleep(event_loop.TICK_S)
+            else:
+                return
+
+    def _order(self, connection: _Connection, purchase: Purchase) -> Steps[None]:
+        body = {
+            "item": TICKET,
+            "quantity": purchase.quantity,
+            "customer": purchase.customer,
+            "hold_seconds": self.size.hold_s,
+        }
+        headers = self._headers | {"Idempotency-Key": purchase.key}
+        request = "POST", "/v1/orders", msgspec.json.encode(body), headers
+        purchase.sent_s = self.now()
+        yield from self._write(connection, purchase, request)
+        if purchase.told:
+            purchase.answered_s = self.now()
+        if purchase.told == HELD and purchase.checkout != LEAVE:
+            self._schedule(purchase, purchase.checkout_s)
+
+    def _check_out(self, connection: _Connection, purchase: Purchase) -> Steps[None]:
+        path = f"/v1/orders/{purchase.number}/{purchase.checkout}?request_id={purchase.key}"
+        yield from self._write(connection, purchase, ("POST", path, b"{}", self._headers))
+        if purchase.told == CONFIRMED:
+            self.confirmed += purchase.quantity
+            self.last_sale_s = self._progress_s = self.now()
+            if purchase.greedy:
+                self._order_again(purchase, LIMIT)
+
+    def _write(
+        self, connection: _Connection, purchase: Purchase, write: LoadRequest
+    ) -> Steps[None]:
+        """Retry a request until it has an answer, and record what the buyer was told."""
+        purchase.told = ""
+        while not self._over:
+            sent_s = self.now()
+            status = (response := (yield from connection.exchange(write))).status
+            if not status or status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+                self.counts[f"write {status}"] += 1
+                yield from sleep(response.retry_after_s or RETRY_S)
+                continue
+            self.writes.append((sent_s, self.now()))
+            answer = connection.document()
+            if status in (*GOOD, HTTPStatus.CONFLICT) and "state" in answer:
+                purchase.told = answer["state"]
+                purchase.number = purchase.number or answer.get("number", 0)
+            elif status == HTTPStatus.CONFLICT and "reason" in answer:
+                purchase.told, purchase.reason = REJECTED, answer["reason"]
+                purchase.available = answer.get("available", 0)
+            else:
+                purchase.told = f"status {status} {answer.get('detail', '')}"
+            break
+        self._unfinished -= 1
+
+    def _schedule(self, purchase: Purchase, delay_s: float) -> None:
+        self._unfinished += 1
+        heapq.heappush(self._due, (self.now() + delay_s, purchase.key, purchase))
+
+    def _order_again(self, first: Purchase, quantity: int) -> None:
+        again = Purchase(first.customer, new_request_id(), quantity, checkout_s=first.checkout_s)
+        self.purchases.append(again)
+        self._schedule(again, 0)
+
+    def _watch(self, connection: _Connection) -> Steps[None]:
+        """Record the stock, bring rejected buyers back for free tickets, and end the sale."""
+        rejected = (each for each in self.buyers if each.told == REJECTED)
+        while not self._over:
+            idle = not self._unfinished  # then the read reflects every answer
+            response = yield from connection.exchange(get(f"/v1/items/{TICKET}"))
+            if response.status in GOOD:
+                item = connection.document()
+                free, held = item["stock"], item["held"]
+                self.stock.append((self.now(), free, held))
+                self._over |= idle and not free and not held
+                while idle and free > 0 and (buyer := next(rejected, None)):
+                    self._order_again(buyer, min(buyer.quantity, free))
+                    free -= buyer.quantity
+            yield from sleep(response.retry_after_s or POLL_S)
+
+    def _browse(self, connection: _Connection) -> Steps[None]:
+        while not self._over:
+            for kind, paths in self._pages.items():
+                response = yield from connection.exchange(get(self._random.choice(paths)))
+                self.counts[f"{kind} {response.status}"] += 1
+                yield from sleep(response.retry_after_s or self._random.uniform(0, 2 * THINK_S))

@@ -1,0 +1,33 @@
+"""`emporium bench rush` with real processes and a small crowd. No time is checked."""
+
+from __future__ import annotations
+
+import io
+import json
+
+import pytest
+
+from emporium.cli import bench
+from emporium.cli.console import Console
+from emporium.cli.main import build_parser
+from emporium.lab.bench import _rush
+from emporium.lab.workload._crowd import Size
+
+pytestmark = [pytest.mark.local, pytest.mark.acceptance]
+
+
+def test_a_small_rush_sells_every_ticket_through_a_leader_kill(monkeypatch, tmp_path) -> None:
+    """Every check passes and every figure is measured, although checkouts are abandoned."""
+    size = Size(buyers=600, connections=40, tickets=60, items=100, browsers=2, hold_s=2)
+    monkeypatch.setattr(_rush, "QUICK", size)
+    path = tmp_path / "bench.json"
+    options = ["bench", "rush", "--quick", "--json", str(path), "--plots", str(tmp_path)]
+    console = Console(io.StringIO(), colour=False)
+    assert bench.run_bench(build_parser().parse_args(options), console) == 0
+    (result,) = json.loads(path.read_text("utf-8"))["rush"]
+    assert result["checks"] and all(each["passed"] for each in result["checks"])
+    figures = result["figures"]
+    assert set(figures) == set(_rush.FIGURES) and None not in figures.values()
+    assert figures["abandoned"] and figures["searches"]
+    assert result["answers"][-1][1] == size.buyers
+    assert (tmp_path / "rush.svg").exists()
