@@ -176,7 +176,7 @@ requests:
   timeoutMs: 5000
   # @schema {minimum: 0, maximum: 100000}
   # -- Maximum queued requests per process; more are rejected as overloaded
-  waiting: 1000
+  waiting: 10000
   # @schema {type: [integer, 'null'], minimum: 1, maximum: 3600000}
   # -- Maximum queue wait; null means half of `timeoutMs`
   patienceMs: null

@@ -1,32 +1,29 @@
-"""The gunicorn worker of every role: uvicorn's, with limits and a graceful shutdown.
+"""The gunicorn worker of every role: an event loop, with limits and a graceful shutdown.
 
-uvicorn closes its listener at SIGTERM. A replica must first transfer its leadership, and a frontend
-must stay open until the load balancer has seen it unready (PROTOCOL 5.3). So SIGTERM starts that
-work in a thread, which then stops uvicorn.
+At SIGTERM, a replica must first transfer its leadership, and a frontend must stay open until the
+load balancer has seen it unready (PROTOCOL 5.3). So SIGTERM starts that work in a thread, which
+then stops the loop.
 """
 
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import os
 import signal
-import socket
 import threading
 from functools import partial
 from typing import Any, ClassVar, Final
 
 import uvloop
 from gunicorn.workers.base import Worker
-from uvicorn import Server
 from uvicorn_worker import UvicornWorker
 
-from emporium.http.asgi import Application
+from emporium.http._connection import ClientConnection
+from emporium.http._dispatcher import Dispatcher, Responder
 from emporium.http.connection_table import ConnectionTable, Timeouts
 from emporium.http.listener import Listener
 from emporium.http.loop_routes import ON_LOOP_START
 from emporium.http.parent_death import die_with_parent
-from emporium.http.protocol import GuardedProtocol
 from emporium.ops import coroutines
 from emporium.ops.clock import SYSTEM
 from emporium.ops.errors import FatalError
@@ -40,47 +37,26 @@ TICK_S: Final = 0.25
 _log = logs.logger("worker")
 
 
-class _Server(Server):
-    """uvicorn's server, without its own listener and signal handlers."""
-
-    def __init__(self, worker: AsgiWorker, application: Application) -> None:
-        worker.config.app = application
-        super().__init__(worker.config)
-        self._worker, self._application = worker, application
-        self._table = ConnectionTable(worker.timeouts)
-
-    def capture_signals(self) -> Any:
-        return contextlib.nullcontext()
-
-    async def main_loop(self) -> None:
-        worker = self._worker
-        coroutines.use_loop(asyncio.get_running_loop())
-        if started := getattr(worker.wsgi, "extensions", {}).get(ON_LOOP_START):
-            started(asyncio.get_running_loop())
-        protocol = partial(
-            GuardedProtocol,
-            *(self._table, worker.app.found.max_body_bytes, self._application.problem),
-            config=self.config,
-            server_state=self.server_state,
-            app_state={},
-        )
-        limit = worker.cfg.worker_connections
-        listeners = [Listener(each.sock, self._table, limit, protocol) for each in worker.sockets]
-        while worker.alive and worker.ppid == os.getppid():
-            await self._tick()
-        for listener in listeners:
-            listener.close()
-
-    async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:  # noqa: ARG002
-        """Finish the open requests. The master ends this after `graceful_timeout`."""
-        self._table.stop()
-        give_up = SYSTEM.now_ms() + 1000 * self._worker.cfg.graceful_timeout
-        while len(self._table) and not self._worker.quitting and SYSTEM.now_ms() < give_up:
-            await self._tick()
-
-    async def _tick(self) -> None:
-        await self.on_tick(0)  # renews the Date header
-        self._table.expire()
+async def _serve(worker: AsgiWorker, responder: Responder) -> None:
+    """Serve until the worker stops, then finish the open requests. The master ends that after
+    `graceful_timeout`."""
+    loop, table = asyncio.get_running_loop(), ConnectionTable(worker.timeouts)
+    coroutines.use_loop(loop)
+    if started := getattr(worker.wsgi, "extensions", {}).get(ON_LOOP_START):
+        started(loop)
+    dispatcher = Dispatcher(responder, loop, table, worker.app.found.max_body_bytes)
+    protocol, limit = partial(ClientConnection, dispatcher), worker.cfg.worker_connections
+    listeners = [Listener(each.sock, table, limit, protocol) for each in worker.sockets]
+    dispatcher.on_stall = lambda: [each._discard_backlog() for each in listeners]  # noqa: SLF001
+    while worker.alive and worker.ppid == os.getppid():
+        dispatcher.tick()
+        await asyncio.sleep(TICK_S)
+    for listener in listeners:
+        listener.close()
+    table.stop()
+    give_up = SYSTEM.now_ms() + 1000 * worker.cfg.graceful_timeout
+    while len(table) and not worker.quitting and SYSTEM.now_ms() < give_up:
+        dispatcher.tick()
         await asyncio.sleep(TICK_S)
 
 
@@ -119,12 +95,12 @@ class AsgiWorker(UvicornWorker):  # type: ignore[misc]
     def run(self) -> None:
         """Serve until stopped, then close everything."""
         try:
-            application = Application(self.wsgi, self.cfg.threads, self.app.found.patience_ms)
+            responder = Responder(self.wsgi, self.cfg.threads, self.app.found.patience_ms)
         except RuntimeError as error:
             leave_at_once(f"cannot start {self.cfg.threads} threads: {error}", FatalError.exit_code)
         self._serving = True
         try:
-            uvloop.run(_Server(self, application).serve(sockets=[]))
+            uvloop.run(_serve(self, responder))
         finally:
             coroutines.use_loop(None)
             PROCESS.stop()
@@ -141,7 +117,7 @@ class AsgiWorker(UvicornWorker):  # type: ignore[misc]
     def handle_quit(self, sig: int, frame: Any) -> None:
         """SIGINT or SIGQUIT: stop without waiting for requests."""
         self.alive, self.quitting = False, True
-        if not self._serving:  # uvicorn would catch SystemExit inside a request
+        if not self._serving:  # the loop would catch SystemExit inside a callback
             super().handle_quit(sig, frame)
 
     def _leave(self) -> None:

@@ -1,4 +1,4 @@
-"""The larger body limit of carts and item batches, and a bound on the memory that they buffer."""
+"""The larger body limit of carts and item batches, and a bound on all buffered input."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def limit(max_body_bytes: int) -> int:
 
 
 class Budget:
-    """The bytes that all connections together may buffer beyond the usual body limit. Only the
+    """The bytes that all connections together may buffer beyond their own allowances. Only the
     worker's event loop uses it."""
 
     def __init__(self, size: int = BUFFERED_BYTES) -> None:

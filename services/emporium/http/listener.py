@@ -7,6 +7,7 @@ out. Here they stay in the kernel's backlog.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import socket
 from collections.abc import Callable
 from typing import Final
@@ -15,7 +16,7 @@ from emporium.http.connection_table import ConnectionTable
 from emporium.ops import descriptors
 from emporium.ops.telemetry import logs
 
-ACCEPTS_PER_ITERATION: Final = 32
+ACCEPTS_PER_ITERATION: Final = 128
 _log = logs.logger("worker")
 
 
@@ -44,6 +45,11 @@ class Listener:
         self._loop.remove_reader(self._socket.fileno())
         self._socket.close()
 
+    def _discard_backlog(self) -> None:
+        with contextlib.suppress(OSError):
+            while True:
+                self._socket.accept()[0].close()
+
     def _resume(self) -> None:
         if not self._closed:
             self._loop.add_reader(self._socket.fileno(), self._accept)
@@ -67,12 +73,12 @@ class Listener:
                     _log.warning(message, extra=logs.fields(error=error))
                     self._pause()
                 return
-            task = self._loop.create_task(self._connect(client))
+            task = self._loop.create_task(self._connect(client, self._protocol()))
             self._connecting.add(task)
             task.add_done_callback(self._connecting.discard)
 
-    async def _connect(self, client: socket.socket) -> None:
+    async def _connect(self, client: socket.socket, protocol: asyncio.Protocol) -> None:
         try:
-            await self._loop.connect_accepted_socket(self._protocol, client)
+            await self._loop.connect_accepted_socket(lambda: protocol, client)
         except OSError:  # the client has already left
             client.close()

@@ -6,7 +6,6 @@ cross the end of a request, and rejects a piece before the parser would buffer t
 
 from __future__ import annotations
 
-import asyncio
 import re
 from collections.abc import Sequence
 from typing import Final
@@ -25,6 +24,9 @@ TRAILER_BYTES: Final = 4_096
 """All trailers together."""
 MOST_FRAMING: Final = 8
 """A chunked body may take this many times its limit on the wire. One-byte chunks take six."""
+_HEADER_OVERHEAD: Final = 128  # bytes of Python objects
+_PARSED_BYTES: Final = 4  # per byte of a small body, which is parsed before it waits for a permit
+_SMALL_BODY_BYTES: Final = 4_096
 _TOKEN: Final = rb"[!#$%&'*+\-.^_`|~0-9A-Za-z]+"
 _EXTENSION: Final = rb";" + _TOKEN + rb"(?:=(?:" + _TOKEN + rb'|"[ !#-\[\]-~]*"))?'
 _SIZE_LINE: Final = re.compile(rb"([0-9a-fA-F]+)(?:" + _EXTENSION + rb")*\r\n")
@@ -43,13 +45,12 @@ class RequestLimits:
     def __init__(self, max_body_bytes: int) -> None:
         """The routes of `batch_bodies` have a larger limit."""
         self._usual_limit = max_body_bytes
-        self._borrowed = 0  # of the process's budget for large bodies
         self.reset()
 
     def reset(self) -> None:
-        """Prepare for the next request, and return the budget of the last."""
-        batch_bodies.PROCESS.free += self._borrowed
-        self.received = self._borrowed = 0
+        """Prepare for the next request."""
+        self.received = 0
+        self._head = 0  # the memory of the complete headers
         self.start = b""  # the beginning of the request, for error responses
         self._limit: int | None = None  # of the body; None until the headers are complete
         self._line = b""  # the current line
@@ -59,14 +60,15 @@ class RequestLimits:
         self._trailer_bytes: int | None = None  # None until the last chunk
 
     def transfer_budget(self) -> None:
-        """Return the request's budget when the current task ends, instead of at `reset`."""
-        if self._borrowed and (task := asyncio.current_task()):
-            budget, borrowed, self._borrowed = batch_bodies.PROCESS, self._borrowed, 0
+        """Do nothing: the connection accounts for the memory of its request."""
 
-            def release(_: object) -> None:
-                budget.free += borrowed
-
-            task.add_done_callback(release)
+    def _memory(self) -> int:
+        """What the request takes while it arrives or waits. Only received bytes count, so that an
+        announced length alone cannot exhaust the budget."""
+        if self._limit is None:
+            return 2 * self.received + _HEADER_OVERHEAD * self._lines
+        body = self._body - self._remaining
+        return self._head + body + _PARSED_BYTES * min(body, _SMALL_BODY_BYTES)
 
     def next_piece(self, data: bytearray) -> bytes:
         """Remove and return what the parser may read next."""
@@ -95,7 +97,7 @@ class RequestLimits:
         self._limit = self._usual_limit
         if (method, path) in batch_bodies.ROUTES:
             self._limit = batch_bodies.limit(self._usual_limit)
-        self.received = 1
+        self._head, self.received = self.received + _HEADER_OVERHEAD * len(headers), 1
         seen = set()
         for name, value in headers:
             if name not in _CHECKED_HEADERS:
@@ -161,10 +163,3 @@ class RequestLimits:
             return
         if self.received > MOST_FRAMING * self._limit:
             raise RequestRefused(413, f"the body exceeds {self._limit} bytes")
-        # Only received bytes count, so that headers alone cannot exhaust the budget.
-        more = self._body - self._remaining - self._usual_limit - self._borrowed
-        if more > batch_bodies.PROCESS.free:
-            raise RequestRefused(503, "too many large request bodies are in progress")
-        if more > 0:
-            batch_bodies.PROCESS.free -= more
-            self._borrowed += more

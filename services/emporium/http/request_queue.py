@@ -7,9 +7,9 @@ worker restarts it when it has a permit. A request that can't be restarted (in t
 servers) is refused. On the event loop, a request simply awaits its permit.
 
 There are lines for different kinds of requests, and they take turns: a read doesn't wait for all
-the purchases that came before it. A line is bounded in number and in time. A request that would
-wait for too long, as the line has moved lately, is refused at once, when that is cheap and the
-client can still go elsewhere.
+the purchases that came before it. A line is bounded in number and in time. A request for a
+thread that would wait for too long, as the line has moved lately, is refused at once. On the event
+loop it waits all the same, which costs almost nothing and keeps the order of arrival.
 """
 
 from __future__ import annotations
@@ -198,7 +198,8 @@ class Line:
                 return 0.0
             granted = Wakeup()
             request = QueuedRequest(granted.set)
-            if not (reason := self._refusal()):
+            reason = "queue-full" if len(self._waiting) >= permits.most_waiting else ""
+            if not reason:
                 self._enqueue(request)
         if await request.await_permit(granted):
             return self.now_ms() - request.since

@@ -42,7 +42,7 @@ KEEP_ALIVE_S: Final = 75
 GRACE_S: Final = 8
 """From SIGTERM to the end: leadership transfer or drain period, answers in progress, kept
 connections."""
-BACKLOG: Final = 512
+BACKLOG: Final = 4_096
 SWITCH_INTERVAL_S: Final = 0.001
 """How long a thread may compute before another that waits gets its turn: a fifth of Python's own,
 so that the driver isn't kept from its heartbeats by busy request threads."""

@@ -14,15 +14,15 @@ import resource
 from dataclasses import dataclass
 from typing import Final
 
-USEFUL: Final = 4_096
+USEFUL: Final = 12_288
 """More than a process can use."""
 RESERVED: Final = 80
 """Interpreter, journal, logs, listeners, pollers, and the streams and probes that this process
 opens: about 50, and some reserve."""
 LEAST: Final = 192
 """With fewer, none would be left for clients."""
-MOST_PUBLIC: Final = 2_000
-"""Room for all requests that may wait (`EMPORIUM_WAITING_REQUESTS`), and as many others."""
+MOST_PUBLIC: Final = 11_000
+"""Room for all requests that may wait (`EMPORIUM_WAITING_REQUESTS`), viewers and long polls."""
 MOST_VIEWERS: Final = 500
 PASSING: Final = frozenset({errno.EAGAIN, errno.EWOULDBLOCK, errno.ECONNABORTED, errno.EINTR})
 """Errors of accept(2) about one connection that has ended already."""
@@ -48,7 +48,7 @@ class Shares:
     @property
     def long_polls(self) -> int:
         """The number of public connections that may wait for the event feed."""
-        return self.public // 4
+        return min(self.public // 4, MOST_VIEWERS)
 
 
 def raise_limit() -> int:

@@ -12,13 +12,10 @@ from dataclasses import dataclass
 from typing import Any
 
 import uvloop
-from uvicorn import Config
-from uvicorn.server import ServerState
 
-from emporium.http.asgi import Application
-from emporium.http.asgi_worker import AsgiWorker
+from emporium.http._connection import ClientConnection
+from emporium.http._dispatcher import Dispatcher, Responder
 from emporium.http.connection_table import ConnectionTable, State, Timeouts
-from emporium.http.protocol import GuardedProtocol
 from emporium.ops import coroutines
 from emporium.ops.clock import ManualClock
 
@@ -91,25 +88,20 @@ class Server(Loop):
         super().__init__()
         self.app, self.max_body_bytes, self.clock = app or Echo(), max_body_bytes, ManualClock()
         self.table = ConnectionTable(Timeouts(), self.clock)
-        self._application = Application(self.app, THREADS, 60_000.0)
-        self._config = Config(self._application, log_config=None, **AsgiWorker.CONFIG_KWARGS)
-        self._state = ServerState()
+        self._application = Responder(self.app, THREADS, 60_000.0)
+        self.dispatcher = Dispatcher(
+            self._application, self.loop, self.table, max_body_bytes, self.clock
+        )
 
     def __exit__(self, *_) -> None:
-        for connection in tuple(self._state.connections):
+        for connection in tuple(self.table._states):
             connection.abort()
         self._application._adapter._threads.shutdown()
         super().__exit__()
 
-    def protocol(self) -> GuardedProtocol:
+    def protocol(self) -> ClientConnection:
         """The protocol for a new connection."""
-        return GuardedProtocol(
-            *(self.table, self.max_body_bytes, self._application.problem),
-            config=self._config,
-            server_state=self._state,
-            app_state={},
-            _loop=self.loop,
-        )
+        return ClientConnection(self.dispatcher)
 
     def connect(self, data: bytes = b"") -> Client:
         """A client that has sent `data`. The loop has not run since."""
@@ -155,11 +147,6 @@ class _Output(io.BytesIO):
 
 
 class _Socket:
-    def getsockname(self):
-        return ("127.0.0.1", 80)
-
-    getpeername = getsockname
-
     def setsockopt(self, *_) -> None:
         pass
 
@@ -168,7 +155,8 @@ class Client(asyncio.Transport):
     """A fake transport, and the client at its other end."""
 
     def __init__(self, server: Server) -> None:
-        super().__init__({"socket": _Socket()})
+        address = ("127.0.0.1", 80)
+        super().__init__({"socket": _Socket(), "sockname": address, "peername": address})
         self.server, self.protocol = server, server.protocol()
         self.output = b""
         self.closed = self.ended = self.paused = False  # `ended`: the server sends no more

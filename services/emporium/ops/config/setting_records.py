@@ -198,7 +198,9 @@ class CommonSettings:
         TIME, "5000", "timeout of a client request in ms, including retries"
     )
     threads: int = _setting(whole(4, 512), "16", "number of request threads")
-    waiting_requests: int = _setting(whole(0, 100_000), "1000", "maximum number of queued requests")
+    waiting_requests: int = _setting(
+        whole(0, 100_000), "10000", "maximum number of queued requests"
+    )
     patience_ms: int = _setting(
         TIME,
         "",

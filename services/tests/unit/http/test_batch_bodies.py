@@ -33,13 +33,14 @@ def test_the_limit_depends_on_the_route_and_the_setting(route, setting, limit):
         assert server.ask(headers(route, limit + 1)).status == 413
 
 
+BUDGET = 3 * DEFAULT
 LARGE = headers("POST /v1/orders", 2 * DEFAULT) + b" " * 2 * DEFAULT
 
 
 @pytest.fixture
 def budget(monkeypatch):
     """A budget for one `LARGE` request."""
-    monkeypatch.setattr(batch_bodies, "PROCESS", batch_bodies.Budget(DEFAULT))
+    monkeypatch.setattr(batch_bodies, "PROCESS", batch_bodies.Budget(BUDGET))
     return batch_bodies.PROCESS
 
 
@@ -51,7 +52,7 @@ def test_an_exhausted_budget_rejects_only_large_bodies_until_a_request_ends(end,
         assert server.ask(LARGE[:-1]).status == 503
         assert server.ask(headers("POST /v1/orders", 2) + b"{}").status == 200
         end(first)
-        server.until(lambda: budget.free == DEFAULT)
+        server.until(lambda: budget.free == BUDGET)
         assert server.ask(LARGE).status == 200
 
 
@@ -69,6 +70,49 @@ def test_a_running_request_keeps_its_budget_after_a_reset(budget):
         server.until(started.is_set)
         client.abort()
         server.until(lambda: not len(server.table))
-        assert budget.free == 0
+        assert budget.free < BUDGET - 2 * DEFAULT
         finish.set()
-        server.until(lambda: budget.free == DEFAULT)
+        server.until(lambda: budget.free == BUDGET)
+
+
+@pytest.mark.parametrize(
+    "unfinished",
+    [
+        headers("POST /v1/orders", DEFAULT) + b" " * (DEFAULT - 1),
+        b"GET / HTTP/1.1\r\n" + b"x: %b\r\n" % (b"y" * 4_000) * 15,
+        b"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nffff\r\n" + b" " * 60_000,
+    ],
+    ids=["body", "headers", "chunk"],
+)
+def test_all_unfinished_input_shares_the_budget(unfinished, budget):
+    """The excess gets a definite 503, and small requests are still served."""
+    with Server() as server:
+        clients = [server.connect(unfinished) for _ in range(20)]
+        rejected = [each.responses()[0] for each in clients if each.ended]
+        assert 17 <= len(rejected) < 20
+        assert {(each.status, each.json["definite"]) for each in rejected} == {(503, True)}
+        assert server.ask(headers("POST /v1/orders", 2) + b"{}").status == 200
+        for each in clients:
+            each.abort()
+        server.until(lambda: budget.free == BUDGET)
+
+
+def test_a_slow_upload_gives_way_to_a_new_request(budget):
+    """Unfinished requests cannot keep large carts out."""
+    with Server() as server:
+        slow = server.connect(LARGE[:-1])
+        server.clock.advance(1_000)
+        assert server.ask(LARGE).status == 200
+        assert [each.status for each in slow.responses()] == [503]
+        server.until(lambda: budget.free == BUDGET)
+
+
+def test_a_pipeline_beyond_the_budget_ends_after_the_current_response(budget):
+    """Its later requests have no effect."""
+    small = headers("POST /v1/orders", 2) + b"{}"
+    with Server() as server:
+        client = server.connect(small)
+        client.send(small * (BUDGET // len(small) + 100))
+        (response,) = client.responses()
+        assert (response.status, response.headers["Connection"]) == (200, "close")
+        assert (len(server.app.requests), budget.free) == (1, BUDGET)

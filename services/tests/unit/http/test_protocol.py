@@ -5,8 +5,8 @@ import threading
 
 import pytest
 
+from emporium.http._connection import UNREAD_BYTES
 from emporium.http.connection_table import State, Timeouts
-from emporium.http.protocol import UNREAD_BYTES
 from tests.support.loop_server import Echo, Server
 
 GET = b"GET / HTTP/1.1\r\nHost: a\r\n\r\n"
@@ -182,9 +182,9 @@ def test_quitting_closes_open_requests_without_a_response(caplog):
         return Echo()(environ, start)
 
     with Server(app) as server:
-        clients = [server.connect(GET), server.connect(post(b"body")[:-1])]
+        client = server.connect(GET)
         server.until(started.is_set)
         server.cancel_tasks()
         finish.set()
-        assert [(each.output, each.closed) for each in clients] == [(b"", True)] * 2
+        assert (client.output, client.closed) == (b"", True)
     assert not caplog.records

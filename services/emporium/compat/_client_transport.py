@@ -1,4 +1,4 @@
-"""A client's transport as uvicorn sees it."""
+"""The transport that release 0.2.0 put between uvicorn and a client."""
 
 from __future__ import annotations
 

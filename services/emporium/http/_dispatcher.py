@@ -1,0 +1,205 @@
+"""Serves the requests of every role: routes on the event loop first, then Flask in threads."""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import math
+import sys
+from collections.abc import Callable
+from email.utils import formatdate
+from functools import partial
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Any, Final
+
+from emporium.contracts.failures import RETRY_AFTER_MS
+from emporium.contracts.limits import _MAX_STALL_MS
+from emporium.http import _messages
+from emporium.http._connection import STREAM_BUFFER_BYTES, ClientConnection
+from emporium.http._input_budget import InputBudget
+from emporium.http._lanes import Lane
+from emporium.http.connection_table import ConnectionTable
+from emporium.http.documents import ERROR_FORM
+from emporium.http.feeds import Viewer
+from emporium.http.loop_routes import LOOP_ROUTES, LoopRoutes
+from emporium.http.malformed import RequestRefused, problem_parts
+from emporium.http.replies import Reply
+from emporium.http.wsgi_adapter import WsgiAdapter
+from emporium.ops.clock import SYSTEM, Clock
+from emporium.ops.coroutines import Wakeup
+from emporium.ops.telemetry import logs
+from emporium.ops.telemetry.request_load import REQUEST_LOAD
+
+if TYPE_CHECKING:
+    from _typeshed.wsgi import WSGIApplication, WSGIEnvironment
+
+VIEWER_CHECK_MS: Final = 1_000.0
+LARGE_BODY_BYTES: Final = 4_096
+BYTES_PER_COST: Final = 256
+"""Parsing this much of a body takes about as long as serving a small request."""
+PROMPT_REJECTIONS: Final = 20
+"""Responses with `Retry-After` per second that are sent at once. The others are held back, so that
+clients that ignore the header cannot spin."""
+_INVALID: Final = range(400, 406)
+_EAGER: Final[dict[str, Any]] = {"eager_start": True} if sys.version_info >= (3, 12) else {}
+_log = logs.logger("worker")
+
+_Request = tuple[ClientConnection, float]  # with the time of its arrival
+
+
+class Responder:
+    """Finds the response to a request of a WSGI application."""
+
+    def __init__(self, app: WSGIApplication, threads: int, queue_timeout_ms: float) -> None:
+        """Raises RuntimeError if the threads cannot be started."""
+        extensions = getattr(app, "extensions", {})
+        self.queue_timeout_ms = queue_timeout_ms
+        self._routes: LoopRoutes | None = extensions.get(LOOP_ROUTES)
+        self._error_form = extensions.get(ERROR_FORM)
+        self._adapter = WsgiAdapter(app, threads, queue_timeout_ms)
+
+    async def respond(self, environ: WSGIEnvironment) -> Reply:
+        """Raises RequestRefused under overload, and whatever the application raises."""
+        if reply := self._routes and await self._routes.respond(environ):
+            return reply
+        reply = await self._adapter.respond(environ)
+        if environ["REQUEST_METHOD"] != "HEAD":  # otherwise the length is that of the GET
+            reply.headers = [each for each in reply.headers if each[0].lower() != "content-length"]
+        return reply
+
+    def problem(self, path: str, refused: RequestRefused) -> Reply:
+        """The response to a request that no route has answered, in the edition's form."""
+        options: dict[str, Any] = {"retry_after_ms": refused.retry_after_ms}
+        if self._error_form is not None:
+            options["form"] = partial(self._error_form, path)
+        definite = refused.status != HTTPStatus.INTERNAL_SERVER_ERROR
+        return Reply(*problem_parts(refused.status, refused.detail, definite=definite, **options))
+
+
+class Dispatcher:
+    """What the connections of one event loop share. `on_stall` must discard the connections that
+    wait to be accepted."""
+
+    def __init__(
+        self,
+        responder: Responder,
+        loop: asyncio.AbstractEventLoop,
+        table: ConnectionTable,
+        max_body_bytes: int,
+        clock: Clock = SYSTEM,
+    ) -> None:
+        self.loop, self.table, self.max_body_bytes = loop, table, max_body_bytes
+        self.problem, self.budget = responder.problem, InputBudget(clock)
+        self.date = ""  # the header
+        self.stalls = 0
+        self.on_stall: Callable[[], object] = lambda: None
+        self._responder, self._clock = responder, clock
+        self._writes, self._large, self._others = (Lane(loop, self._start) for _ in range(3))
+        self._ticked = math.inf
+        self._prompt, self._prompt_until = 0, -math.inf
+        self._viewers: dict[Viewer, Wakeup] = {}
+
+    def tick(self) -> None:
+        """Call it at least once a second."""
+        self._notice_stall(now := self._clock.now_ms())
+        self._ticked = now
+        self.date = f"Date: {formatdate(self._clock.stamp_ms() / 1000, usegmt=True)}"
+        self.table.expire()
+
+    def _notice_stall(self, now: float) -> None:
+        """Requests may have waited in the kernel for any time while the process was suspended, and
+        their keys may have been rejected and forgotten since (PROTOCOL 3.3)."""
+        if now - self._ticked > _MAX_STALL_MS:
+            self._ticked = now
+            self.stalls += 1
+            self.on_stall()
+
+    def submit(self, connection: ClientConnection, body_bytes: int) -> None:
+        """Serve the connection's complete request."""
+        request = (connection, self._clock.now_ms())
+        if body_bytes > LARGE_BODY_BYTES:
+            self._large.add(request, body_bytes // BYTES_PER_COST)
+        elif connection.environ["REQUEST_METHOD"] == "POST" and connection.status not in _INVALID:
+            self._writes.add(request, 1)
+        else:
+            self._others.add(request, 1)
+
+    def _start(self, request: _Request, cost: int) -> int:
+        connection, arrived = request
+        self._notice_stall(now := self._clock.now_ms())
+        late = now - arrived > self._responder.queue_timeout_ms
+        if connection.stalls != self.stalls:
+            connection.close_after_response()
+            late = True
+        serving = self._serve(connection, arrived, late=late)
+        asyncio.Task(serving, loop=self.loop, context=contextvars.Context(), **_EAGER)
+        return 1 if late else cost
+
+    async def _serve(self, connection: ClientConnection, arrived: float, *, late: bool) -> None:
+        environ = connection.environ
+        try:
+            try:
+                reply = self._too_late(environ) if late else await self._responder.respond(environ)
+            except RequestRefused as refused:
+                reply = self.problem(environ["PATH_INFO"], refused)
+            if reply.status >= HTTPStatus.TOO_MANY_REQUESTS:
+                await self._hold_back(reply, arrived)
+            if reply.viewer is not None:
+                await self._stream(connection, reply, reply.viewer)
+            else:
+                connection.respond(reply)
+                if reply.sent is not None:
+                    reply.sent()
+        except asyncio.CancelledError:  # the worker quits
+            connection.abort()
+        except Exception:  # noqa: BLE001 (logged)
+            _log.exception("a request failed outside of the application")
+            connection.close_after_response()
+            connection.respond(self.problem(environ["PATH_INFO"], RequestRefused(500, "")))
+        connection.on_response_complete()
+
+    def _too_late(self, environ: WSGIEnvironment) -> Reply:
+        REQUEST_LOAD.refuse("long-wait")
+        refused = RequestRefused(503, "the request timed out in the queue")
+        return self.problem(environ["PATH_INFO"], refused)
+
+    async def _hold_back(self, reply: Reply, arrived: float) -> None:
+        now = self._clock.now_ms()
+        wait_ms = arrived + RETRY_AFTER_MS - now
+        if wait_ms <= 0 or not any(name == "Retry-After" for name, _ in reply.headers):
+            return
+        if now >= self._prompt_until:
+            self._prompt, self._prompt_until = 0, now + 1000
+        self._prompt += 1
+        if self._prompt > PROMPT_REJECTIONS:
+            await Wakeup().wait(wait_ms)
+
+    async def _stream(self, connection: ClientConnection, reply: Reply, viewer: Viewer) -> None:
+        """Send events until the stream is over. A slow client skips intermediate states, because
+        new events are collected only after it has taken the previous events."""
+        viewer.feed.on_news(self._wake_viewers)
+        connection.set_send_buffer(STREAM_BUFFER_BYTES)
+        connection.on_interrupt(self._wake_viewers)
+        events, over, chunked = reply.body, False, _messages.is_chunked(connection.environ)
+        try:
+            connection.respond(reply, stream=True)
+            while True:
+                if events:
+                    connection.write(b"%x\r\n%b\r\n" % (len(events), events) if chunked else events)
+                await connection.drain()
+                if over or connection.interrupted:
+                    break
+                self._viewers[viewer] = wakeup = Wakeup()
+                over, events = viewer.over, viewer.new_events()
+                if not (over or events):
+                    await wakeup.wait(VIEWER_CHECK_MS)
+        finally:
+            self._viewers.pop(viewer, None)
+            viewer.leave()
+        connection.close_after_response()
+        if chunked:
+            connection.write(b"0\r\n\r\n")
+
+    def _wake_viewers(self) -> None:
+        for wakeup in tuple(self._viewers.values()):
+            wakeup.set()

@@ -1,0 +1,48 @@
+"""Gives each kind of request a bounded share of an iteration of the event loop.
+
+An order needs several iterations. If each of them served ten thousand reads, it would take seconds.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Callable
+from typing import Final, Generic, TypeVar
+
+T = TypeVar("T")
+
+ROOM: Final = 64
+"""What a lane starts before the loop turns to others. A small request costs 1."""
+REST_MS: Final = 0.1
+"""For each unit by which a large request has exceeded the room."""
+
+
+class Lane(Generic[T]):
+    """Starts requests in the order of their arrival."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, start: Callable[[T, int], int]) -> None:
+        """`start` gets a request and its expected cost, and returns the actual cost."""
+        self._loop, self._start = loop, start
+        self._room = ROOM
+        self._waiting: deque[tuple[T, int]] = deque()
+
+    def add(self, request: T, cost: int) -> None:
+        """Start a request now, or in a later iteration."""
+        if self._room <= 0:
+            self._waiting.append((request, cost))
+            return
+        self._room -= self._start(request, cost)
+        if self._room <= 0:
+            self._rest()
+
+    def _rest(self) -> None:
+        if self._room:
+            self._loop.call_later(-self._room * REST_MS / 1000, self._go_on)
+        else:
+            self._loop.call_soon(self._go_on)
+
+    def _go_on(self) -> None:
+        self._room = ROOM
+        while self._waiting and self._room > 0:
+            self.add(*self._waiting.popleft())
