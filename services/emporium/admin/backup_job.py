@@ -14,9 +14,11 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import http.client
 import json
 import os
 import shutil
+import ssl
 import sys
 import tempfile
 import time
@@ -27,14 +29,11 @@ from pathlib import Path
 from typing import Any, Final, Protocol
 from urllib.parse import urlencode
 
-import requests
-
 from emporium.admin._backup_rotation import is_backup_of, read_ledger, read_position, replaced
 from emporium.admin._bucket_index import BucketIndex
 from emporium.admin.in_pod import SUFFIX
 from emporium.admin.pods import Source, in_pod_source, pull, unpack
 from emporium.admin.store_backup import back_up, read_store_backup
-from emporium.client.addresses import direct_request
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_store
 from emporium.ops.errors import DataFolderInUse
@@ -113,20 +112,22 @@ class InClusterPods:
 
     def _get(self, path: str) -> dict[str, Any] | None:
         """An object, or None. Raises LocalError."""
+        # Verifies the chain and the name. The default context of Python 3.13 and later also
+        # requires X.509 extensions that the CAs of older clusters lack.
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         try:
-            answer = direct_request(
-                "GET",
-                f"https://{self._server}{path}",
-                headers=self._headers(),
-                verify=str(ACCOUNT / "ca.crt"),
-                timeout=ANSWER_S,
-            )
-            if answer.status_code == HTTPStatus.NOT_FOUND:
-                return None
-            answer.raise_for_status()
-            return dict(answer.json())
-        except (requests.RequestException, OSError, ValueError) as error:
+            context.load_verify_locations(ACCOUNT / "ca.crt")
+            api = http.client.HTTPSConnection(self._server, timeout=ANSWER_S, context=context)
+            with contextlib.closing(api):
+                api.request("GET", path, headers=self._headers())
+                with api.getresponse() as answer:
+                    if answer.status == HTTPStatus.OK:
+                        return dict(json.load(answer))
+        except (http.client.HTTPException, OSError, ValueError) as error:
             raise LocalError(f"Kubernetes API request failed: {error}") from None
+        if answer.status == HTTPStatus.NOT_FOUND:
+            return None
+        raise LocalError(f"Kubernetes API request failed: {answer.status} {answer.reason}: {path}")
 
     def _execute(self, pod: str, command: Sequence[str]) -> Iterator[bytes]:
         """The output of a command in a pod, piece by piece. Raises LocalError, also at the end, for

@@ -15,6 +15,7 @@ import contextlib
 import json
 import re
 import socket
+import ssl
 from collections.abc import Callable, Collection, Iterator
 from typing import Any, Final, Protocol, TypeVar
 
@@ -354,6 +355,10 @@ class InPodApi:
         configuration.retries = False  # the callers retry, with a deadline
         configuration.proxy = None  # the default comes from the environment
         connection = client.ApiClient(configuration)
+        # Verifies the chain and the name. The default context of Python 3.13 and later also
+        # requires X.509 extensions that the CAs of older clusters lack.
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        connection.rest_client.pool_manager.connection_pool_kw["ssl_context"] = context
         self._core = client.CoreV1Api(connection)
         self._apps = client.AppsV1Api(connection)
         self._namespace = namespace
