@@ -31,6 +31,7 @@ jobs:
       - uses: hashicorp/setup-terraform@v3
         with: {terraform_wrapper: false}
       - run: .ci/run
+        env: {PYTHON: python3.11} # the oldest supported version; the images run 3.14
       - run: make chart-check-full terraform-check-full test-long
         if: startsWith(github.ref, 'refs/tags/v')
   publish:
