@@ -3,8 +3,8 @@
 #   Without Docker:  make images (uses buildah with a locally built base image and cached wheels)
 # The client's stages come last because some builders run every stage that precedes the target.
 # The digest identifies the multi-platform base image; update it for each release. With Docker,
-# `make images BASE_IMAGE=NAME` selects another base image.
-ARG BASE_IMAGE=python:3.11-slim-bookworm@sha256:ef521de1d817dc92a6358c906bbadb9a0b7e38040038642833521b9d582c2233
+# `make images BASE_IMAGE=NAME` selects another base image, with Python 3.11 or newer.
+ARG BASE_IMAGE=python:3.14.8-slim-bookworm@sha256:58b9cb2dde6dc8ca7cabd10942d9d01ead923811b191f259008942f7b402ca7e
 ARG BUILD_IMAGE=${BASE_IMAGE}
 # Docker's legacy builder does not define BUILDPLATFORM, and buildah misreads a default in FROM.
 ARG NATIVE_PLATFORM=${BUILDPLATFORM:-linux}

@@ -2,7 +2,8 @@
 """Build and publish the container images.
 
 Docker Bake builds them if available. Otherwise buildah does, on a base image that mmdebstrap makes
-from the machine's Debian sources. Base image and wheels are kept in the user's cache folder.
+from the machine's Debian sources, with Python from conda-forge. Base image and wheels are kept in
+the user's cache folder.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from emporium_tools import signals  # noqa: E402
 from emporium_tools.errors import ToolError  # noqa: E402
 
 ARCHIVE: Final = ROOT / "output" / "images" / "emporium.tar"
-MAX_IMAGE_BYTES: Final = 130_000_000
+MAX_IMAGE_BYTES: Final = 145_000_000
 """The limit of an unpacked service image on the project's own base, 10 MB of it for OpenTelemetry,
 17 MB for uvloop, httptools and uvicorn, and 3 MB for python-calamine; the client's may be larger.
 """
@@ -111,7 +112,8 @@ def push(
     for platform in set(platforms or PLATFORMS) - set(pushed):
         print(
             f"WARNING: these images do not run on {platform}, because the base image could not be"
-            " pulled. Set BASE_IMAGE to a multi-platform Python 3.11 image that you can reach.",
+            " pulled. Set BASE_IMAGE to a reachable multi-platform image with Python 3.11 or"
+            " newer.",
             file=sys.stderr,
         )
 

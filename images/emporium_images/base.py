@@ -19,6 +19,14 @@ from emporium_tools.programs import run
 
 SUITE: Final = "bookworm"
 PACKAGES: Final = ("usr-is-merged", "media-types", "python3-minimal", "libpython3-stdlib")
+DEBIAN_PYTHON: Final = "3.11"
+PYTHON_PACKAGES: Final = (
+    "python3-minimal python3.11-minimal libpython3-stdlib libpython3.11-stdlib"
+    " libpython3.11-minimal libcom-err2 libexpat1 libffi8 libgssapi-krb5-2 libk5crypto3"
+    " libkeyutils1 libkrb5-3 libkrb5support0 libncursesw6 libnsl2 libreadline8 libsqlite3-0"
+    " libssl3 libtirpc-common libtirpc3 readline-common"
+)
+"""Debian's Python and the libraries that only it needs; purged if `interpreter` replaces it."""
 HOOKS: Final = Path("/usr/share/mmdebstrap/hooks/merged-usr")
 LEFT_OUT: Final = (
     "path-exclude=/usr/share/man/*",

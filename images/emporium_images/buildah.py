@@ -11,17 +11,29 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from emporium_images.base import INSTALL, ROOT_FILES, base_root
+from emporium_images.base import (
+    DEBIAN_PYTHON,
+    INSTALL,
+    PYTHON_PACKAGES,
+    ROOT_FILES,
+    base_root,
+)
+from emporium_images.interpreter import PREFIX, VERSION, interpreter
 from emporium_images.source import DOCKERFILE, ROOT, Source, stage
 from emporium_images.wheels import pip_wheel, wheels
 from emporium_tools import conda_forge
-from emporium_tools.cache import cache_folder, only_one
+from emporium_tools.cache import cache_folder, key_of, only_one
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
 BUILD_S: Final = 1800
 PATH: Final = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 LOCK: Final = "buildah"
+REPLACE_PYTHON: Final = (
+    f"dpkg --purge {PYTHON_PACKAGES} && rm -rf /usr/lib/python3* /var/cache/* /var/log/*"
+    " && PYTHONHASHSEED=0 python3 -B -m compileall -q -f --invalidation-mode unchecked-hash"
+    f" {PREFIX}/lib/python{VERSION}"
+)
 
 
 def buildah(*arguments: str | Path) -> str:
@@ -45,8 +57,13 @@ def build(roles: Sequence[str], source: Source, *, fresh: bool = False) -> dict[
     of each by its name: a hash of its settings and files."""
     _require_buildah()
     with only_one(LOCK):
-        base = _base_image()
-        return {source.reference(role): _build(role, source, base, fresh=fresh) for role in roles}
+        python = interpreter()
+        base = _base_image(python)
+        wheelhouse = wheels(VERSION if python else DEBIAN_PYTHON)
+        return {
+            source.reference(role): _build(role, source, base, wheelhouse, fresh=fresh)
+            for role in roles
+        }
 
 
 def write_layout(ids: Mapping[str, str], layout: Path) -> None:
@@ -138,24 +155,28 @@ def _tls_options(image: str) -> list[str]:
     return ["--tls-verify=false"] if re.match(r"(localhost|127\.[\d.]+)(:\d+)?/", image) else []
 
 
-def _base_image() -> str:
-    """The name of the base image in buildah's storage, imported if it isn't there."""
+def _base_image(python: Path | None) -> str:
+    """The name of the base image in buildah's storage, imported if it isn't there. Debian's Python
+    is replaced here, so that the images of earlier releases share the slow run of mmdebstrap."""
     root = base_root()
-    name = f"localhost/emporium-{root.name}:1"
+    tag = key_of(python.name, REPLACE_PYTHON) if python else "1"
+    name = f"localhost/emporium-{root.name}:{tag}"
     if name in buildah("images", "--format", "{{.Name}}:{{.Tag}}").split():
         return name
     container = buildah("from", "scratch").strip()
     try:
         buildah("add", "--quiet", container, root / ROOT_FILES, "/")
         buildah("config", "--env", PATH, "--env", "LANG=C.UTF-8", "--cmd", "python3", container)
+        if python:
+            buildah("add", "--quiet", "--chown=0:0", container, python, PREFIX)
+            buildah("run", container, "sh", "-c", REPLACE_PYTHON)
         buildah("commit", "--quiet", "--identity-label=false", "--timestamp=0", container, name)
     finally:
         buildah("rm", container)
     return name
 
 
-def _build(role: str, source: Source, base: str, *, fresh: bool) -> str:
-    wheelhouse = wheels()
+def _build(role: str, source: Source, base: str, wheelhouse: Path, *, fresh: bool) -> str:
     pip = f"python3 /tmp/wheels/{pip_wheel(wheelhouse)}/pip"
     given = {"BASE_IMAGE": base, "PIP": pip, "PIP_ARGS": "--no-index"}
     with tempfile.TemporaryDirectory(prefix="emporium-image-") as name:

@@ -22,7 +22,7 @@ import requests
 
 import emporium
 from emporium.client.addresses import direct_request
-from emporium_images import docker
+from emporium_images import docker, interpreter
 from emporium_images.source import ROOT, read_source
 from emporium_tools.programs import end_group, run, started
 from tests.support.waiting import eventually
@@ -125,6 +125,9 @@ def test_a_store_in_containers_sells_while_its_primaries_are_killed(compose: Com
     """Every purchase is recorded, once, at both frontends."""
     up, kill, show_token, down = readme_commands()
     compose(*up)
+    python = compose("exec", "-T", "frontend-0", "python3", "--version").decode()
+    if shutil.which("micromamba") and "BASE_IMAGE" not in os.environ:  # otherwise Debian's may run
+        assert python.startswith(f"Python {interpreter.VERSION}.")
     bought = 0
     with emporium.Client(SHOPS[0]) as one, emporium.Client(SHOPS[1]) as other:
         for shop in (one, other):

@@ -33,7 +33,12 @@ CLUSTER_PROGRAMS = {
     "setsid": "util-linux",
     "bash": "bash",
 }
-IMAGE_PROGRAMS = {"buildah": "buildah", "mmdebstrap": "mmdebstrap", "curl": "curl"}
+IMAGE_PROGRAMS = {
+    "buildah": "buildah",
+    "mmdebstrap": "mmdebstrap",
+    "curl": "curl",
+    "strip": "binutils",
+}
 INSTALL_S = 900
 
 
