@@ -23,6 +23,7 @@ def request(method: str, path: str, body: Json | None = None, patch: str = "") -
     """Call the API server. Exits on failure; the Job then retries the whole task."""
     host, port = os.environ["KUBERNETES_SERVICE_HOST"], int(os.environ["KUBERNETES_SERVICE_PORT"])
     context = ssl.create_default_context(cafile=ACCOUNT / "ca.crt")
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Python 3.13 would reject older CAs
     headers = {
         "Authorization": f"Bearer {(ACCOUNT / 'token').read_text('ascii')}",
         "Content-Type": f"application/{patch or 'json'}",

@@ -57,6 +57,7 @@ class Certificates:
         connector = ssl.create_default_context(ssl.Purpose.SERVER_AUTH, cafile=authority)
         for context in (acceptor, connector):
             context.minimum_version = ssl.TLSVersion.TLSv1_2
+            context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Python 3.13 would reject older CAs
             context.load_cert_chain(certificate, key)
         return acceptor, connector
 
