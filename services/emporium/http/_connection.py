@@ -16,12 +16,13 @@ import re
 import socket
 from collections.abc import Callable
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, Protocol
 
 import httptools
 
 from emporium.http import _messages
-from emporium.http.connection_table import State
+from emporium.http._input_budget import InputBudget
+from emporium.http.connection_table import ConnectionTable, State
 from emporium.http.long_polls import ON_INTERRUPT
 from emporium.http.malformed import RequestRefused, raw_response
 from emporium.http.replies import Reply
@@ -31,8 +32,6 @@ from emporium.ops.telemetry.request_load import REQUEST_LOAD
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIEnvironment
-
-    from emporium.http._dispatcher import Dispatcher
 
 UNREAD_BYTES: Final = 16 * 1024
 """Reading pauses while this much input waits behind a request."""
@@ -45,6 +44,21 @@ SEND_BUFFER_BYTES: Final = 128 * 1024
 STREAM_BUFFER_BYTES: Final = 32 * 1024
 """For an event stream, so that a slow client gets the newest state rather than buffered states."""
 _ORIGIN: Final = re.compile(rb"\Ahttps?://[^/?#]*/?", re.IGNORECASE)
+
+
+class Dispatching(Protocol):
+    """The part of `_dispatcher.Dispatcher` that a connection uses."""
+
+    loop: asyncio.AbstractEventLoop
+    table: ConnectionTable
+    budget: InputBudget
+    max_body_bytes: int
+    stalls: int
+    date: str
+    problem: Callable[[str, RequestRefused], Reply]
+
+    def submit(self, connection: ClientConnection, body_bytes: int) -> None:
+        """Serve the connection's complete request."""
 
 
 class ClientConnection(asyncio.Protocol):
@@ -64,7 +78,7 @@ class ClientConnection(asyncio.Protocol):
     _on_interrupt: Callable[[], object] | None = None
     _drained: Wakeup | None = None
 
-    def __init__(self, dispatcher: Dispatcher) -> None:
+    def __init__(self, dispatcher: Dispatching) -> None:
         self.stalls = dispatcher.stalls  # before this connection was accepted
         self._dispatcher, self._table = dispatcher, dispatcher.table
         self._limits = RequestLimits(dispatcher.max_body_bytes)
@@ -325,6 +339,8 @@ class ClientConnection(asyncio.Protocol):
         if self._last or not self._keep_alive:
             self._linger()
         self._responded = self._writing_paused
+        if self._responded:
+            self.pause_writing()  # starts the timeout, also if 100 Continue has caused the pause
         if self._responded or self._closed:
             return
         self._receiving, self.interrupted, self._on_interrupt = True, self._eof, None
@@ -352,7 +368,7 @@ class ClientConnection(asyncio.Protocol):
             self._table.move(self, State.RECEIVING if self._receiving else State.SERVING)
 
 
-_CLOSED: Final = httptools.HttpRequestParser(object())  # type: ignore[arg-type]
+_CLOSED: Final = httptools.HttpRequestParser(object())
 
 
 def _address(address: object) -> tuple[str, int] | None:

@@ -89,10 +89,11 @@ class Dispatcher:
         clock: Clock = SYSTEM,
     ) -> None:
         self.loop, self.table, self.max_body_bytes = loop, table, max_body_bytes
-        self.problem, self.budget = responder.problem, InputBudget(clock)
+        self.problem: Callable[[str, RequestRefused], Reply] = responder.problem
+        self.budget = InputBudget(clock)
         self.date = ""  # the header
         self.stalls = 0
-        self.on_stall: Callable[[], object] = lambda: None
+        self.on_stall: list[Callable[[], object]] = []
         self._responder, self._clock = responder, clock
         self._writes, self._large, self._others = (Lane(loop, self._start) for _ in range(3))
         self._ticked = math.inf
@@ -112,7 +113,8 @@ class Dispatcher:
         if now - self._ticked > _MAX_STALL_MS:
             self._ticked = now
             self.stalls += 1
-            self.on_stall()
+            for discard in self.on_stall:
+                discard()
 
     def submit(self, connection: ClientConnection, body_bytes: int) -> None:
         """Serve the connection's complete request."""
@@ -136,7 +138,7 @@ class Dispatcher:
         return 1 if late else cost
 
     async def _serve(self, connection: ClientConnection, arrived: float, *, late: bool) -> None:
-        environ = connection.environ
+        environ, connection.status = connection.environ, 0
         try:
             try:
                 reply = self._too_late(environ) if late else await self._responder.respond(environ)
@@ -155,7 +157,8 @@ class Dispatcher:
         except Exception:  # noqa: BLE001 (logged)
             _log.exception("a request failed outside of the application")
             connection.close_after_response()
-            connection.respond(self.problem(environ["PATH_INFO"], RequestRefused(500, "")))
+            if not connection.status:  # nothing has been sent
+                connection.respond(self.problem(environ["PATH_INFO"], RequestRefused(500, "")))
         connection.on_response_complete()
 
     def _too_late(self, environ: WSGIEnvironment) -> Reply:

@@ -10,6 +10,8 @@ from emporium.ops.clock import Clock
 
 SLOW_MS: Final = 1_000.0
 """When memory is short, a request that has been arriving for this long gives way to others."""
+SMALL_LOAN_BYTES: Final = 8 * 1024
+"""Larger loans leave a quarter of the budget to requests such as a browser's."""
 
 
 class Borrower(Protocol):
@@ -23,10 +25,10 @@ class InputBudget:
     """Lends the bytes of `batch_bodies.PROCESS` to connections."""
 
     ALLOWANCE: ClassVar[int] = 3 * 1024
-    """Each connection has this much without borrowing, so ordinary orders are never rejected."""
+    """Each connection has this much without borrowing, which is enough for a backend's order."""
 
     def __init__(self, clock: Clock) -> None:
-        self._clock = clock
+        self._clock, self._reserved = clock, batch_bodies.PROCESS.free // 4
         self._unfinished: dict[Borrower, float] = {}  # since when, the oldest first
 
     def resize(self, borrower: Borrower, held: int, size: int, *, unfinished: bool) -> int | None:
@@ -41,9 +43,11 @@ class InputBudget:
             self._unfinished.setdefault(borrower, now)
         else:
             self._unfinished.pop(borrower, None)
-        while needed - held > budget.free:
+        reserved = self._reserved if needed > SMALL_LOAN_BYTES else 0
+        while needed > held and needed - held > budget.free - reserved:
             oldest, since = next(iter(self._unfinished.items()), (borrower, now))
             if oldest is borrower or now - since < SLOW_MS:
+                self._unfinished.pop(borrower, None)
                 return None
             del self._unfinished[oldest]
             oldest.reject(RequestRefused(503, "the request is too slow, and memory is short"))

@@ -47,7 +47,7 @@ async def _serve(worker: AsgiWorker, responder: Responder) -> None:
     dispatcher = Dispatcher(responder, loop, table, worker.app.found.max_body_bytes)
     protocol, limit = partial(ClientConnection, dispatcher), worker.cfg.worker_connections
     listeners = [Listener(each.sock, table, limit, protocol) for each in worker.sockets]
-    dispatcher.on_stall = lambda: [each._discard_backlog() for each in listeners]  # noqa: SLF001
+    dispatcher.on_stall = [each._discard_backlog for each in listeners]  # noqa: SLF001
     while worker.alive and worker.ppid == os.getppid():
         dispatcher.tick()
         await asyncio.sleep(TICK_S)

@@ -12,7 +12,7 @@ from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.telemetry import logs
 from emporium.ops.telemetry.request_load import REQUEST_LOAD
 
-UNSENT_BYTES: Final = 64 * 1024 * 1024
+UNSENT_BYTES: Final = 32 * 1024 * 1024
 """Of all connections together."""
 _log = logs.logger("worker")
 
@@ -72,7 +72,11 @@ class ConnectionTable:
 
     def move(self, connection: Connection, state: State) -> None:
         """Start the timeout of a state. A removed connection is ignored."""
-        if self.remove(connection):
+        former = self._states.get(connection)
+        if former is not None:
+            del self._since[former][connection]
+            if former is State.SENDING:
+                self._unsent.pop(connection, None)
             self._states[connection] = state
             self._since[state][connection] = self._clock.now_ms()
             if state is State.SERVING and self._stop_at < math.inf:

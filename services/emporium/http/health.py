@@ -181,7 +181,7 @@ class HealthServer(socketserver.ThreadingMixIn, HTTPServer):
         except OSError as problem:
             raise FatalError(f"health port {Address(host, port)}: {problem.strerror}") from problem
         self._thread = threading.Thread(
-            target=self.serve_forever, kwargs={"poll_interval": 0.1}, name="health", daemon=True
+            target=self.serve_forever, kwargs={"poll_interval": 1.0}, name="health", daemon=True
         )
 
     @property
@@ -196,6 +196,8 @@ class HealthServer(socketserver.ThreadingMixIn, HTTPServer):
     def stop(self) -> None:
         """Close the port; answers in progress may still go out."""
         if self._thread.is_alive():
+            with contextlib.suppress(OSError):
+                self.socket.shutdown(socket.SHUT_RDWR)  # ends the thread's poll
             self.shutdown()
             self._thread.join()
         self.server_close()
@@ -232,7 +234,7 @@ class HealthServer(socketserver.ThreadingMixIn, HTTPServer):
             self.shutdown_request(request)
 
     def service_actions(self) -> None:
-        """End the connections that take too long; called ten times a second."""
+        """End the connections that take too long; called at least once a second."""
         for late in self._permits.overdue(SYSTEM.now_ms()):
             _end(late)
 

@@ -47,7 +47,7 @@ class Listener:
 
     def _discard_backlog(self) -> None:
         with contextlib.suppress(OSError):
-            while True:
+            for _ in range(descriptors.USEFUL):  # more than the backlog holds
                 self._socket.accept()[0].close()
 
     def _resume(self) -> None:

@@ -79,17 +79,16 @@ class LoopRoutes:
 
     async def respond(self, environ: WSGIEnvironment) -> Reply | None:
         """The response, or None if the request is for Flask."""
-        respond: Respond
-        if self._known.knows(environ) and not cross_site.foreign_host(environ, self._limits.hosts):
-            respond = self._repeat_read
-        elif match := self._match(environ["REQUEST_METHOD"], environ["PATH_INFO"]):
-            respond = functools.partial(self._run, match)
-        else:
-            return None
+        method, match = environ["REQUEST_METHOD"], None
+        known = method == "GET" and self._known.knows(environ)
+        if not known or cross_site.foreign_host(environ, self._limits.hosts):
+            match = self._match(method, environ["PATH_INFO"])
+            if match is None:
+                return None
         if self._tracer is None:
-            return await self._observed(respond, environ)
+            return await self._run(match, environ)
         with request_spans.request_span(self._tracer, environ) as responded:
-            if reply := await self._observed(respond, environ):
+            if reply := await self._run(match, environ):
                 responded(reply.status)
             return reply
 
@@ -104,36 +103,33 @@ class LoopRoutes:
             None if handler is None or method == "HEAD" else _Match(rule.rule, handler, arguments)
         )
 
-    async def _observed(self, respond: Respond, environ: WSGIEnvironment) -> Reply | None:
-        """Identify, count and log the request."""
+    async def _run(self, match: _Match | None, environ: WSGIEnvironment) -> Reply | None:
+        """Identify, answer, count and log the request. Without a `match`, it is a known read."""
         trace_id, context = self._traced.identify(environ)
         started = SYSTEM.now_ms()
         logs.bind_trace(context)  # each request is a task with its own context
-        reply = await respond(environ)
-        if reply is not None:
-            if prefix := forwarded_prefix.prefix_of(environ):
-                reply.headers = forwarded_prefix.with_prefix(reply.headers, prefix)
-            reply.headers.append((TRACE_HEADER, trace_id))
-            self._traced.record(environ, reply.status, started)
+        try:
+            if match is not None:
+                environ[ROUTE] = match.rule
+                self._enter(environ)
+                for check in self._checks:
+                    check()
+                reply = await match.handler(**match.arguments)
+            elif ready := await self._known.respond(environ):
+                reply = encoded_reply(ready.body, ready.headers)
+            else:
+                return None
+        except Exception as error:  # noqa: BLE001 (becomes the response)
+            if match is None:
+                self._enter(environ)
+                reply = self._in_edition_form(environ["PATH_INFO"], problems.reply_to(error))
+            else:
+                reply = problems.reply_to(error)
+        if "HTTP_X_FORWARDED_PREFIX" in environ and (prefix := forwarded_prefix.prefix_of(environ)):
+            reply.headers = forwarded_prefix.with_prefix(reply.headers, prefix)
+        reply.headers.append((TRACE_HEADER, trace_id))
+        self._traced.record(environ, reply.status, started)
         return reply
-
-    async def _run(self, match: _Match, environ: WSGIEnvironment) -> Reply:
-        environ[ROUTE] = match.rule
-        self._enter(environ)
-        try:
-            for check in self._checks:
-                check()
-            return await match.handler(**match.arguments)
-        except Exception as error:  # noqa: BLE001 (becomes the response)
-            return problems.reply_to(error)
-
-    async def _repeat_read(self, environ: WSGIEnvironment) -> Reply | None:
-        try:
-            ready = await self._known.respond(environ)
-        except Exception as error:  # noqa: BLE001 (becomes the response)
-            self._enter(environ)
-            return self._in_edition_form(environ["PATH_INFO"], problems.reply_to(error))
-        return None if ready is None else encoded_reply(ready.body, ready.headers)
 
     def _enter(self, environ: WSGIEnvironment) -> None:
         LOOP_REQUEST.set(LoopRequest(environ, self._limits.max_body_bytes))

@@ -47,7 +47,7 @@ SWITCH_INTERVAL_S: Final = 0.001
 """How long a thread may compute before another that waits gets its turn: a fifth of Python's own,
 so that the driver isn't kept from its heartbeats by busy request threads."""
 GC_ALLOCATIONS: Final = 20_000
-"""Between two young collections. At the default of 700, the objects of a batch in flight would be
+"""Between two young collections. At Python's default, the objects of a batch in flight would be
 scanned repeatedly, although reference counting frees them all."""
 
 

@@ -101,6 +101,7 @@ class Server(Loop):
 
     def protocol(self) -> ClientConnection:
         """The protocol for a new connection."""
+        self.dispatcher.max_body_bytes = self.max_body_bytes
         return ClientConnection(self.dispatcher)
 
     def connect(self, data: bytes = b"") -> Client:

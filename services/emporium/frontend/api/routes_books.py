@@ -15,6 +15,7 @@ from emporium.frontend.monitor.audit import Audit
 from emporium.frontend.routing.order_reader import OrderReader
 from emporium.frontend.routing.permits import single_permit
 from emporium.http import access, web
+from emporium.http._one_at_a_time import OneAtATime
 from emporium.ops.coroutines import blocking
 
 
@@ -22,6 +23,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     """The routes."""
     routes = Blueprint("books", __name__)
     reader = OrderReader(dependencies.cluster, dependencies.reader)
+    audits = OneAtATime(dependencies.limits.request_timeout_ms / 2)
 
     @blocking
     async def newest(before: int, limit: int) -> tuple[tuple[Sale, ...], int | None]:
@@ -46,8 +48,9 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     def show_audit() -> Response:
         query = web.parameters("after", "limit")
         after, limit = fields.AFTER_ITEM.read(query), fields.ITEM_LIMIT.read(query)
-        audit = dependencies.checks.auditor.audit(after or "", limit or 0)
-        return web.answer(_document(audit), 200, NO_STORE)
+        with audits.turn(selling=dependencies.observer.meter.decided_at):
+            audit = dependencies.checks.auditor.audit(after or "", limit or 0)
+            return web.answer(_document(audit), 200, NO_STORE)
 
     return routes
 

@@ -92,6 +92,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         request_id = id_of(header(KEY_HEADER))
         body = write_requests.batch_document(limits, "lines", *FIELDS)
         purchase = purchase_of(request_id, body, dependencies.edition.sides)
+        del body  # thousands of requests may wait below
         web.allow_purchase(limits, purchase.request_id)
         order, repeated, headers = await _place(dependencies, purchase, started)
         _public_keys.note_outcome(limits, order)
@@ -199,7 +200,7 @@ async def _settle_route(
     viewer = Viewer.of(dependencies.limits, header("Authorization"), key, proof)
     order, timings = await _settle(dependencies, viewer, change, proof)
     headers = write_headers(timings, dependencies.clock.now_ms() - started)
-    return json_reply(viewer.view(order), 200, headers)
+    return encoded_reply(documents.encode_struct(viewer.view(order)), headers)
 
 
 async def _settle(

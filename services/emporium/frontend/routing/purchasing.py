@@ -72,9 +72,10 @@ class Writer:
         self, order: Purchase | PlaceOrder, *, in_turn: bool
     ) -> tuple[object, dict[str, float]]:
         with self._meter.purchase() as timer:
-            answer, timings = await self.submit_async(
-                "order", order, order.request_id, in_turn=in_turn
-            )
+            async with self._gate as waited_ms:
+                answer, timings = await self._submit(
+                    "order", order, order.request_id, self._timeout_ms - waited_ms, in_turn=in_turn
+                )
             match order, answer:
                 case (Purchase(), OrderRecorded(sale, repeated)) | (
                     PlaceOrder(),

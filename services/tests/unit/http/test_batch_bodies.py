@@ -33,7 +33,7 @@ def test_the_limit_depends_on_the_route_and_the_setting(route, setting, limit):
         assert server.ask(headers(route, limit + 1)).status == 413
 
 
-BUDGET = 3 * DEFAULT
+BUDGET = 4 * DEFAULT
 LARGE = headers("POST /v1/orders", 2 * DEFAULT) + b" " * 2 * DEFAULT
 
 
@@ -116,3 +116,16 @@ def test_a_pipeline_beyond_the_budget_ends_after_the_current_response(budget):
         (response,) = client.responses()
         assert (response.status, response.headers["Connection"]) == (200, "close")
         assert (len(server.app.requests), budget.free) == (1, BUDGET)
+
+
+def test_large_bodies_leave_room_for_the_headers_of_a_browser(budget):
+    """Those exceed a connection's own allowance."""
+    with Server() as server:
+        for size in range(60_000, 3_000, -1_000):
+            server.connect(headers("POST /v1/orders", DEFAULT) + b" " * size)
+        assert budget.free < BUDGET / 3
+        assert (
+            server.ask(b"GET / HTTP/1.1\r\n%b\r\n" % (b"x: %b\r\n" % (b"y" * 99) * 30)).status
+            == 200
+        )
+        assert not any(each._closed for each in server.dispatcher.budget._unfinished)

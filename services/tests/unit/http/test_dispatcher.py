@@ -71,7 +71,7 @@ def test_input_from_before_a_long_pause_is_not_served():
     """Its key may have been rejected and forgotten meanwhile."""
     with Server(Routes()) as server:
         stalls = []
-        server.dispatcher.on_stall = lambda: stalls.append(True)
+        server.dispatcher.on_stall = [lambda: stalls.append(True)]
         server.dispatcher.tick()
         client = server.connect()
         server.clock.advance(11_000)

@@ -43,6 +43,18 @@ def test_a_client_that_expects_100_continue_gets_it_once(server):
     assert client.output.count(b"Continue") == 1
 
 
+def test_a_client_that_does_not_even_take_100_continue_is_disconnected(server):
+    """Its output was blocked before the response began."""
+    client = server.connect()
+    client.get_write_buffer_size = lambda: 1
+    client.protocol.pause_writing()
+    client.send(post(b"body", b"Expect: 100-continue\r\n"))
+    server.until(lambda: client.output.endswith(b"body"))
+    server.clock.advance(Timeouts().response_ms + 1)
+    server.table.expire()
+    assert client.closed
+
+
 def test_a_half_closed_client_gets_the_responses_to_its_complete_requests(server):
     """The incomplete last request is dropped."""
     client = server.connect(post(b"1") + post(b"2") + post(b"33")[:-1])
