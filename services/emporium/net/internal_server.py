@@ -140,7 +140,7 @@ class InternalServer:
 
     def _run_once(self, listener: socket.socket) -> None:
         """One iteration: new connections, received bytes, expired handshakes."""
-        for key, _ in self._selector.select(CHECK_S):
+        for key, _ in self._selector.select(CHECK_S if self._handshakes.all() else None):
             if key.fileobj is listener:
                 self._accept(listener)
             elif key.data is not None and key.data in self._handshakes:

@@ -10,6 +10,7 @@ core) or gives up (a call).
 from __future__ import annotations
 
 import contextlib
+import math
 import select
 import socket
 import ssl
@@ -19,10 +20,12 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
+from emporium.contracts.limits import _MAX_STALL_MS
 from emporium.net import frames, gathering, outgoing
 from emporium.net.certificates import Certificates
 from emporium.net.faults import FaultTable
 from emporium.net.frames import Answered, Ask, FrameError, Peer
+from emporium.ops.clock import SYSTEM
 from emporium.ops.telemetry import logs
 
 RECEIVE_BYTES = 64 * 1024  # larger ones make the allocator map fresh pages for each call
@@ -82,6 +85,7 @@ class FrameSocket:
         self._socket = connection
         self._tls_lock = threading.Lock() if isinstance(connection, ssl.SSLSocket) else None
         self._readable = select.poll()  # used by the reading thread only
+        self._polled_ms = math.inf  # when that thread last began to wait
 
     def start(self) -> None:
         """Switch from the handshake's mode to that of `receive` and `send_now`."""
@@ -92,6 +96,7 @@ class FrameSocket:
     def receive(self) -> bytes:
         """The received bytes, at least one; empty at the end. Raises OSError."""
         while True:
+            self._polled_ms = self._awake_ms()
             try:
                 if self._tls_lock is None:
                     self._readable.poll(1_000)
@@ -104,6 +109,14 @@ class FrameSocket:
                 self._wait(select.POLLIN, 1.0)
             except ssl.SSLWantWriteError:
                 self.wait_to_send(1.0)
+
+    def _awake_ms(self) -> float:
+        """The time. Raises TimeoutError after a long pause of the reader: requests would count
+        their deadlines from now, however long they have been buffered (PROTOCOL 3.3)."""
+        now = SYSTEM.now_ms()
+        if now - self._polled_ms > _MAX_STALL_MS:
+            raise TimeoutError("this process has been suspended")
+        return now
 
     def send_now(self, data: bytes | memoryview) -> int:
         """Send what the system takes without waiting: how many bytes. Raises OSError."""
@@ -155,6 +168,7 @@ class Stream:
         self.reason = ""
         self.dropped = 0
         self._socket = sock
+        self._check_awake: Callable[[], object] = getattr(sock, "_awake_ms", float)
         self._name = str(peer)
         self._incoming, self._outgoing = authenticators
         self._faults = faults
@@ -199,6 +213,7 @@ class Stream:
                 return self._queue(body)
             data = self._outgoing.close(body)
             try:
+                self._check_awake()
                 sent = self._socket.send_now(data)
             except OSError as error:
                 self._end(f"send: {error}")
@@ -246,6 +261,7 @@ class Stream:
     def _drain_some(self) -> None:
         while self._backlog and not self.closed:
             data = self._backlog[0]
+            self._check_awake()
             sent = self._socket.send_now(data)
             self._backlog_bytes -= sent
             if sent < len(data):
@@ -263,6 +279,7 @@ class Stream:
                 if not data:
                     self.close("closed by the peer")
                     break
+                self._check_awake()
                 reader.feed(data)
                 self._hand_on(reader, on_record)
         except (OSError, ValueError) as error:

@@ -20,7 +20,7 @@ from emporium.net.frames import Answered, Ask, FrameError, Peer
 from emporium.net.handshake import Handshake
 from emporium.net.internal_server import InternalServer
 from emporium.net.streams import Credentials, Stream, credentials_of
-from emporium.ops.clock import SYSTEM
+from emporium.ops.clock import SYSTEM, ManualClock
 from emporium.ops.errors import FatalError
 from emporium.replication.messages import NotGranted, Renew
 from tests.support.loopback import CATALOG, FRONTEND, SECRET, Gate, dialling, listening
@@ -69,6 +69,21 @@ def test_records_travel_in_both_directions() -> None:
             assert listener.records == [RENEW]
             assert listener.changes == [("frontend-0", True)]
         eventually(lambda: listener.changes[-1] == ("frontend-0", False), "the end")
+
+
+def test_input_from_before_a_long_pause_is_discarded(monkeypatch):
+    """A request would count its deadline from now, however long it has been in the socket."""
+    clock = ManualClock()
+    monkeypatch.setattr(streams, "SYSTEM", clock)
+    with listening() as listener:
+        connection, outgoing = introduced(listener.server.port)
+        with connection:
+            connection.sendall(outgoing.close(frames.pack(RENEW)))
+            eventually(lambda: listener.records == [RENEW], "the first record")
+            clock.advance(11_000)
+            connection.sendall(outgoing.close(frames.pack(RENEW)))
+            eventually(lambda: listener.changes[-1] == ("frontend-0", False), "the end")
+        assert listener.records == [RENEW]
 
 
 def test_a_wrong_secret_is_refused_and_said(caplog: pytest.LogCaptureFixture) -> None:
