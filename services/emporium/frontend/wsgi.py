@@ -56,7 +56,9 @@ from emporium.replication.policies import policy_of
 
 GROUPS = ("catalog", "order")
 LOOP_PERMITS = 256
-"""Requests on the event loop that may wait for replicas at once. It also bounds a batch."""
+"""Writes on the event loop that may wait for replicas at once, and as many reads. It also bounds a
+batch."""
+_LIST_PERMITS = 16
 
 Status = Callable[[], dict[str, object]]
 
@@ -72,14 +74,18 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         _cache_client(settings, connections, edition) if settings.cache_mode == "frontend" else None
     )
     permits = RequestPermits(settings.waiters, settings.patience_ms, settings.waiting_requests)
-    loop_permits = RequestPermits(LOOP_PERMITS, settings.patience_ms, settings.waiting_requests)
+    writes, reads, lists = (
+        RequestPermits(count, settings.patience_ms, settings.waiting_requests).line()
+        for count in (LOOP_PERMITS, LOOP_PERMITS, _LIST_PERMITS)
+    )
     timeout_ms = float(settings.request_timeout_ms)
     metrics = FrontendMetrics(settings.replica, deprecated=settings.deprecated_metrics)
     feed = Feed(descriptors.shares().viewers)
     meter = SalesMeter(count=metrics.purchase)
     reader = Reader(
         *(cluster, _copies(settings, cluster, cache_client), permits.line()),
-        *(timeout_ms, float(settings.failure_timeout_ms), loop_permits.line()),
+        *(timeout_ms, float(settings.failure_timeout_ms)),
+        *(reads, lists),
     )
 
     def versions() -> dict[str, int]:
@@ -110,7 +116,7 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         reader=reader,
         writer=Writer(
             *(cluster, permits.line(), timeout_ms),
-            *(observer.meter, checks.acknowledged, loop_permits.line()),
+            *(observer.meter, checks.acknowledged, writes),
         ),
         feed=feed,
         observer=observer,

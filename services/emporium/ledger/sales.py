@@ -179,7 +179,10 @@ class Ledger:
     def fits(self, sale: LedgerRecord, text: str = "") -> bool:
         """Whether `sale` is the next one of this ledger and has a new request id. `text` is its
         row in another ledger."""
-        if sale.number != self.length + 1 or self.find(sale.request_id) is not None:
+        return self._follows(sale, text) and self.find(sale.request_id) is None
+
+    def _follows(self, sale: LedgerRecord, text: str) -> bool:
+        if sale.number != self._rows.length + 1:
             return False
         if not self.chain:
             return bool(sale.chain)

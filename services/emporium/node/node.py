@@ -132,8 +132,11 @@ class Node:
     """Core and service together, which a driver or a simulation steps. It is the `Context` of the
     service. A new one is made at every start of the process."""
 
-    def __init__(self, core: Core, service: Service) -> None:
-        self.core, self.service = core, service
+    def __init__(
+        self, core: Core, service: Service, stopwatch: Callable[[], float] = float
+    ) -> None:
+        """`stopwatch` returns ms. It decides only how work is spread over steps (`_shares.py`)."""
+        self.core, self.service, self._stopwatch = core, service, stopwatch
         # Heap of (index, order, reply or message). Each entry belongs to a request whose client
         # waits, and the services refuse more requests than they can hold: that bounds it.
         self._held: list[tuple[int, int, fx.Reply | HeldMessage]] = []

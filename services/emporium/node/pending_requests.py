@@ -19,7 +19,8 @@ from __future__ import annotations
 import heapq
 from collections.abc import Callable, Generator
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from functools import partial
+from typing import Any, Protocol, TypeAlias
 
 from emporium.contracts.failures import Malformed, NotLeader, Overloaded, Unavailable
 from emporium.node.node import Context
@@ -103,6 +104,15 @@ Background: TypeAlias = Generator[Need, Any, None]
 Handler: TypeAlias = Callable[[Context, Request], HeldReply | Steps]
 
 
+class _Shares(Protocol):
+    """See `_shares.Shares`."""
+
+    def overloaded(self, context: Context, name: type) -> bool: ...
+    def run(self, context: Context, name: type, work: Callable[[], object]) -> None: ...
+    def tick(self, context: Context, pending: PendingRequests) -> None: ...
+    def wake_at(self) -> float: ...
+
+
 @dataclass(slots=True)
 class _Work:
     """A handler under way. `request` is None for background work."""
@@ -110,14 +120,18 @@ class _Work:
     steps: Steps | Background
     deadline: float
     request: Request | None
+    kind: type | None = None  # whose share it uses
 
 
 class PendingRequests:
     """The handlers of one service that wait. `limit` bounds how many requests may wait for the log,
     the state or another replica."""
 
-    def __init__(self, limit: int) -> None:
-        self._limit = limit
+    def __init__(
+        self, limit: int, shares: _Shares | None = None, unshared: tuple[type, ...] = ()
+    ) -> None:
+        """With `shares`, requests other than the `unshared` kinds get a bounded part of a step."""
+        self._limit, self._shares, self._unshared = limit, shares, unshared
         self._waiting: dict[object, tuple[_Work, Need]] = {}
         self._joined = 0  # how many of them wait for each other: the service bounds those
         self._for_step: list[tuple[_Work, float]] = []
@@ -136,8 +150,14 @@ class PendingRequests:
             reply: HeldReply | Steps = HeldReply(Malformed("payload", f"{name} is unknown here"))
         elif self.full:
             reply = HeldReply(Overloaded())
-        else:
+        elif self._shares is None or isinstance(request.payload, self._unshared):
             reply = handler(context, request)
+        elif self._shares.overloaded(context, kind := type(request.payload)):
+            reply = HeldReply(Overloaded())
+        else:
+            steps = _begun(context, request, handler)
+            self._go_on(context, _Work(steps, request.deadline, request, kind), None)
+            return
         if isinstance(reply, HeldReply):
             _send(context, request, reply)
         else:
@@ -165,13 +185,23 @@ class PendingRequests:
         waiting, self._for_step = self._for_step, []
         for work, _ in waiting:
             self._go_on(context, work, None)
+        if self._shares is not None:
+            self._shares.tick(context, self)
 
     def wake_at(self) -> float:
         """The earliest deadline (ms of now), perhaps of a request already answered."""
         step = min([until for _, until in self._for_step]) if self._for_step else float("inf")
+        if self._shares is not None:
+            step = min(step, self._shares.wake_at())
         return min(step, self._deadlines[0][0]) if self._deadlines else step
 
     def _go_on(self, context: Context, work: _Work, answer: object) -> None:
+        if work.kind is None or self._shares is None:
+            self._advance(context, work, answer)
+        else:
+            self._shares.run(context, work.kind, partial(self._advance, context, work, answer))
+
+    def _advance(self, context: Context, work: _Work, answer: object) -> None:
         """Let a handler run up to its next need, or to its end."""
         try:
             need = work.steps.send(answer)
@@ -217,6 +247,11 @@ def unread(context: Context, answer: Answer) -> HeldReply:
     return HeldReply(
         Unavailable("this replica is not serving yet, or no majority confirmed the read")
     )
+
+
+def _begun(context: Context, request: Request, handler: Handler) -> Steps:
+    reply = handler(context, request)
+    return reply if isinstance(reply, HeldReply) else (yield from reply)
 
 
 def _send(context: Context, request: Request, reply: HeldReply) -> None:

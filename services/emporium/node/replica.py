@@ -444,7 +444,7 @@ def _assemble(
     if settings.store_delay_ms:
         rule = DelayedService(rule, settings.store_delay_ms)
     connections = build_connections(settings, faults, lambda: core.replica.fence)
-    node = Node(core, rule)
+    node = Node(core, rule, SYSTEM.now_ms)
     driven: DrivenNode = node
     if (tracer := tracing.tracer()) is not None:
         driven = traced = TracedNode(node, settings.role, tracer)

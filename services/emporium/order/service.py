@@ -7,7 +7,9 @@ with the leadership; a new leader knows what is in its log and in the ledger.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Callable, Sequence
+from functools import partial
 
 from emporium.contracts import shop_limits
 from emporium.contracts import shop_requests as shop
@@ -18,10 +20,12 @@ from emporium.contracts.catalog_requests import (
     SIDES,
     LedgerPart,
     LedgerRecord,
+    Order,
     StockTaken,
     TakeDecided,
 )
 from emporium.contracts.checkpoint_requests import AskCheckpoints, CheckpointReport
+from emporium.contracts.failures import OutcomeUnknown, Overloaded
 from emporium.contracts.limits import purchase_problem
 from emporium.contracts.order_requests import (
     FindPurchase,
@@ -31,6 +35,7 @@ from emporium.contracts.order_requests import (
     ReadOrder,
 )
 from emporium.ledger._received_rows import ReceivedRow, rows_in
+from emporium.node._shares import SMALL_LINES, Shares
 from emporium.node.node import Context
 from emporium.node.pending_requests import Handler, HeldReply, PendingRequests, Steps
 from emporium.order import audit_queries
@@ -43,7 +48,7 @@ from emporium.order.lookups import OrderLookups
 from emporium.order.recorder import SaleRecorder
 from emporium.order.state_machine import OrderState
 from emporium.order.state_reads import StateReads
-from emporium.order.submissions import Submissions
+from emporium.order.submissions import MAX_LINES_IN_FLIGHT, Submissions
 from emporium.replication.effects import (
     Answer,
     CallReply,
@@ -70,7 +75,11 @@ class OrderService:
         self._sides = sides
         self.watch = CatalogWatch()
         self._catalog_time = CatalogTime(self.watch)
-        self._pending = PendingRequests(OPEN_LIMIT)
+        self._shares = Shares(MAX_LINES_IN_FLIGHT)
+        writes = (Purchase, shop.PlaceOrder, shop.SettleOrder)
+        self._pending = PendingRequests(OPEN_LIMIT, self._shares, writes)
+        self._large_keys: Counter[str] = Counter()
+        self._watermark = 0  # at the last step
         self._attempts = 0  # by this process
         self._leadership: tuple[str, int] | None = None  # (group, epoch) while leading
         self._recorder = SaleRecorder(
@@ -158,6 +167,9 @@ class OrderService:
     def tick(self, context: Context) -> None:
         """Deadlines, retries, the ledger."""
         self._notice_leadership(context)
+        if not context.leading and self._watermark != self.state.watermark:
+            self._watermark = self.state.watermark
+            self._shares.selling(context)
         self._pending.tick(context)
         self._submissions.tick(context)
         self._recorder.tick(context)
@@ -230,11 +242,29 @@ class OrderService:
         reply = None
         if not context.leading:
             reply = yield from self._forwarding.forward(context, write, request.deadline)
-        reply = reply or (yield from self._submissions.submit(context, write, request.deadline))
+        if reply is None and (lines := self._lines(write)) > SMALL_LINES:
+            steps = partial(self._submissions.submit, context, write, request.deadline, lines)
+            reply = yield from self._in_turn(context, write.request_id, lines, steps)
+        elif reply is None:
+            self._shares.selling(context)
+            reply = yield from self._submissions.submit(context, write, request.deadline)
         order = reply.payload
         if isinstance(order, OrderRecorded) and not order.repeated and not write.forwarded:
             context.log_activity(order)  # at the replica that the client asked
         return reply
+
+    def _in_turn(self, context: Context, key: str, lines: int, steps: Callable[[], Steps]) -> Steps:
+        """A large write. Its rejection is not definite while another request has its key."""
+        self._large_keys[key] += 1
+        reply = yield from self._shares.in_turn(context, lines, steps)
+        self._large_keys -= Counter([key])
+        if isinstance(reply.payload, Overloaded) and key in self._large_keys:
+            return HeldReply(OutcomeUnknown(key))
+        return reply
+
+    def _lines(self, write: Purchase | shop.PlaceOrder | shop.SettleOrder) -> int:
+        order = self._orders.order(write.number) if isinstance(write, shop.SettleOrder) else write
+        return len(order.lines) if isinstance(order, shop.PlaceOrder | Order) else 1
 
     def _next_number(self, context: Context) -> int:
         self._attempts += 1
@@ -247,6 +277,7 @@ class OrderService:
         if self._leadership is None:
             return
         sequencer = self._recorder.sequencer
+        self.state.rows.prefetch([sale.request_id for sale, _ in rows])
         for sale, text in rows:
             if self._contradicts_orders(sale):
                 sequencer.reject(sale)

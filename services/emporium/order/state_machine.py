@@ -113,9 +113,14 @@ class OrderState:
                 check_side(sale.number, sale.side)
             elif self.level < levels.NEWEST and self.level < required_level(sale):
                 raise unsupported.unknown(f"record at feature level {self.level}:", sale)
-        self.rows.prefetch([sale.request_id for sale, _ in rows])
+        # The leader has looked up the keys of RecordRows, and the chain ties them to the catalog's.
+        fits = self.orders._follows if isinstance(record, RecordRows) else self.orders.fits  # noqa: SLF001
+        if isinstance(record, RecordSales):
+            self.rows.prefetch([sale.request_id for sale, _ in rows])
         for sale, text in rows:
-            if not self._record(index, sale, text) and self.orders.sale(sale.number) != sale:
+            if fits(sale, text):
+                self._record(index, sale, text)
+            elif self.orders.sale(sale.number) != sale:
                 reason = f"order {self.watermark + 1} of the ledger is next, not sale {sale.number}"
                 return Outcome(Unavailable(reason))
         return Outcome(SalesRecorded(self.watermark))
@@ -168,14 +173,10 @@ class OrderState:
         items = self.totals.by_id()
         return dump({item: {"bought": row[0], "sold_back": row[1]} for item, *row in items})
 
-    def _record(self, index: int, sale: LedgerRecord, text: str) -> bool:
-        """Whether the sale was the next one, and has its order now."""
-        if not self.orders.fits(sale, text):
-            return False
+    def _record(self, index: int, sale: LedgerRecord, text: str) -> None:
         self.orders.append(index, sale, text)
         self._count(sale)
         self.totals.remember(sale.number, sale.chain)
-        return True
 
     def _count(self, sale: LedgerRecord) -> None:
         self.stamp = max(self.stamp, sale.stamp)

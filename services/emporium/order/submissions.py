@@ -21,7 +21,6 @@ from emporium.contracts import shop_limits
 from emporium.contracts._retries import may_hide_success
 from emporium.contracts.catalog_requests import (
     LedgerRecord,
-    Order,
     TakeConflict,
     TakeDecided,
     TakeFenced,
@@ -64,10 +63,10 @@ from emporium.order.known_orders import KnownOrders
 from emporium.order.ledger_follower import RETRY_MS, LedgerFollower
 
 RESUBMIT_MS: Final = 500.0
-"""For an order of several lines, it doubles with each unanswered attempt at the same leader."""
+"""For a large order it is 1 ms longer per line, and doubles with each unanswered attempt at the
+same leader."""
 MAX_LINES_IN_FLIGHT: Final = 10 * shop_limits.MAX_LINES
-"""Keeps the catalog's backlog short enough that resubmissions do not add to it. Orders of one line
-do not count."""
+"""Of the large orders that wait for their turn."""
 _MAX_OPEN: Final = 1_024
 _MAX_QUEUED: Final = 64  # behind one request with the same key
 
@@ -79,7 +78,7 @@ class _Submission:
     request: _Write
     deadline: float
     epoch: int
-    lines: int = 0  # 0 for an order of one line
+    lines: int = 0  # 0 for a small order
     uncertain: bool = False  # an earlier request with its key has an unknown outcome
     numbers: list[int] = field(default_factory=list)  # of its attempts
     sent_at: float = 0.0  # of the first attempt
@@ -117,12 +116,12 @@ class Submissions:
         self._by_number: dict[int, _Submission] = {}
         self._awaited_rows: dict[_Submission, int] = {}
         self._checked_row = 0  # the newest row when `_awaited_rows` was last scanned
-        self._lines = 0
         self._wake_at = math.inf
 
-    def submit(self, context: Context, request: _Write, deadline: float) -> Steps:
-        """Serve a valid request at the leader."""
-        submission, key = _Submission(request, deadline, context.epoch), request.request_id
+    def submit(self, context: Context, request: _Write, deadline: float, lines: int = 0) -> Steps:
+        """Serve a valid request at the leader. `lines` is the size of a large order."""
+        submission, key = _Submission(request, deadline, context.epoch, lines), request.request_id
+        submission.wait_ms += lines
         is_new = not isinstance(request, SettleOrder)  # whose key only labels errors
         while is_new and (earlier := self._by_key.get(key)):
             if len(earlier.queued) >= _MAX_QUEUED:
@@ -135,16 +134,13 @@ class Submissions:
                 submission.sent_stamp = min(submission.sent_stamp, earlier.sent_stamp)
         if isinstance(request, Purchase) and (row := self._orders.find(key)):
             return HeldReply(_purchases.response(request, row))
-        lines = submission.lines = 0 if isinstance(request, Purchase) else self._weight(request)
-        if len(self._open) >= _MAX_OPEN or self._lines + lines > MAX_LINES_IN_FLIGHT:
+        if len(self._open) >= _MAX_OPEN:
             return HeldReply(OutcomeUnknown(key) if submission.uncertain else Overloaded())
         self._open[submission] = None
-        self._lines += lines
         if is_new:
             self._by_key[key] = submission
         response = yield from self._response(context, submission)
         del self._open[submission]
-        self._lines -= lines
         for number in submission.numbers:
             del self._by_number[number]
         took = (("catalog", submission.decided_at - submission.sent_at),)
@@ -204,10 +200,6 @@ class Submissions:
     def wake_at(self) -> float:
         """When `tick` is next needed."""
         return self._wake_at
-
-    def _weight(self, request: PlaceOrder | SettleOrder) -> int:
-        order = self._orders.order(request.number) if isinstance(request, SettleOrder) else request
-        return len(order.lines) if isinstance(order, PlaceOrder | Order) and order.lines[1:] else 0
 
     def _response(self, context: Context, submission: _Submission) -> Generator[Need, Any, object]:
         """None without an outcome."""
@@ -289,7 +281,7 @@ class Submissions:
         return Unavailable(self._follower.mismatch or "the catalog cannot be reached")
 
     def _retry(self, submission: _Submission, when: float) -> None:
-        submission.wait_ms = RESUBMIT_MS
+        submission.wait_ms = RESUBMIT_MS + submission.lines
         self._schedule(submission, when)
 
     def _schedule(self, submission: _Submission, when: float) -> None:

@@ -68,6 +68,7 @@ class FakeContext:
     leader: int = 0
     applied: int = 2
     visible_index: int = 1_000_000
+    _stopwatch: Any = float
     proposed: list[tuple[object, str]] = field(default_factory=list)
     early_keys: list[tuple[str, ...]] = field(default_factory=list)  # of each proposal
     reads: list[tuple[object, str]] = field(default_factory=list)

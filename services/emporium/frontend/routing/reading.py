@@ -1,7 +1,8 @@
 """Reads of a frontend: from a copy that is as current, else from the serving replicas in turn.
 
 A read skips a replica that can't answer, or doesn't within the failure timeout. When it has tried
-all, it tries them again, until the deadline.
+all, it tries them again, until the deadline. A read that timed out is repeated only once, and a
+list not at all: a list may be slow because it is expensive, and would then slow every replica.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from emporium.contracts.catalog_requests import (
 from emporium.contracts.leaders import NO_REPLICA
 from emporium.contracts.limits import LINEARIZABLE, LOCAL, PRIMARY
 from emporium.contracts.order_requests import OrderPage, OrdersSince
-from emporium.contracts.shop_requests import SearchItems
+from emporium.contracts.shop_requests import ListOrders, SearchItems
 from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.frontend.routing.copies import CachedAnswer, CacheServer, Copies
@@ -61,13 +62,15 @@ class Reader:
         timeout_ms: float,
         failure_timeout_ms: float,
         loop_gate: AbstractAsyncContextManager[float] | None = None,
+        list_gate: AbstractAsyncContextManager[float] | None = None,
     ) -> None:
         """`timeout_ms` is the time of a read, `failure_timeout_ms` that of one replica. `gate`
         bounds how many threads wait for replicas at the same time, and `loop_gate` how many
-        requests on the event loop."""
+        requests on the event loop. `list_gate` replaces that for lists and searches."""
         self._cluster = cluster
         self._copies = copies
         self._gate = SharedGate(gate, cluster.now_ms, loop_gate)
+        self._list_gate = SharedGate(gate, cluster.now_ms, list_gate or loop_gate)
         self._timeout_ms = timeout_ms
         self._try_ms = failure_timeout_ms
 
@@ -153,7 +156,7 @@ class Reader:
     ) -> object:
         """Return the answer of a replica of the group. `timeout_ms` shortens the read's timeout.
         Raises NotServing, Overloaded, BadRequest, FeatureNotEnabled."""
-        async with self._gate as waited_ms:
+        async with self._list_gate if _is_list(query) else self._gate as waited_ms:
             return await self._ask(
                 role, query, level, min(timeout_ms, self._timeout_ms - waited_ms)
             )
@@ -173,24 +176,30 @@ class Reader:
     async def _ask(self, role: str, query: object, level: str, timeout_ms: float) -> object:
         usual_deadline = self._cluster.now_ms() + timeout_ms
         tried: frozenset[int] = frozenset()
-        pause_ms = FIRST_PAUSE_MS
+        pause_ms, is_list = FIRST_PAUSE_MS, _is_list(query)
+        try_ms = inf if is_list else self._try_ms
         reason = "no replica is serving requests"
         for _ in range(MOST_TRIES):
             seen = self._cluster.last_change
             target = self._target(role, level, tried)
             deadline = usual_deadline + self._cluster.extra_time_ms
             if target != NO_REPLICA:
-                try_ms = self._try_ms + self._cluster.store_delay_ms
-                until = min(deadline, self._cluster.now_ms() + try_ms)
+                until = min(
+                    deadline, self._cluster.now_ms() + try_ms + self._cluster.store_delay_ms
+                )
                 try:
                     return (await self._cluster.call_async(role, target, query, until))[0]
                 except errors.EmporiumError as error:
                     cause = await feature_level.verified(error, self._cluster, until, query)
-                    if not isinstance(cause, errors.ServiceError | errors.Misdirected):
+                    if not isinstance(cause, errors.ServiceError | errors.Misdirected) or (
+                        is_list and isinstance(cause, errors.Overloaded)
+                    ):
                         raise
+                    try_ms = inf if isinstance(cause, errors.TimedOut) else try_ms
                     reason = cause.detail
                     tried |= {target}
-                if level != PRIMARY and self._target_left(role, tried):
+                in_time = self._cluster.now_ms() < deadline
+                if in_time and level != PRIMARY and self._target_left(role, tried):
                     continue
             left_ms = deadline - self._cluster.now_ms()
             if left_ms <= 0 or self._cluster.closed:
@@ -215,3 +224,9 @@ class Reader:
     def _target_left(self, role: str, tried: frozenset[int]) -> bool:
         """Whether there is a serving replica that wasn't tried yet."""
         return any(each not in tried for each in self._cluster.serving(role))
+
+
+def _is_list(query: object) -> bool:
+    if isinstance(query, ListOrders):
+        return query.limit != 1
+    return isinstance(query, SearchItems | QueryTopic | OrdersSince)

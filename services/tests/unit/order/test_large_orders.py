@@ -7,7 +7,7 @@ import pytest
 from emporium.contracts import shop_limits
 from emporium.contracts import shop_requests as shop
 from emporium.contracts.events import ItemState
-from emporium.contracts.failures import Overloaded
+from emporium.contracts.failures import OutcomeUnknown, Overloaded
 from emporium.ledger import order_book, sales
 from emporium.order.submissions import MAX_LINES_IN_FLIGHT, RESUBMIT_MS
 from tests.support.wired_shop import WiredShop, cancel, cart, edit, key
@@ -26,7 +26,7 @@ def store():
 
 def test_cancellations_count_with_the_lines_of_their_orders(store):
     """The first one beyond the budget is rejected before it reaches the catalog."""
-    admitted = MAX_LINES_IN_FLIGHT // len(LINES)
+    admitted = 1 + MAX_LINES_IN_FLIGHT // len(LINES)
     for number in range(admitted + 1):
         store.ask(cart(*LINES, customer=f"c{number}"))
     store.wait(100)
@@ -35,14 +35,42 @@ def test_cancellations_count_with_the_lines_of_their_orders(store):
     assert isinstance(last, Overloaded)
 
 
+def _submitted(store):
+    pushes = store.orders.context.take_pushes()
+    return [each.message.request for each in pushes if isinstance(each.message, shop.SubmitOrder)]
+
+
+def test_small_orders_overtake_large_ones_which_go_one_at_a_time(store):
+    """Those that do not get a turn are rejected without reaching the catalog."""
+    first, second, small = cart(*LINES), cart(*LINES), cart(("a", 1))
+    for name, request in enumerate((first, second, small)):
+        store.orders.ask(request, name)
+    assert _submitted(store) == [first, small]
+    store.orders.wait(2_001)
+    assert [(each.correlation_id, each.payload) for each in store.orders.context.take_said()] == [
+        (1, Overloaded())
+    ]
+    assert second not in _submitted(store)
+
+
+def test_the_retry_of_a_large_order_in_flight_gets_no_definite_rejection(store):
+    """The first request may still buy."""
+    request = cart(*LINES)
+    store.orders.ask(request, "first")
+    store.orders.ask(request, "retry")
+    store.orders.wait(2_001)
+    (said,) = store.orders.context.take_said()
+    assert (said.correlation_id, said.payload) == ("retry", OutcomeUnknown(request.request_id))
+
+
 def test_resubmissions_back_off(store):
     """A catalog that is behind must not get a copy of every cart twice a second."""
-    store.orders.ask(cart(("a", 1), ("b", 1)), "cart")
+    store.orders.ask(cart(*LINES[:20]), "cart")
     sent = []
     for _ in range(7):
         pushes = store.orders.context.take_pushes()
         sent.append(sum(isinstance(each.message, shop.SubmitOrder) for each in pushes))
-        store.orders.wait(RESUBMIT_MS)
+        store.orders.wait(RESUBMIT_MS + 20)
     assert sent == [1, 1, 0, 1, 0, 0, 0]
 
 
