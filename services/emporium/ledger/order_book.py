@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Iterable, Iterator
+from itertools import compress
 from typing import Final
 
 from emporium.contracts._transitions import LATER_SLOTS
@@ -92,8 +93,8 @@ class OrderBook:
         if not customer:
             return dict.fromkeys(items, 0)
         units = {item: self._units.get((customer, item), -1) for item in items}
-        if missing := [item for item, count in units.items() if count < 0]:
-            stored = self._stored_units(customer, missing)
+        if -1 in units.values():
+            stored = self._stored_units(customer, [item for item in units if units[item] < 0])
             self.update_units(customer, stored)
             units |= stored
         return units
@@ -104,6 +105,19 @@ class OrderBook:
             self._units[customer, item] = count
         while len(self._units) > CACHED_UNITS:
             self._units.popitem(last=False)
+
+    def _prefetch_units(self, known: Iterable[tuple[str, str, int, int]]) -> None:
+        """Fill the cache with one query. Each tuple has a customer, an item, a row number or 0, and
+        the units as of that row. They still hold if no later row has changed them."""
+        missing = [each for each in known if each[0] and each[:2] not in self._units]
+        positions = [
+            (event_keys.of_units(event_keys.of_customer(customer), item), row)
+            for customer, item, row, _ in missing
+        ]
+        unchanged = self._ledger.rows._none_after(positions)  # noqa: SLF001 - not a released name
+        for customer, item, _, units in compress(missing, unchanged):
+            self._units[customer, item] = units
+        self.update_units("", {})
 
     def _stored_units(self, customer: str, items: list[str]) -> dict[str, int]:
         units, rows = dict.fromkeys(items, 0), self._ledger.rows

@@ -136,6 +136,8 @@ class Replicator:
         replica = self.replica
         if isinstance(event, fx.Reported):
             return False  # it carries its time of arrival
+        if isinstance(event, fx.Seen):
+            return event.heartbeat.leading
         if replica.state is not State.LEADER:
             return True
         match event:

@@ -20,7 +20,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import chain, repeat
-from operator import itemgetter
+from operator import and_, itemgetter
 from typing import Final, NamedTuple, Protocol
 
 PAGE_ROWS: Final = 256  # are read from the table at once
@@ -203,6 +203,13 @@ class Rows:
                 self._absent.clear()
             self._absent.update(absent(unknown))
 
+    def _none_after(self, positions: Sequence[tuple[str, int]]) -> list[bool]:
+        """For each secondary key and row number, whether surely no later row has that key."""
+        none_after = getattr(self.table, "_none_after", None)
+        stored = none_after(positions) if none_after else repeat(not self._on_disk)
+        recent = (self._secondary.get(key, (0,))[-1] <= number for key, number in positions)
+        return list(map(and_, recent, stored))
+
     def matching_numbers(
         self, key: str, *, after: int = 0, newest_first: bool = False
     ) -> Iterator[int]:
@@ -280,11 +287,14 @@ class Rows:
         if self._taken == self._on_disk or self.table.last < self._taken:
             return
         for number in range(self._on_disk + 1, self._taken + 1):
-            key, *secondary = self._recent.pop(number).key.split("\n")
-            for each in set(secondary) if secondary else ():
-                del self._secondary[each][0]
-                if not self._secondary[each]:
-                    del self._secondary[each]
+            key = self._recent.pop(number).key
+            if "\n" in key:
+                key, *secondary = key.split("\n")
+                for each in set(secondary):
+                    if len(numbers := self._secondary[each]) > 1:
+                        del numbers[0]
+                    else:
+                        del self._secondary[each]
             del self._numbers[key]
             self._absent.discard(key)
         self._on_disk = self._taken

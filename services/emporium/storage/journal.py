@@ -208,6 +208,7 @@ class Journal:
         """Set the connection up, then verify everything that the file holds."""
         connection.execute("PRAGMA cell_size_check = ON")
         connection.execute("PRAGMA trusted_schema = OFF")
+        connection.execute("PRAGMA cache_size = -16384")  # KiB; keys of customers are scattered
         connection.execute("PRAGMA temp_store = MEMORY")  # the folder may be missing
         contents = rows.read_contents(connection)
         rows.quick_check(connection)

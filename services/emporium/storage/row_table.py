@@ -88,6 +88,16 @@ WITH wanted(value) AS (VALUES {{}}) SELECT value FROM wanted WHERE (
 )
 """  # noqa: S608
 """Those of several hashes that are in the index, or whose neighbour is corrupt."""
+_MAYBE_LATER = f"""
+WITH wanted(value, last) AS (VALUES {{}}) SELECT value FROM wanted WHERE (
+    SELECT checksum IS NOT {_KEY_CHECKSUM} FROM row_keys WHERE (hash, number) <= (value, last)
+    ORDER BY hash DESC, number DESC LIMIT 1
+) OR (
+    SELECT hash = value OR checksum IS NOT {_KEY_CHECKSUM} FROM row_keys
+    WHERE (hash, number) > (value, last) ORDER BY hash, number LIMIT 1
+)
+"""  # noqa: S608
+"""The same for entries after a row number."""
 _A_LOOKUP: Final = 32  # hashes; each count is a statement in the connection's cache
 _FIRST_MATCHES: Final = 3
 _AFTER = "SELECT number, text, checksum FROM rows WHERE number > ? ORDER BY number LIMIT ?"
@@ -195,6 +205,16 @@ class SqliteRows:
             query = _MAYBE_PRESENT.format(",".join(["(?)"] * len(some)))
             doubtful.update(value for (value,) in self._read(query, some))
         return [key for key, hashed in zip(keys, hashes, strict=True) if hashed not in doubtful]
+
+    def _none_after(self, positions: Sequence[tuple[str, int]]) -> list[bool]:
+        """For each secondary key and row number, whether surely no later row has that key."""
+        hashed, found = [(secondary_hash(key), number) for key, number in positions], list[bool]()
+        for first in range(0, len(hashed), _A_LOOKUP):
+            some = hashed[first : first + _A_LOOKUP]
+            query = _MAYBE_LATER.format(",".join(["(?,?)"] * len(some)))
+            doubtful = {value for (value,) in self._read(query, tuple(chain.from_iterable(some)))}
+            found += [value not in doubtful for value, _ in some]
+        return found
 
     def matching(self, key: str, after: int, last: int, *, newest_first: bool) -> Iterator[int]:
         """The numbers above `after` and up to `last` that the index lists for a secondary key. They

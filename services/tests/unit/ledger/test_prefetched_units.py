@@ -1,0 +1,38 @@
+"""A customer's units that were fetched with a batch equal those that are read one by one."""
+
+from emporium.contracts.events import Line, OrderChange
+from emporium.ledger.order_book import OrderBook
+from emporium.ledger.sales import Ledger, keys_of_rows
+from emporium.replication.effects import Persist
+from emporium.replication.rows import Rows
+from emporium.storage.journal import Journal
+
+CUSTOMERS = [f"c{number}" for number in range(70)]
+
+
+def test_only_units_without_a_later_change_are_cached(tmp_path):
+    """The later change may be on disk or still in memory."""
+    journal = Journal(tmp_path)
+    journal.open()
+    rows = Rows(journal.table, keys_of_rows)
+    ledger, units = Ledger(rows, "base"), dict.fromkeys(CUSTOMERS, 0)
+
+    def order(customers):
+        for customer in customers:
+            units[customer] += 1
+            lines = (Line("a", 1, 1, units[customer]),)
+            change = OrderChange(ledger.orders + 1, "confirmed", "", "buy", customer, 0, 0, lines)
+            ledger.add_event(1, 0, change, f"key-{ledger.orders}")
+
+    order([*CUSTOMERS, *CUSTOMERS[::3]])
+    journal.write(Persist(rows=rows.take()))
+    rows.persisted()
+    order(CUSTOMERS[::5])
+    first_rows = [(each, "a", row, 1) for row, each in enumerate(CUSTOMERS, 1)]
+    for known in (first_rows, [(each, "a", 0, 0) for each in CUSTOMERS]):
+        book = OrderBook(ledger)
+        book._prefetch_units([*known, ("new", "a", 0, 0)])
+        unchanged = {each for each, _, _, count in known if units[each] == count}
+        assert {customer for customer, _ in book._units} == {*unchanged, "new"}
+        assert {each: book.customer_units(each, ["a"])["a"] for each in CUSTOMERS} == units
+    journal.close()
