@@ -6,6 +6,7 @@ import math
 from typing import Final
 
 from emporium.catalog.state_machine import CatalogState
+from emporium.contracts._housekeeping import ExpireManyHolds
 from emporium.contracts.shop_requests import ExpireHolds
 from emporium.node.node import Context
 from emporium.node.pending_requests import Background, CommitCommand, PendingRequests
@@ -14,6 +15,7 @@ from emporium.replication.effects import Answer
 
 MIN_INTERVAL_MS: Final = 20.0
 """Between two scans, so that holds with close expiry times share an entry."""
+_ENTRY_LINES: Final = 256
 
 
 class Expirer:
@@ -39,7 +41,9 @@ class Expirer:
 
     def _expire(self, context: Context) -> Background:
         while context.leading and self._state.holds.due(stamp := context.clock, 1):
-            answer: Answer = yield CommitCommand(wire.encode(ExpireHolds(stamp)))
+            many = self._state.level >= ExpireManyHolds.min_level
+            command = ExpireManyHolds(stamp, _ENTRY_LINES) if many else ExpireHolds(stamp)
+            answer: Answer = yield CommitCommand(wire.encode(command))
             if not isinstance(answer.fact, int):
                 break
             self.expired += answer.fact

@@ -5,7 +5,8 @@ Each transition of `contracts/_transitions.py` is one ledger record.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from itertools import groupby
 from typing import Final, Literal, cast
 
 from msgspec.structs import replace
@@ -48,6 +49,7 @@ from emporium.replication.state_machine import Outcome
 MAX_EXPIRED_HOLDS: Final = 32
 MAX_EXPIRED_LINES: Final = 256
 """One entry stops expiring holds when it reaches either limit."""
+_FEW_LINES: Final = 4  # for more, one lookup of the customer is cheaper than one for each line
 
 _Append = Callable[[int, int, OrderChange, str, str], LedgerRecord]
 
@@ -158,17 +160,40 @@ class Ordering:
         keys = self.keys([line.item for line in order.lines])
         return Outcome(_result(placed, event, repeated=False), keys, updates)
 
-    def expire(self, index: int, stamp: int) -> Outcome:
-        """Expire a bounded number of the holds that have run out. The fact is their count."""
-        count = 0
-        updates: list[ItemUpdated] = []  # one for each line
-        for number in self._holds.due(stamp, MAX_EXPIRED_HOLDS):
-            placed = cast("LedgerRecord", self.book.placement(number))
-            updates += self._transition(index, stamp, placed, HELD, EXPIRED)[1]
-            count += 1
-            if len(updates) >= MAX_EXPIRED_LINES:
+    def expire(self, index: int, stamp: int, lines: int = 0) -> Outcome:
+        """Expire a bounded number of the holds that have run out. The fact is their count. `lines`
+        replaces both limits."""
+        due: list[LedgerRecord] = []
+        room, units = lines or MAX_EXPIRED_LINES, []
+        for placed in self._placements(self._holds.due(stamp, lines or MAX_EXPIRED_HOLDS)):
+            due.append(placed)
+            change = order_change_of(placed)
+            units += [
+                (change.customer, line.item, placed.number, line.customer_units)
+                for line in change.lines
+            ]
+            if len(units) >= room:
                 break
-        return Outcome(count, self.keys([each.item for each in updates]), tuple(updates))
+        self.book._prefetch_units(units)  # noqa: SLF001 - not a released name
+        updates: list[ItemUpdated] = []  # one for each line
+        for placed in due:
+            updates += self._transition(index, stamp, placed, HELD, EXPIRED)[1]
+        return Outcome(len(due), self.keys([each.item for each in updates]), tuple(updates))
+
+    def _prefetch(self, requests: Iterable[object]) -> None:
+        """Read at once which of these small carts come from customers new to their items."""
+        self.book._prefetch_units(  # noqa: SLF001 - not a released name
+            (cart.customer, line.item, 0, 0)
+            for cart in requests
+            if isinstance(cart, PlaceOrder) and cart.customer and len(cart.lines) <= _FEW_LINES
+            for line in cart.lines
+        )
+
+    def _placements(self, numbers: list[int]) -> Iterator[LedgerRecord]:
+        """Reads each run of consecutive orders as one page."""
+        for _, run in groupby(enumerate(numbers), lambda each: each[1] - each[0]):
+            (_, first), *others = run
+            yield from self.book.placements(first - 1, 1 + len(others))
 
     def keys(self, items: Iterable[str]) -> tuple[str, ...]:
         """The cache entries that an order of these items invalidates."""
@@ -192,7 +217,10 @@ class Ordering:
             return tuple(lines)
         owned = self.book.customer_units(customer, [line.item for line in lines])
         return tuple(
-            replace(line, customer_units=owned[line.item] + sign * line.quantity) for line in lines
+            [
+                replace(each, customer_units=owned[each.item] + sign * each.quantity)
+                for each in lines
+            ]
         )
 
     def _allocate(self, change: OrderChange) -> tuple[ItemUpdated, ...]:

@@ -1,9 +1,8 @@
 """The refused purchases by request id, in as few bytes as possible.
 
 A refused id gets the same refusal again for 24 hours of stamped time (PROTOCOL 3.3); other refusals
-never push it out. So the service bounds the memory: while the table is full, it proposes no take
-that would be refused. `apply` always adds a refusal, so that every replica has the same table
-whatever its settings are.
+never push it out. `_overflow.py` bounds the table. Below feature level 5 the service does: while
+the table is full, it proposes no take that would be refused.
 
 A record has the digest of the request id as key, the stamp, a digest of the fingerprint and the
 reason. Two ids with the same 128 bit digest can't be told apart, nor two purchases under one id
@@ -17,8 +16,8 @@ from __future__ import annotations
 import base64
 import hashlib
 import struct
-from collections import deque
 from collections.abc import Container, Sequence
+from functools import lru_cache
 from typing import Final
 
 from emporium.catalog.inventory import add_hash
@@ -31,7 +30,7 @@ from emporium.replication.state_machine import Section
 
 KEEP_MS: Final = 24 * 60 * 60 * 1000
 COST_BYTES: Final = 224
-"""Memory of one refusal: key, row and their entries in the table."""
+"""Of the memory setting, for each refusal: 80 in the table, and its text in a snapshot."""
 MOST_AGED: Final = 64
 """Deleted by one command, at most: after a quiet day very many are due at once."""
 _RECORD: Final = struct.Struct(">q8sB")  # stamp, digest of the fingerprint, position in REASONS
@@ -39,20 +38,29 @@ _KEY_BYTES: Final = 16
 _DETAILED: Final = 0x80  # added to a position in ALL_REASONS
 _DETAILS: Final = struct.Struct(">hI")  # line, value; a multiple of 3 bytes (see `_text`)
 _ROW: Final = struct.Struct(f"{_KEY_BYTES + _RECORD.size}s")
+_SLOT_BYTES: Final = _ROW.size + _DETAILS.size
+_ENTRY: Final = struct.Struct(
+    f">{_KEY_BYTES}sQ"
+)  # key, and the row's position counted from the first ever
 
 
 class Refusals:
-    """Refusals by ascending stamp. `digest` is that of the set."""
+    """Refusals by ascending stamp. `digest` is that of the set.
 
-    def __init__(self) -> None:
+    The rows are in one buffer, and their keys in buckets: a dict would take three times the memory.
+    """
+
+    def __init__(self, name: str = "refusals") -> None:
+        """`name` is that of its pages in a snapshot."""
         self.digest = 0
         self.deleted = 0  # so many were there before these
-        self._rows: dict[bytes, bytes] = {}  # key and record, by key
-        self._order: deque[bytes] = deque()  # the same; a dict is slow to return its oldest entry
+        self._name = name
+        self._rows = bytearray()  # key and record, padded to _SLOT_BYTES
+        self._buckets: dict[int, bytearray] = {}  # _ENTRY for each row, the oldest first
 
     def __len__(self) -> int:
         """The number of refusals."""
-        return len(self._rows)
+        return len(self._rows) // _SLOT_BYTES
 
     @property
     def cost_bytes(self) -> int:
@@ -62,12 +70,12 @@ class Refusals:
     def room_at(self, most: int) -> int:
         """The stamped time from which there is room for another one among `most` refusals, when all
         that are old enough are deleted; 0: there is room now."""
-        surplus = len(self._order) - most
-        return self._stamp(self._order[surplus]) + KEEP_MS if surplus >= 0 else 0
+        surplus = len(self) - most
+        return self._stamp(surplus) + KEEP_MS if surplus >= 0 else 0
 
     def find(self, request_id: str) -> tuple[bytes, str] | None:
         """The digest of the fingerprint, and the reason; None for an id without a refusal."""
-        row = self._rows.get(_key(request_id)) if self._rows else None
+        row = self._find(_key(request_id)) if self._rows else None
         if row is None:
             return None
         _, fingerprint, reason = _RECORD.unpack_from(row, _KEY_BYTES)
@@ -75,7 +83,9 @@ class Refusals:
 
     def rejection(self, request_id: str) -> Rejection:
         """The rejection of a key that has one."""
-        row = self._rows[_key(request_id)]
+        row = self._find(_key(request_id))
+        if row is None:
+            raise KeyError(request_id)
         reason = row[_ROW.size - 1]
         details = _DETAILS.unpack_from(row, _ROW.size) if reason & _DETAILED else (0, 0)
         return Rejection(ALL_REASONS[reason & ~_DETAILED], *details)
@@ -93,51 +103,69 @@ class Refusals:
         record = _RECORD.pack(stamp, fingerprint_digest(fingerprint), REASONS.index(reason))
         self._add(_key(request_id) + record)
 
-    def age(self, stamp: int) -> None:
-        """Delete refusals that are 24 hours old at `stamp`, the oldest first."""
+    def age(self, stamp: int, keep_ms: int = KEEP_MS, spared: int = 0) -> None:
+        """Delete refusals that are `keep_ms` old at `stamp`, the oldest first, except the newest
+        `spared` ones."""
         for _ in range(MOST_AGED):
-            if not self._order or self._stamp(self._order[0]) + KEEP_MS > stamp:
+            if len(self._rows) <= spared * _SLOT_BYTES or self._stamp(0) + keep_ms > stamp:
                 return
-            row = self._order.popleft()
-            del self._rows[row[:_KEY_BYTES]]
+            row = self._row(0)
+            del self._rows[:_SLOT_BYTES], self._buckets[_bucket(row)][: _ENTRY.size]
             self.deleted += 1
             self.digest = add_hash(self.digest, -_hash(row))
 
     def pages(self, stored: Container[str]) -> list[Section]:
         """The table as text, in pages: the same for equal tables. Those in `stored` have none."""
-        return pages("refusals", self.deleted, list(self._order), _text, stored)
+        return pages(self._name, self.deleted, range(len(self)), self._text, stored)
 
     def load(self, text: str, deleted: int) -> None:
         """Load the text of another table into this empty one. Raises ValueError, Unsupported."""
         self.deleted = deleted
         rows = base64.b64decode(text, validate=True)
-        start = count = 0
+        start = 0
         while start + _ROW.size <= len(rows):
             reason = rows[start + _ROW.size - 1]
             if reason & ~_DETAILED >= len(ALL_REASONS if reason & _DETAILED else REASONS):
                 raise unsupported.unknown("rejection reason", reason)
             end = start + _ROW.size + (_DETAILS.size if reason & _DETAILED else 0)
+            if self._find(rows[start : start + _KEY_BYTES]):
+                raise ValueError("refusals: an idempotency key occurs twice")
             self._add(rows[start:end])
-            start, count = end, count + 1
+            start = end
         if start != len(rows):
             raise ValueError(f"refusals: the last record of {len(rows)} bytes is incomplete")
-        if len(self) != count:
-            raise ValueError("refusals: an idempotency key occurs twice")
 
-    def _stamp(self, row: bytes) -> int:
-        return int(_RECORD.unpack_from(row, _KEY_BYTES)[0])
+    def _stamp(self, position: int) -> int:
+        return int(_RECORD.unpack_from(self._rows, position * _SLOT_BYTES + _KEY_BYTES)[0])
+
+    def _row(self, position: int) -> bytes:
+        start = position * _SLOT_BYTES
+        size = _SLOT_BYTES if self._rows[start + _ROW.size - 1] & _DETAILED else _ROW.size
+        return bytes(self._rows[start : start + size])
+
+    def _find(self, key: bytes) -> bytes | None:
+        bucket = self._buckets.get(_bucket(key), b"")
+        at = bucket.find(key)
+        while at > 0 and at % _ENTRY.size:
+            at = bucket.find(key, at + 1)
+        return None if at < 0 else self._row(_ENTRY.unpack_from(bucket, at)[1] - self.deleted)
 
     def _add(self, row: bytes) -> None:
-        self._rows[row[:_KEY_BYTES]] = row
-        self._order.append(row)
+        entry = _ENTRY.pack(row[:_KEY_BYTES], self.deleted + len(self))
+        self._buckets.setdefault(_bucket(row), bytearray()).extend(entry)
+        self._rows += row.ljust(_SLOT_BYTES, b"\0")
         self.digest = add_hash(self.digest, _hash(row))
 
+    def _text(self, positions: Sequence[int]) -> str:
+        """33 bytes give 44 characters without padding, so that the texts of pages can be joined."""
+        return base64.b64encode(b"".join(map(self._row, positions))).decode()
 
-def _text(rows: Sequence[bytes]) -> str:
-    """33 bytes give 44 characters without padding, so that the texts of pages can be joined."""
-    return base64.b64encode(b"".join(rows)).decode()
+
+def _bucket(key: bytes) -> int:
+    return key[0] << 6 | key[1] >> 2
 
 
+@lru_cache(1_024)  # a key is looked up several times before it is added
 def _key(request_id: str) -> bytes:
     text = request_id.encode("utf-8", "surrogatepass")  # a lone surrogate must not raise in `apply`
     return hashlib.blake2b(text, digest_size=_KEY_BYTES).digest()

@@ -9,11 +9,13 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Callable, Generator, Sequence
+from functools import partial
 from typing import Any
 
-from emporium.catalog import audit_queries
+from emporium.catalog import _overflow, audit_queries
 from emporium.catalog.cache_keys import merged
 from emporium.catalog.expirer import Expirer
 from emporium.catalog.fingerprints import KeyedRequest
@@ -25,6 +27,7 @@ from emporium.catalog.state_machine import CatalogState
 from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
 from emporium.contracts._extended import released_type
+from emporium.contracts._housekeeping import LimitRejections
 from emporium.contracts._ledger_rows import ROWS_LEVEL, RowTaken
 from emporium.contracts._plain_purchases import as_cart
 from emporium.contracts.activity import ReplicaResynced, StockChecked
@@ -57,6 +60,7 @@ from emporium.contracts.checkpoint_requests import AskCheckpoints, CheckpointRep
 from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED
 from emporium.contracts.failures import RETRY_AFTER_MS, Malformed, OutcomeUnknown, Overloaded
 from emporium.contracts.limits import LINEARIZABLE, LOCAL, TAKE_LIFE_MS
+from emporium.node._shares import SMALL_LINES, Shares
 from emporium.node.node import Context
 from emporium.node.pending_requests import (
     Background,
@@ -95,15 +99,22 @@ class CatalogService:
         refusal_bytes: int = REFUSAL_BYTES,
         restock: RestockPlan | None = None,
         max_batched: int = OPEN_LIMIT,
+        brief_refusal_ms: int = _overflow.BRIEF_MS,
     ) -> None:
-        """`sides`: what the edition's customers may do. `refusal_bytes`: the memory for refusals,
-        above which none is added. `restock`: the automatic one; None: only operators restock.
+        """`sides`: what the edition's customers may do. `refusal_bytes`: the memory for refusals
+        that last 24 hours; further ones last at least `brief_refusal_ms`. `restock`: the automatic
+        one; None: only operators restock.
         `max_batched`: orders in flight beyond it are rejected, however few entries they take."""
         self._max_batched = min(max_batched, OPEN_LIMIT)
         self.state = state
         self._sides = sides
         self._refusal_bytes = refusal_bytes
-        self._pending = PendingRequests(OPEN_LIMIT)
+        kept = refusal_bytes // COST_BYTES
+        self._limits = LimitRejections(kept, max(kept, _overflow.MAX_BRIEF), brief_refusal_ms)
+        self._limiting = False  # they are proposed
+        self._shares = Shares(10 * shop_limits.MAX_CREATED_ITEMS)
+        self._orders_seen = 0
+        self._pending = PendingRequests(OPEN_LIMIT, self._shares)
         self._batcher = OrderBatcher(self._pending, self._propose)
         self._feed = LedgerFeed()
         self._push_clock = 0  # the group's time, computed once for all messages of a push
@@ -154,9 +165,8 @@ class CatalogService:
     def pushed(self, context: Context, pushed: Pushed) -> None:
         """Begin to work on what a replica of the orders wants."""
         self._push_clock = context.clock
-        self.state.rows.prefetch(
-            each.take.request_id for each in pushed.messages if isinstance(each, RequestTake)
-        )
+        writes = [each for each in pushed.messages if isinstance(each, PushedWrite)]
+        self.state._prefetch([_asked(each) for each in writes])  # noqa: SLF001
         for message in pushed.messages:
             handler = self._push_handlers.get(type(message))
             if handler is not None:
@@ -172,7 +182,12 @@ class CatalogService:
         if self._restocker is not None:
             self._restocker.tick(context)
         self._expirer.tick(context)
+        if self._orders_seen != self.state._orders_seen:  # noqa: SLF001 - not a released name
+            self._orders_seen = self.state._orders_seen  # noqa: SLF001
+            self._shares.selling(context)
         self._pending.tick(context)
+        if context.leading and self._needs_limits():  # before the orders that could exceed them
+            self._pending.run(context, self._limit_rejections(), math.inf)
         self._batcher.tick(context)
         if context.leading:
             state, length = self.state, self._visible_length(context)
@@ -201,7 +216,7 @@ class CatalogService:
             "orders_cancelled": self._settled[CANCELLED],
             "holds_full_ratio": round(len(self.state.holds) / shop_limits.MAX_OPEN_HOLDS, 4),
             "last_sale_timestamp_seconds": last.stamp / 1000 if last else 0.0,
-            "refusals": len(refusals),
+            "refusals": len(refusals) + len(self.state._overflow.brief),  # noqa: SLF001
             "refusals_full_ratio": round(refusals.cost_bytes / self._refusal_bytes, 4),
         }
 
@@ -250,7 +265,8 @@ class CatalogService:
         all orders in flight, since a rejection invalidates nothing."""
         state, under_way = self.state, self._under_way
         rejected = state.ordering.rejection(cart, side, sells_within_stock=state.sells_within_stock)
-        if rejected and (wait_ms := self._room_in_ms(context)) > 0:
+        unlimited = state.level < LimitRejections.min_level
+        if rejected and unlimited and (wait_ms := self._room_in_ms(context)) > 0:
             # The key stays unused: a rejection that is not stored could become a sale when a
             # delayed attempt arrives.
             return HeldReply(Overloaded(max(wait_ms, RETRY_AFTER_MS)))
@@ -287,15 +303,35 @@ class CatalogService:
     def _write_items(self, context: Context, write: ItemWrite) -> HeldReply | Steps:
         if problem := shop_limits.problem(write):
             return HeldReply(problem)
+        if len(write.items) > SMALL_LINES and context.leading:
+            steps = partial(self._commit_items, context, write)
+            return self._shares.in_turn(context, len(write.items), steps)
+        return self._commit_items(context, write)
+
+    def _commit_items(self, context: Context, write: ItemWrite) -> Steps:
         if known := self._known(context, write):
             return known
         if isinstance(write, shop.EditItems) and any(
             each.topic is not None for each in write.items
         ):
             self._topic_changed = self._proposed + 1
-        return self._commit(
-            context, shop.ItemCommand(write, self._stamp(context)), write.request_id
+        command = shop.ItemCommand(write, self._stamp(context))
+        return (yield from self._commit(context, command, write.request_id))
+
+    def _needs_limits(self) -> bool:
+        """A store whose table has never been nearly full has no limits in its log."""
+        state = self.state
+        logged = state._overflow.limits  # noqa: SLF001 - not a released name
+        if logged is None and len(state.refusals) + self._batcher.open <= self._limits.max_kept:
+            return False
+        return (
+            logged != self._limits and not self._limiting and state.level >= self._limits.min_level
         )
+
+    def _limit_rejections(self) -> Background:
+        self._limiting = True
+        yield CommitCommand(wire.encode(self._limits))
+        self._limiting = False
 
     def _room_in_ms(self, context: Context) -> int:
         """When there is room for another refusal; 0 or less: now. Refusals that are old enough
@@ -439,8 +475,8 @@ class CatalogService:
     def _decide(
         self, context: Context, pushed: Pushed, request: PushedWrite, reply: HeldReply
     ) -> None:
-        asked = request.take if isinstance(request, RequestTake) else request.request
-        decided = TakeDecided(request.number, asked.request_id, self._with_row(reply.payload))
+        key = _asked(request).request_id
+        decided = TakeDecided(request.number, key, self._with_row(reply.payload))
         context.push(pushed.role, pushed.replica, decided, reply.index)
 
     def _with_row(self, outcome: object) -> object:
@@ -506,6 +542,10 @@ class CatalogService:
     def _audit(self, context: Context, request: Request) -> HeldReply:
         query = request.payload
         return HeldReply(audit_queries.respond(self.state, context.applied, query, self._restock))
+
+
+def _asked(write: PushedWrite) -> TakeStock | shop.PlaceOrder | shop.SettleOrder:
+    return write.take if isinstance(write, RequestTake) else write.request
 
 
 def _has_other_leader(context: Context) -> bool:

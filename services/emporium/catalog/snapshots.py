@@ -5,11 +5,15 @@ from __future__ import annotations
 from collections.abc import Container, Sequence
 from typing import Any, Protocol
 
+from msgspec.structs import astuple
+
+from emporium.catalog._overflow import Overflow
 from emporium.catalog.data_sets import sells_within_stock_of
 from emporium.catalog.holds import Holds
 from emporium.catalog.inventory import Inventory
 from emporium.catalog.outcomes import Outcomes
 from emporium.catalog.refusals import Refusals
+from emporium.contracts._housekeeping import LimitRejections
 from emporium.ledger.json_text import check_snapshot_layout, dump
 from emporium.ledger.sales import Ledger
 from emporium.replication import levels, unsupported
@@ -18,10 +22,11 @@ from emporium.replication.state_machine import Section
 _VERSION = 3
 _SNAPSHOT_KEYS = {
     *("level", "version", "stamp", "orders", "items", "base", "sales", "deleted"),
-    *("sells_within_stock", "refusals", "outcomes", "holds"),
+    *("sells_within_stock", "refusals", "outcomes", "holds", "overflow", "brief"),
 }
 _OUTCOMES, _COMMA, _END = ("outcomes", '","outcomes":['), (",", ","), ("end", "]}")
 _REFUSALS = ("refusals", ',"refusals":"')
+_BRIEF, _QUOTE = ("brief", ',"brief":"'), ("quote", '"')
 _HOLDS = ("holds", '],"holds":[')
 """Sections that are between the others."""
 
@@ -40,6 +45,7 @@ class Contents(Protocol):
     refusals: Refusals
     outcomes: Outcomes
     holds: Holds
+    _overflow: Overflow
 
     @property
     def has_events(self) -> bool:
@@ -60,13 +66,17 @@ def encode(state: Contents, stored: Container[str]) -> tuple[str, Sequence[Secti
     }
     if state.sells_within_stock:
         plain["sells_within_stock"] = True
+    overflow, brief = state._overflow, []  # noqa: SLF001 - not a released name
+    if overflow.limits is not None:
+        plain["overflow"] = [*astuple(overflow.limits), overflow.brief.deleted]
+        brief = [_BRIEF, *overflow.brief.pages(stored), _QUOTE]
     tables = [*state.refusals.pages(stored), _OUTCOMES, *_listed(state.outcomes.pages(stored))]
     if state.holds:
         tables += [_HOLDS, *_listed(state.holds.sections(stored))]
     tables.append(_END)
     if state.has_events:
         items = state.inventory.columns.sections(stored)
-        return f'{dump(plain)[:-1]},"items":', [*items, _REFUSALS, *tables]
+        return f'{dump(plain)[:-1]},"items":', [*items, *brief, _REFUSALS, *tables]
     return f'{dump(plain)[:-1]},"refusals":"', tables
 
 
@@ -75,6 +85,7 @@ def check(plain: dict[str, Any]) -> None:
     check_snapshot_layout(plain, _VERSION, _SNAPSHOT_KEYS, "sales")
     unsupported.check_fields("'orders'", plain["orders"], 3)
     unsupported.check_fields("'deleted'", plain.get("deleted"), 2)
+    unsupported.check_fields("'overflow'", plain.get("overflow"), 4)
 
 
 def load(state: Contents, plain: dict[str, Any]) -> None:
@@ -91,6 +102,11 @@ def load(state: Contents, plain: dict[str, Any]) -> None:
     state.refusals.load(plain["refusals"], refusals)
     state.outcomes.load(plain["outcomes"], outcomes)
     state.holds.load(plain.get("holds", ()))
+    if "overflow" in plain:
+        *limits, deleted = plain["overflow"]
+        overflow = state._overflow  # noqa: SLF001
+        overflow.limits = LimitRejections(*limits)
+        overflow.brief.load(plain["brief"], deleted)
 
 
 def _listed(pages: Sequence[Section]) -> list[Section]:

@@ -4,7 +4,8 @@ Only `apply` decides. Two takes of the last piece are both proposed, and the fir
 gets it. `apply` depends on the log alone: even the time is the stamp of the command.
 
 Invariants
-- A request id has one outcome: a sale for ever, a refusal or a change for 24 hours.
+- A request id has one outcome: a sale for ever, a refusal or a change for 24 hours. A refusal
+  beyond the table lasts less long (`_overflow.py`).
 - The number of a new sale is the number of orders + 1: no gap, no duplicate.
 - A fenced take changes nothing but the stamp. Its request id stays free.
 - The pieces of every item balance after every command (`inventory.py`).
@@ -19,6 +20,7 @@ from typing import Any
 
 from emporium.catalog import snapshots
 from emporium.catalog._earlier_levels import EarlierLevels
+from emporium.catalog._overflow import Overflow
 from emporium.catalog.cache_keys import cache_keys, merged
 from emporium.catalog.data_sets import DATA_KEYS, data_set, first_row, sells_within_stock_of
 from emporium.catalog.fingerprints import KeyedRequest, fingerprint_of, located, ranked
@@ -30,6 +32,7 @@ from emporium.catalog.outcomes import Outcomes
 from emporium.catalog.refusals import Refusals
 from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
+from emporium.contracts._housekeeping import ExpireManyHolds, LimitRejections
 from emporium.contracts._plain_purchases import as_cart, as_refusal
 from emporium.contracts.activity import InitialItem, ItemUpdated
 from emporium.contracts.catalog_requests import (
@@ -103,9 +106,12 @@ class CatalogState:
             shop.OrderBatch: self._apply_batch,
             shop.ItemCommand: self._apply_items,
             shop.ExpireHolds: self._apply_expiry,
+            ExpireManyHolds: self._apply_expiry,
+            LimitRejections: self._apply_limits,
             SetLevel: self._apply_level,
             MigratedCommand: self._apply_migrated,
         }
+        self._orders_seen = 0  # by this process, whatever their outcome
         self._clear("")
 
     # --- the state machine ---
@@ -212,9 +218,12 @@ class CatalogState:
         """A hash of the state, equal for equal states, in O(1)."""
         parts = [self.stamp, self.order_group, self.order_epoch, self.former_groups]
         sums = [self.ledger.length, self.ledger.chain, self.inventory.digest]
-        sets = [self.refusals.digest, self.outcomes.digest, *levels.key_for(self.level).values()]
+        sets: list[object] = [self.refusals.digest, self.outcomes.digest]
+        sets += levels.key_for(self.level).values()
         if self.holds:
             sets.append(self.holds.digest)
+        if self._overflow.limits is not None:
+            sets += [self._overflow.limits, self._overflow.brief.digest]
         data = dump([*parts, *sums, *sets]).encode("utf-8", "surrogatepass")
         return hashlib.sha256(data).hexdigest()[:32]
 
@@ -225,11 +234,11 @@ class CatalogState:
         if sale is not None:
             same = caused_by(sale, fingerprint_of(request))
             return self._repeated(request, sale) if same else TakeConflict()
-        refused = self.refusals.find(request.request_id)
-        if refused is not None:
+        table = self._overflow.table_of(request.request_id)
+        if table and (refused := table.find(request.request_id)):
             same = refused[0] == fingerprint_digest(fingerprint_of(request))
             if same and isinstance(request, shop.PlaceOrder):
-                return located(self.refusals.rejection(request.request_id), request)
+                return located(table.rejection(request.request_id), request)
             return TakeRefused(refused[1]) if same else TakeConflict()
         found = self.outcomes.find(request.request_id)
         if found is None:
@@ -249,8 +258,8 @@ class CatalogState:
         sale = self.ledger.find(request_id)
         if sale is not None:
             return StockTaken(sale)
-        refused = self.refusals.find(request_id)
-        return None if refused is None else TakeRefused(refused[1])
+        table = self._overflow.table_of(request_id)
+        return TakeRefused(table.rejection(request_id).reason) if table else None
 
     def refusal(self, request: TakeStock) -> TakeRefused | None:
         """The refusal that a take would get now; None: it would be a sale."""
@@ -307,6 +316,7 @@ class CatalogState:
         self, index: int, request: TakeStock | shop.PlaceOrder, cart: shop.PlaceOrder, side: str
     ) -> Outcome:
         """Decide a request under a new key. `cart` is the request as an order."""
+        self._orders_seen += 1
         rejection = self._rejection(cart, side)
         if rejection is None:
             # The row of a plain purchase is its own fingerprint.
@@ -315,12 +325,19 @@ class CatalogState:
             return self.ordering.place(index, self.stamp, cart, digest, side, append)
         if self._earlier.table_full:
             return Outcome(Overloaded(0))
+        if self._overflow.table_with_room() is None:
+            return Outcome(Overloaded())
         self._record_rejection(request, ranked(rejection, cart))
         return Outcome(rejection)
 
     def _record_rejection(self, request: KeyedRequest, rejection: shop.Rejection) -> None:
-        table = self.refusals if self.has_events else self._earlier
-        table.add_rejection(request.request_id, self.stamp, fingerprint_of(request), rejection)
+        table = self._overflow.table_with_room() if self.has_events else self._earlier
+        if table is not None:
+            table.add_rejection(request.request_id, self.stamp, fingerprint_of(request), rejection)
+
+    def _apply_limits(self, _index: int, command: LimitRejections) -> Outcome:
+        self._overflow.limits = command
+        return Outcome(command)
 
     def _fenced(self, request: TakeStock | shop.SubmitOrder) -> TakeFenced | None:
         """The response to an outdated attempt (PROTOCOL 3.3). Any other fences earlier epochs."""
@@ -334,10 +351,7 @@ class CatalogState:
         return None
 
     def _apply_batch(self, index: int, batch: shop.OrderBatch) -> Outcome:
-        self.rows.prefetch(
-            (each.request if isinstance(each, Take) else each.submitted.request).request_id
-            for each in batch.commands
-        )
+        self._prefetch([_request_in(each) for each in batch.commands])
         outcomes = [self._handlers[type(each)](index, each) for each in batch.commands]
         return Outcome(
             tuple([outcome.fact for outcome in outcomes]),
@@ -345,9 +359,16 @@ class CatalogState:
             tuple([fact for outcome in outcomes for fact in outcome.activity]),
         )
 
-    def _apply_expiry(self, index: int, command: shop.ExpireHolds) -> Outcome:
+    def _prefetch(self, requests: Sequence[Any]) -> None:
+        """Look up the keys and customers of many orders at once."""
+        if requests[1:]:
+            new = [each for each in requests if type(each) is not shop.SettleOrder]
+            self.rows.prefetch([each.request_id for each in new])
+            self.ordering._prefetch(new)  # noqa: SLF001 - not a released name
+
+    def _apply_expiry(self, index: int, command: shop.ExpireHolds | ExpireManyHolds) -> Outcome:
         self._advance(command.stamp)
-        return self.ordering.expire(index, self.stamp)
+        return self.ordering.expire(index, self.stamp, getattr(command, "lines", 0))
 
     # --- item batches ---
 
@@ -436,6 +457,7 @@ class CatalogState:
     def _advance(self, stamp: int) -> None:
         self.stamp = max(self.stamp, stamp)
         self.refusals.age(self.stamp)
+        self._overflow.age(self.stamp)
         self.outcomes.age(self.stamp)
 
     def _clear(self, base: str) -> None:
@@ -445,6 +467,7 @@ class CatalogState:
         self.inventory = Inventory()
         self.ledger = Ledger(self.rows, base)
         self.refusals = Refusals()
+        self._overflow = Overflow(self.refusals)
         self.outcomes = Outcomes()
         self._earlier = EarlierLevels(self.ledger, self.refusals, self.outcomes)
         self.holds = Holds()

@@ -7,6 +7,7 @@ from functools import partial
 
 from flask import Flask
 
+from emporium.catalog._overflow import BRIEF_MS
 from emporium.catalog.restocker import RestockPlan
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState, data_set
@@ -32,6 +33,7 @@ def build(
         refusal_bytes=settings.refusals_mib << 20,
         restock=restock_plan(settings, edition),
         max_batched=settings.pending_proposals,
+        brief_refusal_ms=BRIEF_MS + settings.request_timeout_ms,
     )
 
     def data() -> str:

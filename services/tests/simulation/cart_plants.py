@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+from emporium.catalog._overflow import Overflow
+from tests.simulation.planting import Plant
 from tests.simulation.plants import PLANTS
 
 NOT_SHOWN = {
@@ -21,10 +23,18 @@ FIRST_SEEDS = {
     "the minimum index of an evicted key is forgotten": 45,
 }
 """By name: the seed from which a bug is seen, where that is not the plant's own."""
-CART_PLANTS = tuple(
-    replace(plant, carts=True, seed=FIRST_SEEDS.get(plant.name, plant.seed))
-    for plant in PLANTS
-    if not plant.shop and plant.name not in NOT_SHOWN
+CART_PLANTS = (
+    *(
+        replace(plant, carts=True, seed=FIRST_SEEDS.get(plant.name, plant.seed))
+        for plant in PLANTS
+        if not plant.shop and plant.name not in NOT_SHOWN
+    ),
+    Plant(
+        *("a rejection beyond the table is forgotten at once", "3.3", Overflow, "age"),
+        lambda _: lambda self, stamp: self.brief.age(stamp, 0),
+        *(137, "tiny table"),
+        carts=True,
+    ),
 )
 
 

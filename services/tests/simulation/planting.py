@@ -76,6 +76,7 @@ PROFILES: dict[str, dict[str, object]] = {
         "lease_ms": 1_000.0,
         "leased_reads": True,
     },
+    "tiny table": {"small_limits": True},
     "crashes": CRASHES,
     "disks": {
         "faults": {

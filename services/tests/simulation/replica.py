@@ -8,10 +8,13 @@ anything else leaves.
 from __future__ import annotations
 
 import math
+from functools import partial
+from itertools import count
 from typing import TYPE_CHECKING, Any, Protocol
 
 from msgspec import structs
 
+from emporium.catalog.refusals import COST_BYTES
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts.failures import Overloaded
@@ -22,8 +25,8 @@ from emporium.ops.errors import JournalError
 from emporium.order.service import OrderService
 from emporium.order.state_machine import OrderState
 from emporium.replication import effects as fx
+from emporium.replication import levels, wire
 from emporium.replication import messages as m
-from emporium.replication import wire
 from emporium.replication.core import Core
 from emporium.replication.settings import CoreSettings
 from emporium.replication.state import ReplicaState
@@ -40,6 +43,9 @@ QUEUE_REQUESTS = 64
 STEP_DELAY_MS = 0.05
 SHORTEST_WAIT_MS = 0.2
 SPINNING_STEPS = 200  # so many steps in a row without an event or an effect: it spins
+
+TINY_TABLE = {"refusal_bytes": 2 * COST_BYTES, "brief_refusal_ms": 3_600_000}
+"""Nearly all rejections overflow. They outlast the clock jumps of a run."""
 
 
 class Asker(Protocol):
@@ -113,16 +119,18 @@ class Replica:
         self.incarnation = opened.durable.incarnation
         if opened.outcome == AMNESIAC:
             self.world.count("amnesiac_starts")
+        plan = self.store.plan
         machine: CatalogState | OrderState
         service: CatalogService | OrderService
         if self.role == "catalog":
             machine = CatalogState(self.journal.table)
-            service = CatalogService(machine, restock=self.store.plan.automatic)
+            tiny = TINY_TABLE if plan.small_limits and plan.level == levels.NEWEST else {}
+            service = CatalogService(machine, restock=plan.automatic, **tiny)
         else:
             machine = OrderState(self.journal.table)
             service = OrderService(machine, sold=self.store.plan.sold)
         core = Core(self._settings(), machine, opened.durable, self.local, LeaseManager)
-        self.node = Node(core, service)
+        self.node = Node(core, service, partial(next, count(0, 4)) if plan.small_limits else float)
         self.paused, self.checked, self._syncing = False, self.state.commit, None
         self._armed = self._due = math.inf
         self._heartbeat = None

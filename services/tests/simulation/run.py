@@ -38,6 +38,7 @@ if TYPE_CHECKING:
 BOOTSTRAP_MS = 60.0
 SMALL_LIMITS = {
     "emporium.contracts.shop_limits.MAX_OPEN_HOLDS": 4,
+    "emporium.catalog.expirer._ENTRY_LINES": 2,
     "emporium.catalog.holds.PAGE_ORDERS": 4,
     "emporium.catalog.item_writes.ROW_CHARACTERS": 1,
     "emporium.catalog.ordering.MAX_EXPIRED_HOLDS": 1,

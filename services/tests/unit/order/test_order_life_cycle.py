@@ -105,14 +105,14 @@ def test_a_cart_past_a_limit_never_reaches_the_log(store, request_, field):
 
 def test_a_backlog_of_holds_expires_in_several_entries(store):
     """No purchase is needed to move time on."""
-    store.operate(edit("a", stock=100))
-    store.race(*(cart(("a", 1), hold_seconds=1) for _ in range(100)))
+    store.operate(edit("a", stock=600))
+    store.race(*(cart(("a", 1), hold_seconds=1) for _ in range(600)))
     before = len(store.catalog.log)
     assert store.catalog.service.wake_at() <= store.catalog.context.now + 1_000
     store.wait(1_000)
-    assert store.units("a") == (100, 0)
+    assert store.units("a") == (600, 0)
     assert 1 < len(store.catalog.log) - before < 10
-    assert store.catalog.service.status()["holds_expired"] == 100
+    assert store.catalog.service.status()["holds_expired"] == 600
 
 
 def test_the_automatic_restock_waits_for_held_units():
