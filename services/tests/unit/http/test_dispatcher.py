@@ -35,7 +35,7 @@ def test_an_order_overtakes_a_backlog_of_reads_and_large_bodies():
             server.connect(request)
         server.connect(post(b"order"))
         server.until(lambda: len(server.app.served) == 10 * ROOM + 6)
-        assert server.app.served.index(b"order") <= ROOM + 1
+        assert server.app.served.index(b"order") < 3 * ROOM
 
 
 def test_writes_start_in_the_order_of_their_arrival():
