@@ -26,10 +26,9 @@ MINUTES ?= 60
 EDITIONS ?= stocks toys
 KILLS ?= 20
 
-# A set PYTHON is taken as it is; otherwise the first of these that is new enough. The images run
-# 3.14, which is also the fastest.
+# A set PYTHON is taken as it is; otherwise the first of these that is new enough.
 PYTHON ?=
-CANDIDATES := $(if $(PYTHON),$(PYTHON),python3.14 python3 python3.13 python3.12 python3.11)
+CANDIDATES := $(if $(PYTHON),$(PYTHON),python3 python3.13 python3.12 python3.11 python3.14)
 GOOD_ENOUGH := import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))
 
 .DEFAULT_GOAL := help
