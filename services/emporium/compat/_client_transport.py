@@ -9,10 +9,8 @@ from collections.abc import Callable
 from functools import lru_cache
 from typing import Any, Final
 
-SEND_BUFFER_BYTES: Final = 128 * 1024
-"""In the kernel, per connection. The default grows to megabytes for a client that does not read."""
-STREAM_BUFFER_BYTES: Final = 32 * 1024
-"""For an event stream, so that a slow client gets the newest state rather than buffered states."""
+from emporium.http._connection import SEND_BUFFER_BYTES, STREAM_BUFFER_BYTES
+
 _CONTINUE: Final = b"HTTP/1.1 100 "
 _CHUNKED: Final = b"\r\ntransfer-encoding: chunked"
 _SPELLINGS: Final = {b"etag": b"ETag", b"www-authenticate": b"WWW-Authenticate"}
