@@ -9,6 +9,7 @@ from __future__ import annotations
 import math
 from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import Final
 
 from emporium.catalog.inventory import add_hash, text_hash
@@ -45,7 +46,8 @@ class Holds:
 
     def add(self, order: int, expires_at: int) -> None:
         """Open a hold whose order number is the highest so far."""
-        page = self._pages.setdefault(order // PAGE_ORDERS, _Page())
+        number = order // PAGE_ORDERS
+        page = self._pages.get(number) or self._pages.setdefault(number, _Page())
         page.expiry[order] = expires_at
         page.earliest = min(page.earliest, expires_at)
         self.earliest = min(self.earliest, expires_at)
@@ -63,10 +65,12 @@ class Holds:
         found: list[int] = []
         for page in self._pages.values():
             if page.earliest <= stamp and len(found) < limit:
-                page.earliest = min(page.expiry.values())
-                found += [order for order, expiry in page.expiry.items() if expiry <= stamp]
+                due = (order for order, expiry in page.expiry.items() if expiry <= stamp)
+                found += islice(due, limit - len(found))
+                if len(found) < limit:
+                    page.earliest = min(page.expiry.values())
         self.earliest = min((page.earliest for page in self._pages.values()), default=math.inf)
-        return found[:limit]
+        return found
 
     def sections(self, stored: Container[str]) -> list[Section]:
         """One JSON object for each page. Sections in `stored` have no text."""

@@ -11,7 +11,7 @@ from typing import Final, Literal, cast
 
 from msgspec.structs import replace
 
-from emporium.catalog._stock import move_stock
+from emporium.catalog._stock import move_stock, release_holds
 from emporium.catalog.cache_keys import cache_keys
 from emporium.catalog.holds import Holds
 from emporium.catalog.inventory import Inventory
@@ -41,6 +41,7 @@ from emporium.contracts.events import (
 from emporium.contracts.order_requests import OrderMissing
 from emporium.contracts.shop_requests import OrderResult, PlaceOrder, Rejection, SettleOrder
 from emporium.ledger import event_keys
+from emporium.ledger.event_keys import _UNLISTED
 from emporium.ledger.order_book import OrderBook
 from emporium.ledger.records import order_change_of, order_of
 from emporium.ledger.sales import Ledger
@@ -162,28 +163,39 @@ class Ordering:
 
     def expire(self, index: int, stamp: int, lines: int = 0) -> Outcome:
         """Expire a bounded number of the holds that have run out. The fact is their count. `lines`
-        replaces both limits."""
-        due: list[LedgerRecord] = []
-        room, units = lines or MAX_EXPIRED_LINES, []
+        replaces both limits, from feature level 5 on."""
+        due: dict[int, OrderChange] = {}  # by row
+        room = lines or MAX_EXPIRED_LINES
         for placed in self._placements(self._holds.due(stamp, lines or MAX_EXPIRED_HOLDS)):
-            due.append(placed)
-            change = order_change_of(placed)
-            units += [
-                (change.customer, line.item, placed.number, line.customer_units)
-                for line in change.lines
-            ]
-            if len(units) >= room:
+            due[placed.number] = hold = order_change_of(placed)
+            room -= len(hold.lines)
+            if room <= 0:
                 break
-        self.book._prefetch_units(units)  # noqa: SLF001 - not a released name
-        updates: list[ItemUpdated] = []  # one for each line
-        for placed in due:
-            updates += self._transition(index, stamp, placed, HELD, EXPIRED)[1]
-        return Outcome(len(due), self.keys([each.item for each in updates]), tuple(updates))
+        firsts = {hold.customer: row for row, hold in reversed(due.items()) if hold.customer}
+        unlisted = self.book._unsuperseded({row: due[row] for row in firsts.values() if lines})  # noqa: SLF001
+        for row, hold in due.items():
+            self._record_expiry(index, stamp, hold, unlisted=row in unlisted)
+        returned = release_holds(self._inventory, self._holds, due.values())
+        updates = [ItemUpdated(item, None, units) for item, units in returned.items()]
+        return Outcome(len(due), self.keys(returned), tuple(updates))
+
+    def _record_expiry(self, index: int, stamp: int, hold: OrderChange, *, unlisted: bool) -> None:
+        """`unlisted`: the hold has its customer's current units."""
+        if unlisted:
+            lines = tuple(
+                [replace(n, customer_units=n.customer_units - n.quantity) for n in hold.lines]
+            )
+            self.book._forget_units(hold)  # noqa: SLF001 - not a released name
+        else:
+            lines = self._with_customer_units(hold.customer, list(hold.lines), -1)
+        change = replace(hold, state=EXPIRED, previous=HELD, lines=lines)
+        key = event_keys.of_transition(hold.number, released=True)
+        self._ledger.add_event(index, stamp, change, key, _UNLISTED if unlisted else "")
 
     def _prefetch(self, requests: Iterable[object]) -> None:
         """Read at once which of these small carts come from customers new to their items."""
         self.book._prefetch_units(  # noqa: SLF001 - not a released name
-            (cart.customer, line.item, 0, 0)
+            (cart.customer, line.item)
             for cart in requests
             if isinstance(cart, PlaceOrder) and cart.customer and len(cart.lines) <= _FEW_LINES
             for line in cart.lines
@@ -213,23 +225,18 @@ class Ordering:
         return self._ledger.add_event(index, stamp, change, key), updates
 
     def _with_customer_units(self, customer: str, lines: list[Line], sign: int) -> tuple[Line, ...]:
+        """The lines of the next event, which adds `sign` times their quantities."""
         if not customer:
             return tuple(lines)
         owned = self.book.customer_units(customer, [line.item for line in lines])
-        return tuple(
-            [
-                replace(each, customer_units=owned[each.item] + sign * each.quantity)
-                for each in lines
-            ]
-        )
+        units = {line.item: owned[line.item] + sign * line.quantity for line in lines}
+        self.book.update_units(customer, units)
+        return tuple([replace(line, customer_units=units[line.item]) for line in lines])
 
     def _allocate(self, change: OrderChange) -> tuple[ItemUpdated, ...]:
         added = move_stock(self._inventory, self._holds, change)
         if not added:
             return ()
-        if change.customer:
-            units = {line.item: line.customer_units for line in change.lines}
-            self.book.update_units(change.customer, units)
         return tuple([ItemUpdated(line.item, None, added * line.quantity) for line in change.lines])
 
 

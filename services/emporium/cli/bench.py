@@ -18,6 +18,7 @@ from emporium.cli.console import Console
 from emporium.cli.options import Commands
 from emporium.contracts.roles import GROUPS
 from emporium.lab.bench import (
+    _mass_expiry,
     _rush,
     failover,
     large_catalog,
@@ -50,6 +51,7 @@ PARTS = ("failover", *RATES, "request", "cost", "overload", "viewers", "scale", 
 LASTING = {"faults": lasting_faults.measure, "busy": lasting_faults.measure_busy}  # on request
 RIVALS = "rivals"  # only on request: it needs PostgreSQL, Redis and wrk
 _RUSH = "rush"  # only on request: unlike the others, it can fail on a wrong outcome
+_PEAKS = {"expiry": _mass_expiry.measure}  # on request
 COST_BUYS, QUICK_COST_BUYS = 3_000, 500
 
 
@@ -106,7 +108,7 @@ def register(commands: Commands) -> None:
 
 def run_bench(arguments: argparse.Namespace, console: Console) -> int:
     """Measure, and print the tables. Raises LocalError."""
-    known = (*PARTS, *LASTING, RIVALS, _RUSH)
+    known = (*PARTS, *LASTING, *_PEAKS, RIVALS, _RUSH)
     unknown = [part for part in arguments.parts if part not in known]
     if unknown:
         raise CommandLineError(
@@ -157,7 +159,7 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
             effort = large_catalog.QUICK if arguments.quick else large_catalog.FULL
             found["items"] += large_catalog.run(effort, progress)
             show_values(console, f"store with {large_catalog.ITEMS:,} items", found["items"])
-        found |= _run_lasting(arguments, console, progress)
+        found |= _run_on_request(arguments, console, progress)
         if _RUSH in parts:
             found[_RUSH] = [_rush.run(_rush.QUICK if arguments.quick else _rush.FULL, progress)]
     if arguments.json:
@@ -183,7 +185,7 @@ def _report_rush(console: Console, result: _rush.Result, plots: str) -> None:
         raise LocalError(f"the rush failed these checks: {'; '.join(failed)}")
 
 
-def _run_lasting(
+def _run_on_request(
     arguments: argparse.Namespace, console: Console, progress: scale.Progress
 ) -> dict[str, list[ScaleFigure]]:
     durations = lasting_faults.QUICK if arguments.quick else lasting_faults.FULL
@@ -191,6 +193,10 @@ def _run_lasting(
     for part, measure in LASTING.items():
         if part in arguments.parts:
             found[part] = list(measure(durations, progress))
+            show_values(console, part, found[part])
+    for part, measure_peak in _PEAKS.items():
+        if part in arguments.parts:
+            found[part] = list(measure_peak(progress, quick=arguments.quick))
             show_values(console, part, found[part])
     return found
 

@@ -109,7 +109,8 @@ _Change: TypeAlias = OrderChange | ItemBatch | _ExtendedOrderChange | _ExtendedI
 class LedgerEvent(Record, frozen=True):
     """One row of the ledger. `number` is its sequence number, and `orders` counts the orders up to
     and including it. `request_id` is the client's idempotency key or a derived key. `fingerprint`
-    identifies the request, and is empty for a `Purchase` and under a derived key."""
+    identifies the request, and is empty for a `Purchase`. Under a derived key it is empty or a
+    flag (`ledger/event_keys.py`)."""
 
     number: Int64
     request_id: str

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from emporium.contracts._ledger_rows import LedgerRows, RecordRows, RowTaken
+from emporium.contracts._ledger_rows import ROWS_LEVEL, LedgerRows, RecordRows, RowTaken
 from emporium.contracts.catalog_requests import LedgerPart, LedgerRecord, Sale, StockTaken
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.order_requests import RecordSales
-from emporium.ledger.sales import _sale, row_of
+from emporium.ledger.event_keys import _UNLISTED
+from emporium.ledger.sales import _sale, _sales, row_of
 from emporium.replication import levels
 
 ReceivedRow = tuple[LedgerRecord, str]
@@ -23,7 +24,7 @@ def rows_in(
     Below feature level 5, only the records are sent. Their layouts are frozen, so encoding them
     restores the stored text."""
     if isinstance(message, LedgerRows | RecordRows):
-        return [(_sale(text), text) for text in message.rows]
+        return list(zip(_sales(message.rows), message.rows, strict=True))
     if isinstance(message, RowTaken):
         return [(_sale(message.row), message.row)]
     records = (message.sale,) if isinstance(message, StockTaken) else message.sales
@@ -37,4 +38,7 @@ def records_only(callback: Callable[..., None]) -> Callable[..., None]:
 
 def required_level(record: LedgerRecord) -> int:
     """The lowest feature level at which a group may store the record."""
-    return levels.BASE if isinstance(record, Sale) else max(EVENTS_LEVEL, record.change.min_level)
+    if isinstance(record, Sale):
+        return levels.BASE
+    layout = ROWS_LEVEL if record.fingerprint == _UNLISTED else EVENTS_LEVEL
+    return max(layout, record.change.min_level)

@@ -8,7 +8,7 @@ from operator import itemgetter
 import msgspec
 
 from emporium.contracts.catalog_requests import SIDES, LedgerRecord, Sale
-from emporium.ledger.sales import _decode_fields, _Fields, _sale, _with_index, row_for_new_group
+from emporium.ledger.sales import _decode_fields, _Fields, _sales, _with_index, row_for_new_group
 
 _side = itemgetter(Sale.__struct_fields__.index("side"))
 
@@ -17,7 +17,7 @@ def records_of(texts: Sequence[str]) -> list[LedgerRecord]:
     """The records in rows whose checksums have been verified. Raises Unsupported."""
     if sales := _only_sales(texts):
         return [Sale(*fields[:-1]) for fields in sales]
-    return list(map(_sale, texts))
+    return _sales(texts)
 
 
 def rows_for_new_group(texts: Sequence[str]) -> list[str]:

@@ -12,6 +12,13 @@ from zlib import crc32
 from emporium.contracts.events import ItemBatch, OrderChange
 
 BASELINE_END: Final = "\tbaseline"
+_UNLISTED: Final = "-"
+"""The fingerprint of an expiry without secondary keys, from feature level 5 on. Its hold is the
+newest row under each of those keys, and leads to it (PROTOCOL 6.1)."""
+
+
+def _is_derived(key: str) -> bool:
+    return "\t" in key
 
 
 def of_row(sequence: int) -> str:
@@ -34,9 +41,11 @@ def of_units(customer_key: str, item: str) -> str:
     return f"{customer_key}\t{item}"
 
 
-def indexed(key: str, change: OrderChange | ItemBatch) -> str:
+def indexed(key: str, change: OrderChange | ItemBatch, fingerprint: str = "") -> str:
     """All keys of an event, as `Rows.append` takes them."""
-    if isinstance(change, ItemBatch) or not change.customer or not change.sign:
+    if fingerprint == _UNLISTED or not (
+        isinstance(change, OrderChange) and change.customer and change.sign
+    ):
         return key
     customer = of_customer(change.customer)
     units = [of_units(customer, line.item) for line in change.lines]

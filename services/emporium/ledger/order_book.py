@@ -13,8 +13,9 @@ from typing import Final
 
 from emporium.contracts._transitions import LATER_SLOTS
 from emporium.contracts.catalog_requests import LedgerRecord, Order
-from emporium.contracts.events import OrderChange
+from emporium.contracts.events import HELD, LedgerEvent, OrderChange
 from emporium.ledger import event_keys
+from emporium.ledger.event_keys import _UNLISTED
 from emporium.ledger.records import (
     change_of,
     order_change_of,
@@ -106,18 +107,35 @@ class OrderBook:
         while len(self._units) > CACHED_UNITS:
             self._units.popitem(last=False)
 
-    def _prefetch_units(self, known: Iterable[tuple[str, str, int, int]]) -> None:
-        """Fill the cache with one query. Each tuple has a customer, an item, a row number or 0, and
-        the units as of that row. They still hold if no later row has changed them."""
-        missing = [each for each in known if each[0] and each[:2] not in self._units]
-        positions = [
-            (event_keys.of_units(event_keys.of_customer(customer), item), row)
-            for customer, item, row, _ in missing
+    def _prefetch_units(self, wanted: Iterable[tuple[str, str]]) -> None:
+        """Cache with one query which of these customers have never ordered the item."""
+        if missing := [each for each in wanted if each not in self._units]:
+            positions = [(_units_key(*each), 0) for each in missing]
+            new = self._ledger.rows._none_after(positions)  # noqa: SLF001 - not a released name
+            self._units.update(dict.fromkeys(compress(missing, new), 0))
+            self.update_units("", {})
+
+    def _unsuperseded(self, placements: dict[int, OrderChange]) -> set[int]:
+        """Those of these rows whose units no later row has changed. Replicas agree on the result,
+        because a match in the index counts only if its row confirms it."""
+        rows, found = self._ledger.rows, set(placements)
+        lines = [
+            (row, each.customer, line.item)
+            for row, each in placements.items()
+            for line in each.lines
         ]
-        unchanged = self._ledger.rows._none_after(positions)  # noqa: SLF001 - not a released name
-        for customer, item, _, units in compress(missing, unchanged):
-            self._units[customer, item] = units
-        self.update_units("", {})
+        positions = [(_units_key(customer, item), row) for row, customer, item in lines]
+        for (row, customer, item), sure in zip(lines, rows._none_after(positions), strict=True):  # noqa: SLF001
+            if not sure and row in found:
+                later = rows.matching_numbers(_units_key(customer, item), after=row)
+                if any(item in _units_in(self._ledger.record(each), customer) for each in later):
+                    found.remove(row)
+        return found
+
+    def _forget_units(self, change: OrderChange) -> None:
+        """Instead of `update_units`, for a customer who is unlikely to return soon."""
+        for line in change.lines:
+            self._units.pop((change.customer, line.item), None)
 
     def _stored_units(self, customer: str, items: list[str]) -> dict[str, int]:
         units, rows = dict.fromkeys(items, 0), self._ledger.rows
@@ -128,18 +146,21 @@ class OrderBook:
         for item in units:
             for number in rows.matching_numbers(event_keys.of_units(key, item), newest_first=True):
                 if number not in decoded:
-                    decoded[number] = self._units_in(number, customer)
+                    decoded[number] = _units_in(self._with_expiry(number), customer)
                 if item in decoded[number]:
                     units[item] = decoded[number][item]
                     break
         return units
 
-    def _units_in(self, sequence: int, customer: str) -> dict[str, int]:
-        change = change_of(self._ledger.record(sequence))
-        if not isinstance(change, OrderChange) or change.customer != customer:
-            return {}
-        lines = change.lines if change.sign else ()
-        return {line.item: line.customer_units for line in lines}
+    def _with_expiry(self, row: int) -> LedgerRecord:
+        """The record in a row, or its expiry if the customer's keys do not list that."""
+        record = self._ledger.record(row)
+        change = change_of(record)
+        if isinstance(change, OrderChange) and change.state == HELD:
+            release = self._ledger.find(event_keys.of_transition(change.number, released=True))
+            if isinstance(release, LedgerEvent) and release.fingerprint == _UNLISTED:
+                return release
+        return record
 
     def _placed_by(self, customer: str, after: int) -> Iterator[LedgerRecord]:
         ledger = self._ledger
@@ -169,3 +190,15 @@ class OrderBook:
             else:
                 high = middle + missing
         return low
+
+
+def _units_key(customer: str, item: str) -> str:
+    return event_keys.of_units(event_keys.of_customer(customer), item)
+
+
+def _units_in(record: LedgerRecord, customer: str) -> dict[str, int]:
+    change = change_of(record)
+    if not isinstance(change, OrderChange) or change.customer != customer:
+        return {}
+    lines = change.lines if change.sign else ()
+    return {line.item: line.customer_units for line in lines}

@@ -11,14 +11,21 @@ import msgspec
 
 from emporium.contracts._extended import extended, extension
 from emporium.contracts.catalog_requests import LedgerRecord, Order, Sale
-from emporium.contracts.events import CONFIRMED, ItemBatch, Line, OrderChange, OrderStatus
+from emporium.contracts.events import (
+    CONFIRMED,
+    ItemBatch,
+    LedgerEvent,
+    Line,
+    OrderChange,
+    OrderStatus,
+)
 
 _MAX_LINE_BYTES: Final = 110
 
 
 def change_of(record: LedgerRecord) -> OrderChange | ItemBatch:
     """What the record changed. A sale is a confirmed order with one line."""
-    if not isinstance(record, Sale):
+    if isinstance(record, LedgerEvent):
         return record.change
     lines = (Line(record.item, record.quantity, record.price),)
     side = cast("Literal['buy', 'sell']", record.side)
@@ -27,7 +34,7 @@ def change_of(record: LedgerRecord) -> OrderChange | ItemBatch:
 
 def order_change_of(record: LedgerRecord) -> OrderChange:
     """`change_of` a record that is known to concern an order."""
-    return cast("OrderChange", change_of(record))
+    return record.change if isinstance(record, LedgerEvent) else change_of(record)  # type: ignore[return-value]
 
 
 def places_order(record: LedgerRecord) -> bool:
@@ -39,7 +46,7 @@ def places_order(record: LedgerRecord) -> bool:
 
 def order_count(record: LedgerRecord) -> int:
     """The number of orders up to and including the record."""
-    return record.number if isinstance(record, Sale) else record.orders
+    return record.orders if isinstance(record, LedgerEvent) else record.number
 
 
 def order_of(placed: LedgerRecord, state: OrderStatus | None = None) -> Order:
@@ -47,7 +54,7 @@ def order_of(placed: LedgerRecord, state: OrderStatus | None = None) -> Order:
     change = order_change_of(placed)
     details = (change.lines, change.customer, state or change.state, change.expires_at)
     order = Order(*_sale_fields(placed), *details, cart=bool(_stored_fingerprint(placed)))
-    return extended(order, extension(change))
+    return order if type(change) is OrderChange else extended(order, extension(change))
 
 
 def sale_of(placed: LedgerRecord) -> Sale:
@@ -65,7 +72,7 @@ def _sale_fields(placed: LedgerRecord) -> tuple[int, str, str, int, str, int, in
 
 
 def _stored_fingerprint(record: LedgerRecord) -> str:
-    return "" if isinstance(record, Sale) else record.fingerprint
+    return record.fingerprint if isinstance(record, LedgerEvent) else ""
 
 
 def fingerprint_digest(fingerprint: Sequence[object]) -> bytes:

@@ -117,6 +117,14 @@ def _sale(text: str) -> LedgerRecord:
     return Sale(*fields[:-1])
 
 
+def _sales(texts: Sequence[str]) -> list[LedgerRecord]:
+    """`_sale` of each row."""
+    try:
+        return [LedgerEvent(*fields[:-1]) for fields in map(_decode_event, texts)]
+    except msgspec.DecodeError:
+        return list(map(_sale, texts))
+
+
 def check_side(number: int, side: str) -> None:
     """Raise Unsupported if sale `number` has an unknown side."""
     if side not in SIDES:
@@ -147,10 +155,16 @@ def _with_index(text: str, index: int) -> str:
     return f"{text[: text.rindex(',')]},{index}]"
 
 
+def _orders_in(text: str, number: int) -> int:
+    """The number of orders up to row `number`, which has this text."""
+    event = _event_start(text)
+    return int(event[1]) if event else number
+
+
 def _keys(record: LedgerRecord) -> str:
-    if isinstance(record, Sale):
-        return record.request_id
-    return event_keys.indexed(record.request_id, record.change)
+    if isinstance(record, LedgerEvent):
+        return event_keys.indexed(record.request_id, record.change, record.fingerprint)
+    return record.request_id
 
 
 class Ledger:
@@ -179,25 +193,32 @@ class Ledger:
     def fits(self, sale: LedgerRecord, text: str = "") -> bool:
         """Whether `sale` is the next one of this ledger and has a new request id. `text` is its
         row in another ledger."""
-        return self._follows(sale, text) and self.find(sale.request_id) is None
+        follows = self._following([(sale, text or row_of(0, sale))])
+        return bool(follows) and self.find(sale.request_id) is None
 
-    def _follows(self, sale: LedgerRecord, text: str) -> bool:
-        if sale.number != self._rows.length + 1:
-            return False
-        if not self.chain:
-            return bool(sale.chain)
-        return sale.chain == _chain_of(self.chain, text or row_of(0, sale))
+    def _following(self, rows: Iterable[tuple[LedgerRecord, str]]) -> int:
+        """How many of these records with their texts, from the first on, continue the chain."""
+        number, chain = self._rows.length, self.chain
+        for record, text in rows:
+            expected = _chain_of(chain, text) if chain else record.chain
+            if record.number != number + 1 or record.chain != expected or not expected:
+                break
+            number, chain = record.number, expected
+        return number - self._rows.length
+
+    def _extend(self, index: int, rows: Sequence[tuple[LedgerRecord, str]]) -> None:
+        """Like `append`, for one or more rows."""
+        append, end = self._rows.append, f",{index}]"
+        for record, text in rows:
+            append(_keys(record), text[: text.rindex(",")] + end)
+            if (orders := order_count(record)) > self.orders:
+                self.orders = orders
+                self._placed_in.append(record.number)
+        self.chain, self._last_index = rows[-1][0].chain, index
 
     def append(self, index: int, sale: LedgerRecord, text: str = "") -> None:
         """Add `sale`, which `fits` and was applied at log index `index`."""
-        row = _with_index(text, index) if text else row_of(index, sale)
-        self._rows.append(_keys(sale), row)
-        self._appended(index, order_count(sale), sale.chain)
-
-    def _appended(self, index: int, orders: int, chain: str) -> None:
-        if orders > self.orders:
-            self._placed_in.append(self._rows.length)
-        self.orders, self.chain, self._last_index = orders, chain, index
+        self._extend(index, [(sale, text or row_of(0, sale))])
 
     def recent_row(self, order: int) -> int:
         """The row that placed one of the newest orders; 0 for an older order."""
@@ -213,14 +234,18 @@ class Ledger:
         fingerprint: str = "",
     ) -> LedgerEvent:
         """Append the next event, which log entry `index` caused."""
-        number = self.length + 1
-        orders = max(self.orders, change.number) if isinstance(change, OrderChange) else self.orders
+        number, orders = self._rows.length + 1, self.orders
+        if isinstance(change, OrderChange) and change.number > orders:
+            orders = change.number
         key = key or event_keys.of_row(number)
         fields = (number, key, orders, stamp, fingerprint, change)
         hashed = dump(fields)  # as in `next_chain`; the row begins with the same text
         chain = first_chain(self.chain + hashed)
-        self._rows.append(event_keys.indexed(key, change), f'{hashed[:-1]},"{chain}",{index}]')
-        self._appended(index, orders, chain)
+        keys = event_keys.indexed(key, change, fingerprint)
+        self._rows.append(keys, f'{hashed[:-1]},"{chain}",{index}]')
+        if orders > self.orders:
+            self._placed_in.append(number)
+        self.orders, self.chain, self._last_index = orders, chain, index
         return LedgerEvent(*fields, chain)
 
     def record(self, number: int) -> LedgerRecord:
@@ -229,8 +254,7 @@ class Ledger:
 
     def orders_at(self, number: int) -> int:
         """The number of orders in the first `number` rows. Raises LookupError."""
-        event = _event_start(self._rows.text(number)) if number else None
-        return int(event[1]) if event else number
+        return _orders_in(self._rows.text(number), number) if number else 0
 
     def sale(self, number: int) -> LedgerRecord | None:
         """The sale of this number."""
@@ -248,15 +272,18 @@ class Ledger:
         """At most `limit` sales with numbers above `number`, up to `last`. Large events
         shorten the page."""
         size = None if self.orders == self.length else _PAGE_CHARACTERS
-        return tuple([_sale(text) for text in self._rows.after(number, last, limit, size)])
+        return tuple(_sales(self._rows.after(number, last, limit, size)))
 
     def placements(self, first: int, orders: int, limit: int) -> Iterator[LedgerRecord]:
         """The new orders in a page of at most `limit` rows from row `first`, before which there
         are `orders` orders. Other rows are not decoded."""
         size = None if self.orders == self.length else _PAGE_CHARACTERS
-        for text in self._rows.after(first - 1, self.length, limit, size):
-            event = _event_start(text)
-            if event is None or int(event[1]) > orders:
+        texts = self._rows.after(first - 1, self.length, limit, size)
+        if texts and _orders_in(texts[-1], first - 1 + len(texts)) == orders + len(texts):
+            yield from _sales(texts) if size else map(_sale, texts)  # each is a new order
+            return
+        for number, text in enumerate(texts, first):
+            if _orders_in(text, number) > orders:
                 orders += 1
                 yield _sale(text)
 

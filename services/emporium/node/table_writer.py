@@ -8,8 +8,8 @@ the visible file. Only the newest orders are kept, so that a large store doesn't
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from itertools import chain
+from collections.abc import Callable, Iterable, Sequence
+from itertools import chain, islice
 from pathlib import Path
 from typing import Any, Protocol
 
@@ -104,17 +104,20 @@ class OrdersFile:
                     self._show()
                 return
 
-    def _append(self, changes: Iterable[OrderChange]) -> None:
+    def _append(self, changes: Sequence[OrderChange]) -> None:
         self._changed = True
+        sales = [sale for change in changes if not change.previous for sale in sales_of(change)]
+        data = order_lines(self._table, sales).encode()
         with _hidden(self._path).open("ab") as file:
             if file.tell() != self._offsets[-1]:
                 raise OSError(f"{file.name} was modified")
-            for change in changes:
-                if not change.previous:
-                    text = order_lines(self._table, sales_of(change))
-                    self._offsets.append(self._offsets[-1] + file.write(text.encode()))
-                mark = self._unsold.discard if change.state == CONFIRMED else self._unsold.add
-                mark(change.number - self._first - 1)
+            file.write(data)
+        sizes = map(len, data.splitlines(keepends=True))  # no cell has a line break
+        for change in changes:
+            if not change.previous:
+                self._offsets.append(self._offsets[-1] + sum(islice(sizes, len(change.lines))))
+            mark = self._unsold.discard if change.state == CONFIRMED else self._unsold.add
+            mark(change.number - self._first - 1)
 
     def _show(self) -> None:
         hidden, offsets = _hidden(self._path), self._offsets

@@ -13,16 +13,14 @@ from collections.abc import Container, Iterator, Sequence
 from typing import Any
 
 from emporium.contracts._ledger_rows import RecordRows
-from emporium.contracts._transitions import stock_effect
 from emporium.contracts.catalog_requests import LedgerRecord, Sale
-from emporium.contracts.events import EVENTS_LEVEL, OrderChange
+from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.failures import Unavailable
 from emporium.contracts.order_requests import RecordSales, SalesRecorded
-from emporium.ledger._received_rows import required_level, rows_in
+from emporium.ledger._received_rows import ReceivedRow, required_level, rows_in
 from emporium.ledger.checkpoints import Checkpoints
 from emporium.ledger.columns import rows_of, section
 from emporium.ledger.json_text import BadState, check_snapshot_layout, dump, load_object
-from emporium.ledger.records import change_of
 from emporium.ledger.sales import Ledger, check_side, keys_of_rows
 from emporium.migrations import commands
 from emporium.order.totals import COLUMNS, Totals
@@ -108,22 +106,27 @@ class OrderState:
         if not isinstance(record, RecordRows | RecordSales) or record.min_level > self.level:
             raise unsupported.unknown("order command", type(record).__name__)
         rows = rows_in(record)
-        for sale, _ in rows:
-            if isinstance(sale, Sale):
-                check_side(sale.number, sale.side)
-            elif self.level < levels.NEWEST and self.level < required_level(sale):
-                raise unsupported.unknown(f"record at feature level {self.level}:", sale)
+        if isinstance(record, RecordSales) or self.level < levels.NEWEST:
+            self._check_known([sale for sale, _ in rows])
+        done = 0
         # The leader has looked up the keys of RecordRows, and the chain ties them to the catalog's.
-        fits = self.orders._follows if isinstance(record, RecordRows) else self.orders.fits  # noqa: SLF001
-        if isinstance(record, RecordSales):
-            self.rows.prefetch([sale.request_id for sale, _ in rows])
-        for sale, text in rows:
-            if fits(sale, text):
-                self._record(index, sale, text)
+        if isinstance(record, RecordRows) and (done := self.orders._following(rows)):  # noqa: SLF001
+            self._record(index, rows[:done])
+        self.rows.prefetch([sale.request_id for sale, _ in rows[done:]])
+        for sale, text in rows[done:]:
+            if self.orders.fits(sale, text):
+                self._record(index, [(sale, text)])
             elif self.orders.sale(sale.number) != sale:
                 reason = f"order {self.watermark + 1} of the ledger is next, not sale {sale.number}"
                 return Outcome(Unavailable(reason))
         return Outcome(SalesRecorded(self.watermark))
+
+    def _check_known(self, sales: Sequence[LedgerRecord]) -> None:
+        for sale in sales:
+            if isinstance(sale, Sale):
+                check_side(sale.number, sale.side)
+            elif self.level < required_level(sale):
+                raise unsupported.unknown(f"record at feature level {self.level}:", sale)
 
     def head(self) -> str:
         """The state but for its orders as JSON text, the same for equal states."""
@@ -173,19 +176,13 @@ class OrderState:
         items = self.totals.by_id()
         return dump({item: {"bought": row[0], "sold_back": row[1]} for item, *row in items})
 
-    def _record(self, index: int, sale: LedgerRecord, text: str) -> None:
-        self.orders.append(index, sale, text)
-        self._count(sale)
-        self.totals.remember(sale.number, sale.chain)
+    def _record(self, index: int, rows: Sequence[ReceivedRow]) -> None:
+        self.orders._extend(index, rows)  # noqa: SLF001 - not a released name
+        self._count([sale for sale, _ in rows])
 
-    def _count(self, sale: LedgerRecord) -> None:
-        self.stamp = max(self.stamp, sale.stamp)
-        change = change_of(sale)
-        if isinstance(change, OrderChange):
-            bought, sold, held = stock_effect(change.previous, change.state, change.side)
-            for line in change.lines:
-                units = line.quantity
-                self.totals.add(line.item, bought * units, sold * units, held * units)
+    def _count(self, sales: Sequence[LedgerRecord]) -> None:
+        self.stamp = max([self.stamp, *[sale.stamp for sale in sales]])
+        self.totals._count(sales)  # noqa: SLF001 - not a released name
 
     def _clear(self, base: str) -> None:
         self.checkpoints = Checkpoints(self.digest)
@@ -208,6 +205,5 @@ class OrderState:
                     self.totals = Totals((item, *totals) for item, totals in pieces.items())
             case rows:  # of a backup of version 2
                 self.orders.load(rows)
-                for sale in self.orders.after(0, self.orders.length, self.orders.length):
-                    self._count(sale)
+                self._count(self.orders.after(0, self.orders.length, self.orders.length))
         self.stamp = max(self.stamp, plain["stamp"])

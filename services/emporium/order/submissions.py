@@ -13,7 +13,7 @@ A failure is definite only if no attempt can have had an effect. Otherwise it is
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Iterable
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -174,11 +174,12 @@ class Submissions:
                 self._retry(submission, context.now + self._pause_ms(submission, outcome))
         return True
 
-    def _row_seen(self, context: Context, row: LedgerRecord) -> None:
+    def _rows_seen(self, context: Context, rows: Iterable[LedgerRecord]) -> None:
         """A row decides the plain purchase with its key, whichever attempt has caused it."""
-        submission = self._by_key.get(row.request_id)
-        if submission and submission.outcome is None and type(submission.request) is Purchase:
-            self._decide(context, submission, row)
+        for row in rows:
+            submission = self._by_key.get(row.request_id)
+            if submission and submission.outcome is None and type(submission.request) is Purchase:
+                self._decide(context, submission, row)
 
     def retry_all(self, context: Context) -> None:
         """Resubmit or fail every request at the next `tick`, because a leader has changed."""

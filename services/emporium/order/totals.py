@@ -8,8 +8,12 @@ from typing import Any, Final
 
 from msgspec import Struct
 
+from emporium.contracts._transitions import stock_effect
 from emporium.contracts.audit_requests import MAX_SUMMARY_ROWS, TotalsAt
+from emporium.contracts.catalog_requests import LedgerRecord
+from emporium.contracts.events import OrderChange
 from emporium.ledger.columns import Columns
+from emporium.ledger.records import change_of
 from emporium.ledger.totals_digest import add_totals
 
 COLUMNS: Final = ("item", "bought", "sold_back", "held")
@@ -41,6 +45,28 @@ class Totals:
 
     def add(self, item: str, bought: int, sold_back: int, held: int = 0) -> None:
         """Change the totals of an item by these amounts."""
+        self._add(item, bought, sold_back, held)
+        self.digest = add_totals(self.digest, item, bought, sold_back, held)
+
+    def _count(self, records: Iterable[LedgerRecord]) -> None:
+        """Add the next rows of the ledger. The table changes once per item and kind of event."""
+        moved: dict[tuple[str, int, int, int], int] = {}
+        digest, remember = self.digest, self._recent.append
+        for record in records:
+            change = change_of(record)
+            if isinstance(change, OrderChange):
+                bought, sold, held = stock_effect(change.previous, change.state, change.side)
+                for line in change.lines:
+                    item, units = line.item, line.quantity
+                    kind = (item, bought, sold, held)
+                    moved[kind] = moved.get(kind, 0) + units
+                    digest = add_totals(digest, item, bought * units, sold * units, held * units)
+            remember((record.number, record.chain, digest))
+        self.digest = digest
+        for (item, bought, sold, held), units in moved.items():
+            self._add(item, bought * units, sold * units, held * units)
+
+    def _add(self, item: str, bought: int, sold_back: int, held: int) -> None:
         total = self._items.get(item)
         if total is None:
             total = self._items[item] = Total(item, len(self._all))
@@ -55,7 +81,6 @@ class Totals:
         if held:
             total.held += held
             self.columns.changed(total.place, "held")
-        self.digest = add_totals(self.digest, item, bought, sold_back, held)
 
     def by_id(self) -> list[tuple[str, int, int]]:
         """Each item with its units bought and sold back, sorted by id."""

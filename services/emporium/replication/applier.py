@@ -25,7 +25,7 @@ ROWS_A_WRITE: Final = 64
 """So many rows wait in memory before they are written. One by one they would cost more pages."""
 WRITE_CHARACTERS: Final = 16 * 1024
 """Fewer rows are written if they have this total size."""
-_BULK_CHARACTERS: Final = 512 * 1024
+_BULK_CHARACTERS: Final = 128 * 1024
 """While steps apply many rows each, this much waits, so that more keys share an index page."""
 APPLY_CHARACTERS: Final = 32 * 1024
 """A step stops applying entries at this size, counting the larger of each command and its rows."""
@@ -148,7 +148,7 @@ class Applier:
 
     def _head_due(self) -> bool:
         """Whether a restart would have many entries to apply, or many rows to make: an entry of the
-        orders has up to 128."""
+        orders has up to 256."""
         replica, settings, head = self.replica, self.replica.settings, self.replica.snapshot
         # A large head is written less often, so that its cost per entry stays constant.
         size = len(head.head) // 256 if head else 0

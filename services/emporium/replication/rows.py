@@ -32,6 +32,7 @@ _ABSENT_KEYS: Final = 10_000
 """So many keys are known to be in no row of the table."""
 _CACHED_HASHES: Final = 1_024
 """A new key is hashed when it is looked up, and again when its row is written."""
+_IN_NUMBERS: Final = b"0123456789abcdefABCDEFxX_+ \t\n\v\f\r"  # all that `int` accepts
 _hash = hashlib.blake2b(digest_size=8).copy  # several times as fast as a new one
 
 
@@ -44,8 +45,11 @@ def key_hash(key: str) -> int:
     digest, data = _hash(), key.encode("utf-8", "surrogatepass")
     digest.update(data)
     hashed = int.from_bytes(digest.digest(), "big") >> 1
+    prefix = data.replace(b"-", b"")[:10]
+    if prefix.strip(_IN_NUMBERS):  # an exception would cost more than the hash
+        return hashed
     try:
-        return (int(data.replace(b"-", b"")[:10], 16) & 0x1F_FFFF) << 42 | hashed & 0x3FF_FFFF_FFFF
+        return (int(prefix, 16) & 0x1F_FFFF) << 42 | hashed & 0x3FF_FFFF_FFFF
     except ValueError:
         return hashed
 
@@ -93,6 +97,9 @@ class Row(NamedTuple):
     number: int  # from 1, without a gap
     key: str
     text: str
+
+
+_new_row = tuple.__new__  # without the Python frame of `Row.__new__`
 
 
 class RowTable(Protocol):
@@ -252,7 +259,7 @@ class Rows:
         self.length += 1
         self.appended_characters += len(text)
         self.waiting_characters += len(text)
-        self._recent[self.length] = Row(self.length, key, text)
+        self._recent[self.length] = _new_row(Row, (self.length, key, text))
         if "\n" not in key:
             self._numbers[key] = self.length
             return
@@ -286,18 +293,13 @@ class Rows:
         has it."""
         if self._taken == self._on_disk or self.table.last < self._taken:
             return
-        for number in range(self._on_disk + 1, self._taken + 1):
-            key = self._recent.pop(number).key
-            if "\n" in key:
-                key, *secondary = key.split("\n")
-                for each in set(secondary):
-                    if len(numbers := self._secondary[each]) > 1:
-                        del numbers[0]
-                    else:
-                        del self._secondary[each]
-            del self._numbers[key]
-            self._absent.discard(key)
-        self._on_disk = self._taken
+        waiting = [self._recent[number] for number in range(self._taken + 1, self.length + 1)]
+        absent, appended = self._absent, self.appended_characters
+        absent.difference_update(self._numbers)
+        self.resume(self._taken)
+        for row in waiting:  # mostly none
+            self.append(row.key, row.text)
+        self._absent, self.appended_characters = absent, appended
 
     # --- from a peer ---
 

@@ -1,4 +1,4 @@
-"""Writes the data directory of a store with one open hold for each item, as if it were restored."""
+"""Writes the data directory of a store with open holds for each item, as if it were restored."""
 
 from __future__ import annotations
 
@@ -24,16 +24,20 @@ from emporium.storage.restore import write_rows
 
 
 def write_held_store(
-    folder: StoreFolder, items: Sequence[InitialItem], progress: Callable[[str], None]
+    folder: StoreFolder,
+    items: Sequence[InitialItem],
+    progress: Callable[[str], None],
+    holds_per_item: int = 1,
+    hold_seconds: int = MAX_HOLD_SECONDS,
 ) -> None:
-    """Each hold has its own customer and the longest duration. Raises OSError."""
-    progress(f"  generating {len(items):,} holds")
+    """Each hold has its own customer, and all begin now. Raises OSError."""
+    progress(f"  generating {holds_per_item * len(items):,} holds")
     catalog, order = CatalogState(), OrderState()
     catalog.start(data_set(items, level=levels.NEWEST))
     catalog.stamp = SYSTEM.stamp_ms()
-    for number, item in enumerate(items):
+    for number, item in enumerate([*items] * holds_per_item):
         lines = (CartLine(item.item, 1),)
-        cart = PlaceOrder(new_request_id(), lines, f"customer-{number}", MAX_HOLD_SECONDS)
+        cart = PlaceOrder(new_request_id(), lines, f"customer-{number}", hold_seconds)
         fingerprint = fingerprint_digest(fingerprint_of(cart)).hex()
         catalog.ordering.place(0, catalog.stamp, cart, fingerprint)
     ledger = catalog.ledger

@@ -1,10 +1,10 @@
 """A customer's units that were fetched with a batch equal those that are read one by one."""
 
 from emporium.contracts.events import Line, OrderChange
-from emporium.ledger.order_book import OrderBook
+from emporium.ledger.order_book import OrderBook, _units_key
 from emporium.ledger.sales import Ledger, keys_of_rows
 from emporium.replication.effects import Persist
-from emporium.replication.rows import Rows
+from emporium.replication.rows import Rows, secondary_hash
 from emporium.storage.journal import Journal
 
 CUSTOMERS = [f"c{number}" for number in range(70)]
@@ -28,11 +28,14 @@ def test_only_units_without_a_later_change_are_cached(tmp_path):
     journal.write(Persist(rows=rows.take()))
     rows.persisted()
     order(CUSTOMERS[::5])
-    first_rows = [(each, "a", row, 1) for row, each in enumerate(CUSTOMERS, 1)]
-    for known in (first_rows, [(each, "a", 0, 0) for each in CUSTOMERS]):
-        book = OrderBook(ledger)
-        book._prefetch_units([*known, ("new", "a", 0, 0)])
-        unchanged = {each for each, _, _, count in known if units[each] == count}
-        assert {customer for customer, _ in book._units} == {*unchanged, "new"}
-        assert {each: book.customer_units(each, ["a"])["a"] for each in CUSTOMERS} == units
+    book = OrderBook(ledger)
+    book._prefetch_units([(each, "a") for each in (*CUSTOMERS, "new")])
+    assert list(book._units) == [("new", "a")]
+    assert {each: book.customer_units(each, ["a"])["a"] for each in CUSTOMERS} == units
+    firsts = {row: ledger.record(row).change for row in range(1, len(CUSTOMERS) + 1)}
+    unchanged = {row for row, change in firsts.items() if units[change.customer] == 1}
+    assert book._unsuperseded(firsts) == unchanged
+    collision = secondary_hash(_units_key(firsts[min(unchanged)].customer, "a"))
+    journal.write(Persist(keys=[(collision, len(CUSTOMERS))]))
+    assert book._unsuperseded(firsts) == unchanged
     journal.close()

@@ -1,0 +1,59 @@
+"""Measures how soon the stock returns when very many holds expire together, while sales go on."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from emporium.contracts.activity import InitialItem
+from emporium.lab.bench.failover import Progress, wait_healthy
+from emporium.lab.bench.held_store import write_held_store
+from emporium.lab.bench.lasting_faults import _buyers, _epochs
+from emporium.lab.bench.scale import ScaleFigure
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.cluster.port import wait_until
+from emporium.lab.downtime import longest_gap
+from emporium.local.errors import LocalError
+from emporium.ops.telemetry.scrape import read_metrics
+
+ITEMS: Final = tuple(InitialItem(str(n), 9_000_000, 100, "tickets", "A ticket") for n in range(100))
+FULL, QUICK = (100_000, 45), (10_000, 20)
+"""The number of holds and their duration in seconds, within which the store must be running."""
+CLIENTS: Final = 4
+BEFORE_S: Final = 3.0
+TIMEOUT_S: Final = 300.0
+
+
+def measure(progress: Progress, *, quick: bool) -> Iterator[ScaleFigure]:
+    """Raises LocalError and DeadlinePassedError."""
+    holds, seconds = QUICK if quick else FULL
+    progress(f"Mass expiry: {holds:,} holds end in {seconds} s")
+    sizes = {"holds_per_item": holds // len(ITEMS), "hold_seconds": seconds}
+    prepare = partial(write_held_store, items=ITEMS, progress=progress, **sizes)
+    due = time.monotonic() + seconds
+    counts = {"frontend": 1, "catalog": 3, "order": 3}
+    with LocalCluster.fresh(counts, faults=False, prepare=prepare) as cluster:
+        wait_healthy(cluster)
+        epochs = _epochs(cluster)
+        if time.monotonic() > due - 2 * BEFORE_S:
+            raise LocalError("the store started too late; run this benchmark on an idle machine")
+        with _buyers(cluster, CLIENTS) as buyers:
+            time.sleep(due - time.monotonic())
+            progress("  waiting for the stock")
+            wait_until(lambda: not _open_holds(cluster), TIMEOUT_S, "all holds expire", poll_s=0.5)
+            ended = time.monotonic()
+            sales = buyers.end()["successes"]
+        elections = _epochs(cluster) - epochs
+    yield ScaleFigure("time until all stock is back", ended - due, "s")
+    for name, first, last in (("before", due - BEFORE_S, due), ("meanwhile", due, ended)):
+        rate = sum(first <= at < last for at in sales) / (last - first)
+        yield ScaleFigure(f"throughput {name}", rate, "orders/s")
+    yield ScaleFigure("write downtime", longest_gap(sales, due, ended), "s")
+    yield ScaleFigure("elections", elections, "")
+
+
+def _open_holds(cluster: LocalCluster) -> float:
+    catalog = next(each for each in cluster.members() if each.role == "catalog")
+    return read_metrics(catalog.health)["emporium_open_holds"]
