@@ -10,6 +10,7 @@ from flask import Flask
 from emporium.contracts.edition import Edition
 from emporium.frontend.api.live import Live
 from emporium.frontend.api.response_cache import ResponseCache
+from emporium.frontend.api.routes_orders import _order_queue
 from emporium.frontend.app import create_app
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.events.feed import EventFeed
@@ -36,7 +37,7 @@ from emporium.frontend.routing.view import ClusterView
 from emporium.http import web
 from emporium.http.feeds import Feed
 from emporium.http.health import Health, HealthServer
-from emporium.http.loop_routes import ON_LOOP_START
+from emporium.http.loop_routes import LOOP_ROUTES, ON_LOOP_START
 from emporium.http.request_queue import RequestPermits
 from emporium.leases.client import CacheClient
 from emporium.leases.holder import LeaseHolder
@@ -135,6 +136,7 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         events=events,
     )
     app = create_app(dependencies)
+    app.extensions[LOOP_ROUTES]._queue = _order_queue(writes, meter)  # noqa: SLF001
     app.extensions[ON_LOOP_START] = lambda loop: gathering.gather_until(loop.call_soon)
     _start(settings, metrics, status, Live(dependencies), connections)
     for ticker in (checks.ticker, divergence.ticker):

@@ -22,6 +22,7 @@ import httptools
 
 from emporium.http import _messages
 from emporium.http._input_budget import InputBudget
+from emporium.http._passes import MIN_ORDERS
 from emporium.http.connection_table import ConnectionTable, State
 from emporium.http.long_polls import ON_INTERRUPT
 from emporium.http.malformed import RequestRefused, raw_response
@@ -54,6 +55,7 @@ class Dispatching(Protocol):
     budget: InputBudget
     max_body_bytes: int
     stalls: int
+    orders: int
     date: str
     problem: Callable[[str, RequestRefused], Reply]
 
@@ -186,6 +188,9 @@ class ClientConnection(asyncio.Protocol):
         self._unread += data
         if self._yielded:
             self._buffered()
+        elif self._dispatcher.orders >= MIN_ORDERS and len(self._unread) <= InputBudget.ALLOWANCE:
+            self._yielded = True
+            self._dispatcher.loop.call_soon(self._parse)
         else:
             self._parse()
 

@@ -15,18 +15,23 @@ from typing import TYPE_CHECKING, Any, Final
 from emporium.contracts.failures import RETRY_AFTER_MS
 from emporium.contracts.limits import _MAX_STALL_MS
 from emporium.http import _messages
+from emporium.http._admission import Admission
 from emporium.http._connection import STREAM_BUFFER_BYTES, ClientConnection
 from emporium.http._input_budget import InputBudget
 from emporium.http._lanes import Lane
+from emporium.http._passes import IN_PASSES, MIN_ORDERS, next_pass
 from emporium.http.connection_table import ConnectionTable
 from emporium.http.documents import ERROR_FORM
 from emporium.http.feeds import Viewer
 from emporium.http.loop_routes import LOOP_ROUTES, LoopRoutes
 from emporium.http.malformed import RequestRefused, problem_parts
 from emporium.http.replies import Reply
+from emporium.http.request_limits import _SMALL_BODY_BYTES
+from emporium.http.request_queue import _ADMITTED, QueuedRequest
 from emporium.http.wsgi_adapter import WsgiAdapter
 from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.coroutines import Wakeup
+from emporium.ops.errors import Overloaded
 from emporium.ops.telemetry import logs
 from emporium.ops.telemetry.request_load import REQUEST_LOAD
 
@@ -34,13 +39,15 @@ if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIApplication, WSGIEnvironment
 
 VIEWER_CHECK_MS: Final = 1_000.0
-LARGE_BODY_BYTES: Final = 4_096
+LARGE_BODY_BYTES: Final = _SMALL_BODY_BYTES
 BYTES_PER_COST: Final = 256
 """Parsing this much of a body takes about as long as serving a small request."""
 PROMPT_REJECTIONS: Final = 20
 """Responses with `Retry-After` per second that are sent at once. The others are held back, so that
 clients that ignore the header cannot spin."""
 _INVALID: Final = range(400, 406)
+_RETRYABLE: Final = 429  # the lowest status that may have `Retry-After`
+
 _EAGER: Final[dict[str, Any]] = {"eager_start": True} if sys.version_info >= (3, 12) else {}
 _log = logs.logger("worker")
 
@@ -93,9 +100,13 @@ class Dispatcher:
         self.budget = InputBudget(clock)
         self.date = ""  # the header
         self.stalls = 0
+        self.orders = 0  # that have or await a permit of `_admission`
         self.on_stall: list[Callable[[], object]] = []
         self._responder, self._clock = responder, clock
         self._writes, self._large, self._others = (Lane(loop, self._start) for _ in range(3))
+        self._routes: LoopRoutes = getattr(responder, "_routes", None)  # type: ignore[assignment]
+        queue = getattr(self._routes, "_queue", None)
+        self._admission = queue and Admission(loop, queue.line, self._start_admitted, self._reject)
         self._ticked = math.inf
         self._prompt, self._prompt_until = 0, -math.inf
         self._viewers: dict[Viewer, Wakeup] = {}
@@ -121,31 +132,52 @@ class Dispatcher:
         request = (connection, self._clock.now_ms())
         if body_bytes > LARGE_BODY_BYTES:
             self._large.add(request, body_bytes // BYTES_PER_COST)
-        elif connection.environ["REQUEST_METHOD"] == "POST" and connection.status not in _INVALID:
-            self._writes.add(request, 1)
-        else:
+        elif connection.environ["REQUEST_METHOD"] != "POST" or connection.status in _INVALID:
             self._others.add(request, 1)
+        elif self._admission and self._routes._queues(connection.environ):  # noqa: SLF001
+            self.orders += 1
+            self._admission.add(request, request[1])
+        else:
+            self._writes.add(request, 1)
 
-    def _start(self, request: _Request, cost: int) -> int:
+    def _start_admitted(self, request: _Request, permit: QueuedRequest) -> None:
+        self._start(request, 1, permit)
+
+    def _start(self, request: _Request, cost: int, permit: QueuedRequest | None = None) -> int:
         connection, arrived = request
         self._notice_stall(now := self._clock.now_ms())
-        late = now - arrived > self._responder.queue_timeout_ms
+        late = permit is None and now - arrived > self._responder.queue_timeout_ms
         if connection.stalls != self.stalls:
             connection.close_after_response()
             late = True
-        serving = self._serve(connection, arrived, late=late)
+        serving = self._serve(connection, arrived, permit, late=late)
         asyncio.Task(serving, loop=self.loop, context=contextvars.Context(), **_EAGER)
         return 1 if late else cost
 
-    async def _serve(self, connection: ClientConnection, arrived: float, *, late: bool) -> None:
+    async def _serve(
+        self,
+        connection: ClientConnection,
+        arrived: float,
+        permit: QueuedRequest | None,
+        *,
+        late: bool,
+    ) -> None:
         environ, connection.status = connection.environ, 0
+        if permit is not None:
+            _ADMITTED.set(permit)
+            IN_PASSES.set(self.orders >= MIN_ORDERS)
         try:
             try:
                 reply = self._too_late(environ) if late else await self._responder.respond(environ)
             except RequestRefused as refused:
                 reply = self.problem(environ["PATH_INFO"], refused)
-            if reply.status >= HTTPStatus.TOO_MANY_REQUESTS:
-                await self._hold_back(reply, arrived)
+            finally:
+                if permit is not None:
+                    self.orders -= 1
+                    permit.end()
+            await next_pass()
+            if reply.status >= _RETRYABLE and (delay_ms := self._delay_ms(reply, arrived)):
+                await Wakeup().wait(delay_ms)
             if reply.viewer is not None:
                 await self._stream(connection, reply, reply.viewer)
             else:
@@ -161,21 +193,28 @@ class Dispatcher:
                 connection.respond(self.problem(environ["PATH_INFO"], RequestRefused(500, "")))
         connection.on_response_complete()
 
+    def _reject(self, requests: list[_Request], error: Overloaded) -> None:
+        self.orders -= len(requests)
+        environs = [(connection.environ, arrived) for connection, arrived in requests]
+        replies = contextvars.Context().run(self._routes._rejections, environs, error)  # noqa: SLF001
+        for (connection, arrived), reply in zip(requests, replies, strict=True):
+            self.loop.call_later(self._delay_ms(reply, arrived) / 1000, _send, connection, reply)
+
     def _too_late(self, environ: WSGIEnvironment) -> Reply:
         REQUEST_LOAD.refuse("long-wait")
         refused = RequestRefused(503, "the request timed out in the queue")
         return self.problem(environ["PATH_INFO"], refused)
 
-    async def _hold_back(self, reply: Reply, arrived: float) -> None:
+    def _delay_ms(self, reply: Reply, arrived: float) -> float:
+        """How long to hold a response back."""
         now = self._clock.now_ms()
         wait_ms = arrived + RETRY_AFTER_MS - now
         if wait_ms <= 0 or not any(name == "Retry-After" for name, _ in reply.headers):
-            return
+            return 0.0
         if now >= self._prompt_until:
             self._prompt, self._prompt_until = 0, now + 1000
         self._prompt += 1
-        if self._prompt > PROMPT_REJECTIONS:
-            await Wakeup().wait(wait_ms)
+        return wait_ms if self._prompt > PROMPT_REJECTIONS else 0.0
 
     async def _stream(self, connection: ClientConnection, reply: Reply, viewer: Viewer) -> None:
         """Send events until the stream is over. A slow client skips intermediate states, because
@@ -206,3 +245,8 @@ class Dispatcher:
     def _wake_viewers(self) -> None:
         for wakeup in tuple(self._viewers.values()):
             wakeup.set()
+
+
+def _send(connection: ClientConnection, reply: Reply) -> None:
+    connection.respond(reply)
+    connection.on_response_complete()

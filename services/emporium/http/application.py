@@ -20,7 +20,7 @@ from flask import Flask, Response, current_app, request
 from werkzeug.exceptions import NotFound
 from werkzeug.routing import BaseConverter
 
-from emporium.http import cross_site, logged_keys, problems
+from emporium.http import _request_log, cross_site, logged_keys, problems
 from emporium.http.current import current_request
 from emporium.http.request_spans import ROUTE, TRACEPARENT, RequestSpans
 from emporium.http.web import KEY_HEADER, LONGEST_ID, Counted, Limits, refuse_foreign_pages
@@ -35,7 +35,6 @@ TRACE_HEADER: Final = "X-Request-Id"
 TRACE_FORM: Final = re.compile(r"[A-Za-z0-9._:-]{1,128}")
 TRACED: Final = "emporium.traced"
 """The key of an app's `Traced` in its extensions."""
-_log = logs.logger("web")
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,12 +155,13 @@ class Traced:
             self._metrics.request(route, status, took_ms / 1000)
         method = environ.get("REQUEST_METHOD", "")
         key = key or environ.get("HTTP_IDEMPOTENCY_KEY", "")[:LONGEST_ID]
-        matters = status >= HTTPStatus.INTERNAL_SERVER_ERROR or key or method != "GET"
+        matters = key or method != "GET" or status >= HTTPStatus.INTERNAL_SERVER_ERROR
         level = logging.INFO if matters else logging.DEBUG
-        if logs.wanted(_log, level, "answered"):
+        if logs.wanted(_request_log.log, level, _request_log.MESSAGE):
             told = {"method": method, "route": route, "status": status, "ms": round(took_ms, 1)}
-            purchase = logged_keys.loggable(environ, key, status)
-            _log.log(level, "answered", extra=logs.fields(**told, purchase=purchase))
+            _request_log.add(
+                level, {**told, "purchase": logged_keys.loggable(environ, key, status)}
+            )
 
     def identify(self, environ: WSGIEnvironment) -> tuple[str, str]:
         """The trace id of a request, and the context of what is done for it: its `traceparent`, or

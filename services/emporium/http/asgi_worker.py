@@ -18,6 +18,7 @@ import uvloop
 from gunicorn.workers.base import Worker
 from uvicorn_worker import UvicornWorker
 
+from emporium.http import _request_log
 from emporium.http._connection import ClientConnection
 from emporium.http._dispatcher import Dispatcher, Responder
 from emporium.http.connection_table import ConnectionTable, Timeouts
@@ -103,6 +104,7 @@ class AsgiWorker(UvicornWorker):  # type: ignore[misc]
             uvloop.run(_serve(self, responder))
         finally:
             coroutines.use_loop(None)
+            _request_log.flush()
             PROCESS.stop()
 
     def handle_exit(self, sig: int, frame: Any) -> None:  # noqa: ARG002

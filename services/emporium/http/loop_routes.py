@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import functools
 import json
-from collections.abc import Awaitable, Callable, Coroutine, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from flask import Flask, Response
@@ -19,9 +19,11 @@ from emporium.http.application import TRACE_HEADER, TRACED, ReadyAnswer, Traced
 from emporium.http.current import LOOP_REQUEST, LoopRequest
 from emporium.http.limits import Limits
 from emporium.http.replies import Reply, encoded_reply
+from emporium.http.request_queue import Line, _arrival_ms
 from emporium.http.request_spans import ROUTE
 from emporium.ops.clock import SYSTEM
 from emporium.ops.coroutines import run_blocking
+from emporium.ops.errors import Overloaded
 from emporium.ops.telemetry import logs, tracing
 
 if TYPE_CHECKING:
@@ -59,6 +61,14 @@ class KnownReads(Protocol):
         """The response, or None if the route has to make it."""
 
 
+class _Queue(NamedTuple):
+    """A line in which the POST requests of some rules wait before they are routed. Each rule's
+    function counts a rejection."""
+
+    line: Line
+    rules: Mapping[str, Callable[[Overloaded], object]]
+
+
 class _Match(NamedTuple):
     rule: str
     handler: Handler
@@ -67,6 +77,8 @@ class _Match(NamedTuple):
 
 class LoopRoutes:
     """Serves the `async_route`s of an app from `make_app`."""
+
+    _queue: _Queue | None = None
 
     def __init__(self, app: Flask, limits: Limits, known: KnownReads) -> None:
         """Create it after all routes and hooks are registered."""
@@ -92,6 +104,29 @@ class LoopRoutes:
                 responded(reply.status)
             return reply
 
+    def _queues(self, environ: WSGIEnvironment) -> bool:
+        """Whether this POST request waits in `_queue`."""
+        match = self._match("POST", environ["PATH_INFO"])
+        if self._queue is None or match is None:
+            return False
+        environ[ROUTE] = match.rule
+        return match.rule in self._queue.rules
+
+    def _rejections(
+        self, requests: Iterable[tuple[WSGIEnvironment, float]], error: Overloaded
+    ) -> list[Reply]:
+        """Count, log and answer queued requests, which are given with their times of arrival."""
+        shared, replies = problems.problem_reply(error), []
+        for environ, arrived in requests:
+            trace_id, context = self._traced.identify(environ)
+            logs.bind_trace(context)
+            self._traced.record(environ, shared.status, arrived)
+            if self._queue is not None:
+                self._queue.rules[environ[ROUTE]](error)
+            headers = [*shared.headers, (TRACE_HEADER, trace_id)]
+            replies.append(Reply(shared.status, headers, shared.body))
+        return replies
+
     def _find(self, method: str, path: str) -> _Match | None:
         try:
             decoded = path.encode("latin-1").decode(errors="replace")
@@ -106,7 +141,7 @@ class LoopRoutes:
     async def _run(self, match: _Match | None, environ: WSGIEnvironment) -> Reply | None:
         """Identify, answer, count and log the request. Without a `match`, it is a known read."""
         trace_id, context = self._traced.identify(environ)
-        started = SYSTEM.now_ms()
+        started = _arrival_ms(SYSTEM)
         logs.bind_trace(context)  # each request is a task with its own context
         try:
             if match is not None:

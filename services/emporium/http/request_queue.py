@@ -4,7 +4,8 @@ Some request threads must stay free to answer what needs no other process (PROTO
 request takes a permit before it calls another process. When all permits are taken, it is queued. It
 holds no thread meanwhile: it has done nothing yet, so its work is broken off (`Queued`), and the
 worker restarts it when it has a permit. A request that can't be restarted (in tests, under other
-servers) is refused. On the event loop, a request simply awaits its permit.
+servers) is refused. On the event loop, a request simply awaits its permit, and an order does so
+before it is routed (`_admission`).
 
 There are lines for different kinds of requests, and they take turns: a read doesn't wait for all
 the purchases that came before it. A line is bounded in number and in time. A request for a
@@ -19,6 +20,7 @@ import threading
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from contextvars import ContextVar
 from types import TracebackType
 from typing import Final
 
@@ -76,6 +78,16 @@ class QueuedRequest:
         """The request is over: a permit that it didn't use is given back."""
         if self.line is not None:
             self.line.give_up(self)
+
+
+_ADMITTED: Final[ContextVar[QueuedRequest | None]] = ContextVar("admitted", default=None)
+"""The permit that a request on the event loop got before it was routed. It covers all its calls."""
+
+
+def _arrival_ms(clock: Clock) -> float:
+    """When the current request arrived if it has been admitted, and otherwise the time."""
+    permit = _ADMITTED.get()
+    return clock.now_ms() if permit is None else permit.since
 
 
 @contextmanager
@@ -189,6 +201,8 @@ class Line:
 
     async def __aenter__(self) -> float:
         """Take a permit. On the event loop, wait for it instead of raising Queued."""
+        if (admitted := _ADMITTED.get()) is not None:
+            return self._permits.clock.now_ms() - admitted.since
         if not on_loop():
             return self.__enter__()
         permits = self._permits
@@ -196,19 +210,34 @@ class Line:
             if permits.free > 0:
                 permits.free -= 1
                 return 0.0
-            granted = Wakeup()
-            request = QueuedRequest(granted.set)
-            reason = "queue-full" if len(self._waiting) >= permits.most_waiting else ""
-            if not reason:
-                self._enqueue(request)
-        if await request.await_permit(granted):
+        granted = Wakeup()
+        request = QueuedRequest(granted.set)
+        if not self._request(request, self.now_ms()):
+            raise self._rejection("queue-full")
+        if request.granted or await request.await_permit(granted):
             return self.now_ms() - request.since
-        REQUEST_LOAD.refuse(reason or "long-wait")
-        raise Overloaded(max(round(self.wait_ms), RETRY_AFTER_MS), "the request queue is full")
+        raise self._rejection("long-wait")
 
     async def __aexit__(self, *_: object) -> None:
         """Give the permit back."""
-        self._permits.release()
+        if _ADMITTED.get() is None:
+            self._permits.release()
+
+    def _request(self, request: QueuedRequest, since: float) -> bool:
+        """Grant a free permit without a wake-up, or queue the request. False: the line is full."""
+        permits = self._permits
+        with permits.lock:
+            if permits.free > 0:
+                permits.free -= 1
+                request.line, request.granted = self, True
+            elif len(self._waiting) < permits.most_waiting:
+                self._enqueue(request)
+            request.since, request.until = since, since + permits.patience_ms
+        return request.line is not None
+
+    def _rejection(self, reason: str, count: int = 1) -> Overloaded:
+        REQUEST_LOAD.refuse(reason, count)
+        return Overloaded(max(round(self.wait_ms), RETRY_AFTER_MS), "the request queue is full")
 
     def now_ms(self) -> float:
         """The time on the permits' clock."""
@@ -263,7 +292,7 @@ class Line:
 
     def give_up(self, request: QueuedRequest) -> None:
         """The request is over, wherever it was."""
-        if self.withdraw(request):
+        if not request.granted and self.withdraw(request):
             return
         with self._permits.lock:
             unused, request.granted, request.line = request.granted, False, None

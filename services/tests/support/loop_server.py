@@ -13,6 +13,7 @@ from typing import Any
 
 import uvloop
 
+from emporium.http import _request_log
 from emporium.http._connection import ClientConnection
 from emporium.http._dispatcher import Dispatcher, Responder
 from emporium.http.connection_table import ConnectionTable, State, Timeouts
@@ -34,6 +35,7 @@ class Loop:
 
     def __exit__(self, *_) -> None:
         self.cancel_tasks()
+        _request_log.flush()
         self.loop.close()
 
     def start(self, coroutine) -> asyncio.Task:

@@ -26,13 +26,16 @@ from emporium.frontend.api.answer_headers import NO_STORE, write_headers
 from emporium.frontend.api.order_access import Viewer
 from emporium.frontend.api.representations import order_of
 from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.monitor.sales_meter import SalesMeter
 from emporium.frontend.routing.order_reader import OrderReader
 from emporium.frontend.routing.permits import single_permit
 from emporium.frontend.routing.purchasing import PurchaseOutcome
 from emporium.http import _public_keys, access, documents, request_ids, validation, web
+from emporium.http._passes import next_pass
 from emporium.http.current import header
-from emporium.http.loop_routes import async_route
+from emporium.http.loop_routes import _Queue, async_route
 from emporium.http.replies import Reply, encoded_reply, json_reply
+from emporium.http.request_queue import Line, _arrival_ms
 from emporium.http.web import KEY_HEADER
 from emporium.ops import errors
 from emporium.ops.coroutines import run_blocking
@@ -40,6 +43,7 @@ from emporium.ops.random_ids import new_request_id
 
 ORDER = "order"
 ROUTE = "/v1/orders"
+_CONFIRM, _CANCEL = f"{ROUTE}/<number>/confirm", f"{ROUTE}/<number>/cancel"
 FIELDS = (*validation.field_names(fields.Purchase), *write_requests.CART_FIELDS)
 PLACED = ("201 CREATED", "200 OK")  # a new order, and one that is repeated
 
@@ -78,6 +82,12 @@ def _error_of(
             return errors.OutOfStock(f"item {items[0]}: {reason.replace('_', ' ')}").settling(key)
 
 
+def _order_queue(line: Line, meter: SalesMeter) -> _Queue:
+    """Lets the writes of these routes wait in `line` before they are routed."""
+    uncounted = dict.fromkeys((_CONFIRM, _CANCEL), lambda _error: None)
+    return _Queue(line, {ROUTE: meter._rejected, **uncounted})  # noqa: SLF001 - not a released name
+
+
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     """The routes."""
     routes = Blueprint("orders", __name__)
@@ -86,7 +96,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     @routes.post(ROUTE)
     @async_route
     async def place_order() -> Reply:
-        started = dependencies.clock.now_ms()
+        started = _arrival_ms(dependencies.clock)
         access.require_to_order(limits, header("Authorization"))
         web.parameters()
         request_id = id_of(header(KEY_HEADER))
@@ -99,12 +109,12 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         encoded = documents.encode_struct(order_of(order))
         return encoded_reply(encoded, headers, 200 if repeated else 201)
 
-    @routes.post("/v1/orders/<number>/confirm")
+    @routes.post(_CONFIRM)
     @async_route
     async def confirm_order(number: str) -> Reply:
         return await _settle_route(dependencies, number, CONFIRMED)
 
-    @routes.post("/v1/orders/<number>/cancel")
+    @routes.post(_CANCEL)
     @async_route
     async def cancel_order(number: str) -> Reply:
         return await _settle_route(dependencies, number, CANCELLED)
@@ -169,18 +179,22 @@ async def _place(
 ) -> tuple[Sale, bool, dict[str, str]]:
     writer = dependencies.writer
     order: Sale
+    await next_pass()
     async with single_permit():
         outcome, timings = await (
             writer.place_async(purchase)
             if isinstance(purchase, PlaceOrder)
             else writer.purchase_async(purchase)
         )
+        await next_pass()
         match outcome:
             case OrderResult():
                 order, repeated = outcome.order, outcome.repeated
-            case OrderRecorded(sale, repeated):  # it has no state, which may have changed since
+            case OrderRecorded() if outcome.repeated:  # its state may have changed since
                 orders = OrderReader(dependencies.cluster, dependencies.reader)
-                order = await orders.current(sale) if repeated else as_order(sale)
+                order, repeated = await orders.current(outcome.sale), True
+            case OrderRecorded():
+                order, repeated = as_order(outcome.sale), False
             case _:
                 raise _error_of(outcome, purchase)
     headers = write_headers(timings, dependencies.clock.now_ms() - started)
@@ -191,13 +205,14 @@ async def _place(
 async def _settle_route(
     dependencies: FrontendDependencies, number: str, state: Literal["confirmed", "cancelled"]
 ) -> Reply:
-    started = dependencies.clock.now_ms()
+    started = _arrival_ms(dependencies.clock)
     proof = fields.KEY_IN_QUERY.read(web.parameters("request_id"))
     key = request_ids.given({})
     change = SettleOrder(key or proof or new_request_id(), fields.ORDER_NUMBER.parse(number), state)
     if web.has_body() and (content := web.body(web.JSON, "")):
         web.json_fields(content)
     viewer = Viewer.of(dependencies.limits, header("Authorization"), key, proof)
+    await next_pass()
     order, timings = await _settle(dependencies, viewer, change, proof)
     headers = write_headers(timings, dependencies.clock.now_ms() - started)
     return encoded_reply(documents.encode_struct(viewer.view(order)), headers)
@@ -234,7 +249,7 @@ async def _check_order(
 ) -> None:
     """Raises OrderKeyRequired, or NotFound: a restore reuses the numbers of lost orders."""
     orders = OrderReader(dependencies.cluster, dependencies.reader)
-    sale = await orders.find(number) if viewer.keys else None
+    sale = await orders.find(number, recent=True) if viewer.keys else None
     if viewer.scope < access.SELL and (sale is None or not viewer.owns(sale)):
         raise errors.OrderKeyRequired(
             "this route requires the sell or operator token, or the idempotency key of"

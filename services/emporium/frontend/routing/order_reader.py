@@ -17,7 +17,7 @@ from emporium.contracts.order_requests import OrderFound, OrderMissing, ReadOrde
 from emporium.contracts.shop_requests import ListOrders, OrderList
 from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.cluster_client import ClusterClient
-from emporium.frontend.routing.reading import Reader
+from emporium.frontend.routing.reading import _LEADER_FIRST, Reader
 from emporium.ops import errors
 
 STATE_TIMEOUT_MS: Final = 2_000.0
@@ -45,9 +45,13 @@ class OrderReader:
     cluster: ClusterClient
     reader: Reader
 
-    async def find(self, number: int, level: str = LINEARIZABLE) -> Sale | None:
-        """An order, to check access to it. Its state may be stale: pass it to `current`."""
-        found = await self.reader.ask_async("order", ReadOrder(number, level), level)
+    async def find(
+        self, number: int, level: str = LINEARIZABLE, *, recent: bool = False
+    ) -> Sale | None:
+        """An order, to check access to it. Its state may be stale: pass it to `current`. A
+        `recent` order is requested from the leader first, because followers may lack it."""
+        where = _LEADER_FIRST if recent else level
+        found = await self.reader.ask_async("order", ReadOrder(number, level), where)
         if not isinstance(found, OrderFound | OrderMissing):
             raise errors.NotServing("unexpected response from the order replica")
         return found.sale if isinstance(found, OrderFound) else None

@@ -72,24 +72,23 @@ class Writer:
         self, order: Purchase | PlaceOrder, *, in_turn: bool
     ) -> tuple[object, dict[str, float]]:
         with self._meter.purchase() as timer:
-            async with self._gate as waited_ms:
-                answer, timings = await self._submit(
-                    "order", order, order.request_id, self._timeout_ms - waited_ms, in_turn=in_turn
-                )
-            match order, answer:
-                case (Purchase(), OrderRecorded(sale, repeated)) | (
-                    PlaceOrder(),
-                    OrderResult(sale, repeated),
-                ):
-                    timer.repeated = repeated
-                    self._on_order(sale)
-                case (Purchase(), PurchaseRefused(reason)) | (PlaceOrder(), Rejection(reason)):
-                    timer.refused = reason
-                case _, PurchaseConflict():
-                    timer.refused = errors.Conflict.slug
-                case _:
-                    detail = f"unexpected {type(answer).__name__} from the order replica"
-                    raise errors.OutcomeUnknown(order.request_id, detail)
+            answer, timings = await self.submit_async(
+                "order", order, order.request_id, in_turn=in_turn
+            )
+            plain = isinstance(order, Purchase)
+            if plain and isinstance(answer, OrderRecorded):
+                timer.repeated = answer.repeated
+                self._on_order(answer.sale)
+            elif not plain and isinstance(answer, OrderResult):
+                timer.repeated = answer.repeated
+                self._on_order(answer.order)
+            elif isinstance(answer, PurchaseRefused if plain else Rejection):
+                timer.refused = cast("Rejection", answer).reason
+            elif isinstance(answer, PurchaseConflict):
+                timer.refused = errors.Conflict.slug
+            else:
+                detail = f"unexpected {type(answer).__name__} from the order replica"
+                raise errors.OutcomeUnknown(order.request_id, detail)
             return answer, timings
 
     async def submit_async(

@@ -35,6 +35,7 @@ from emporium.ops.coroutines import blocking
 FIRST_PAUSE_MS, LONGEST_PAUSE_MS = 5.0, 80.0
 MOST_TRIES = 200
 CATALOG = "catalog"
+_LEADER_FIRST = "leader first"  # routes like LINEARIZABLE after the first attempt
 
 
 @dataclass(slots=True)
@@ -215,6 +216,8 @@ class Reader:
         if level == PRIMARY:
             leader = self._cluster.direct_leader(role)
             return NO_REPLICA if leader is None else leader.replica
+        if level == _LEADER_FIRST and not tried and (leader := self._cluster.leader(role)):
+            return leader.route
         chosen = self._cluster.choose(role, without=tried)
         if chosen == NO_REPLICA and level == LOCAL:  # one without a majority will do
             left = (each for each in self._cluster.healthy(role) if each not in tried)
@@ -229,4 +232,4 @@ class Reader:
 def _is_list(query: object) -> bool:
     if isinstance(query, ListOrders):
         return query.limit != 1
-    return isinstance(query, SearchItems | QueryTopic | OrdersSince)
+    return isinstance(query, (SearchItems, QueryTopic, OrdersSince))

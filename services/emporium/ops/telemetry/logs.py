@@ -20,13 +20,14 @@ thread. A traceback stays in its line, its line ends escaped.
 
 from __future__ import annotations
 
+import io
 import logging
 import re
 import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -86,7 +87,7 @@ def id_in(traceparent: str) -> str:
 def quoted(value: object) -> str:
     """A value in the form of a line: quoted when it could be read as another field."""
     text = str(value)
-    if _PLAIN.fullmatch(text) and in_a_line(text) == text:
+    if _PLAIN.fullmatch(text) and (text.isprintable() or in_a_line(text) == text):
         return text
     return '"' + in_a_line(text.replace("\\", "\\\\").replace('"', '\\"')) + '"'
 
@@ -112,7 +113,7 @@ class LineFormatter(logging.Formatter):
         moment = datetime.fromtimestamp(record.created, UTC)
         level = record.levelname.lower()
         parts = [
-            f"time={moment:%Y-%m-%dT%H:%M:%S}.{moment.microsecond // 1000:03d}Z",
+            f"time={moment.isoformat(timespec='milliseconds').removesuffix('+00:00')}Z",
             f"level={_LEVELS.get(level, level)}",
             self._process,
             f"trace_id={quoted(id_in(trace_id()) or trace_id() or '-')}",
@@ -215,6 +216,27 @@ def wanted(log: logging.Logger, level: int, message: str) -> bool:
     handlers = logging.root.handlers
     limit = handlers[0].filters[0] if len(handlers) == 1 and handlers[0].filters else None
     return not (isinstance(limit, RateLimit) and limit.suppresses((log.name, level, message)))
+
+
+@contextmanager
+def _one_write() -> Iterator[None]:
+    """Write the lines of the block together, at its end. Other threads wait meanwhile."""
+    own = next(
+        (each for each in logging.root.handlers if type(each) is logging.StreamHandler), None
+    )
+    if own is None:
+        yield
+        return
+    own.acquire()
+    stream, own.stream = own.stream, io.StringIO()
+    try:
+        yield
+    finally:
+        text, own.stream = own.stream.getvalue(), stream
+        with suppress(OSError, ValueError):  # a handler does not raise either
+            stream.write(text)
+            stream.flush()
+        own.release()
 
 
 def handler(role: str, replica: int, stream: TextIO | None = None) -> logging.Handler:

@@ -28,10 +28,10 @@ class RequestLoad:
         self._unbegun = 0
         self._unbegun_since = 0.0
 
-    def refuse(self, reason: str) -> None:
+    def refuse(self, reason: str, count: int = 1) -> None:
         """Count a request that is refused, or whose connection is ended, for one of REASONS."""
         with self._lock:
-            self._refused[reason] += 1
+            self._refused[reason] += count
 
     def waiting(self, change: int) -> None:
         """Change the number of requests that wait for a permit."""
