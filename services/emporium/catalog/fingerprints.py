@@ -49,7 +49,7 @@ def fingerprint_of(request: KeyedRequest) -> Fingerprint:
 
 def ranked(rejection: Rejection, cart: PlaceOrder) -> Rejection:
     """The rejection as it is stored."""
-    if rejection.line < 0:
+    if rejection.line < 0 or len(cart.lines) == 1:
         return rejection
     item = cart.lines[rejection.line].item
     return replace(rejection, line=sorted(summed(cart.lines)).index(item))

@@ -44,6 +44,11 @@ class Holds:
         """The number of open holds."""
         return self._count
 
+    def __contains__(self, order: int) -> bool:
+        """Whether the order is an open hold."""
+        page = self._pages.get(order // PAGE_ORDERS)
+        return page is not None and order in page.expiry
+
     def add(self, order: int, expires_at: int) -> None:
         """Open a hold whose order number is the highest so far."""
         number = order // PAGE_ORDERS

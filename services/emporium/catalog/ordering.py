@@ -132,6 +132,8 @@ class Ordering:
 
     def settled(self, request: SettleOrder) -> OrderResult | OrderMissing | None:
         """The response if the request would change nothing."""
+        if request.number in self._holds:
+            return None
         placed = self.book.placement(request.number)
         if placed is None:
             return OrderMissing(request.number)
@@ -152,12 +154,14 @@ class Ordering:
         placed = self.book.placement(request.number)
         if placed is None:
             return Outcome(OrderMissing(request.number))
-        before = self.current(placed)
-        if not self._can_change(before, request):
-            return Outcome(before)
-        order = before.order
-        state = EXPIRED if order.state == HELD and order.expires_at <= stamp else request.state
-        event, updates = self._transition(index, stamp, placed, order.state, state)
+        order, previous = order_change_of(placed), cast("str", HELD)
+        if request.number not in self._holds:
+            before = self.current(placed)
+            if not self._can_change(before, request):
+                return Outcome(before)
+            previous = before.order.state
+        state = EXPIRED if previous == HELD and order.expires_at <= stamp else request.state
+        event, updates = self._transition(index, stamp, placed, previous, state)
         keys = self.keys([line.item for line in order.lines])
         return Outcome(_result(placed, event, repeated=False), keys, updates)
 

@@ -155,6 +155,8 @@ class CatalogState:
     def decode(self, command: str) -> wire.Record:
         """The record of a command that `apply` accepts. Raises Unsupported, also for a value
         outside the limits: a release with wider limits would have applied it."""
+        if self._decoded is not None and self._decoded[0] == command:
+            return self._decoded[1]
         record = unsupported.decode(command)
         name = type(record).__name__
         if type(record) not in self._handlers or record.min_level > self.level:
@@ -166,6 +168,7 @@ class CatalogState:
                 value = getattr(getattr(each, "request", each), problem.field, "")
                 detail = f"{problem.field} {value!r:.80}: {problem.reason}"
                 raise wire.Unsupported(f"{type(each).__name__} with {detail}")
+        self._decoded = command, record
         return record
 
     def head(self) -> str:
@@ -455,15 +458,21 @@ class CatalogState:
         self.order_epoch = request.order_epoch
 
     def _advance(self, stamp: int) -> None:
-        self.stamp = max(self.stamp, stamp)
-        self.refusals.age(self.stamp)
-        self._overflow.age(self.stamp)
-        self.outcomes.age(self.stamp)
+        self.stamp = stamp = max(self.stamp, stamp)
+        self._overflow.age(stamp)
+        if stamp != self._aged_at:
+            deleted = self.refusals.deleted + self.outcomes.deleted
+            self.refusals.age(stamp)
+            self.outcomes.age(stamp)
+            if deleted == self.refusals.deleted + self.outcomes.deleted:
+                self._aged_at = stamp
 
     def _clear(self, base: str) -> None:
         self.checkpoints = Checkpoints(self.digest)
         self.level = levels.BASE
         self.stamp = 0
+        self._aged_at = -1  # no rejection in the first table and no outcome is due at this stamp
+        self._decoded: tuple[str, wire.Record] | None = None  # a leader applies what it has checked
         self.inventory = Inventory()
         self.ledger = Ledger(self.rows, base)
         self.refusals = Refusals()

@@ -25,6 +25,7 @@ This module has no socket and no thread; it can be read and tested as text.
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import hmac
 import json
@@ -163,8 +164,9 @@ def pack(record: object) -> bytes:
 
 def split_push(messages: tuple[object, ...]) -> list[Push]:
     """The messages in order, in pushes of about `PUSH_BYTES` at most, or of a single message."""
-    if len(messages) == 1:
-        return [Push(messages)]
+    with contextlib.suppress(ValueError):
+        if len(messages) == 1 or len(msgspec.json.encode(messages)) <= PUSH_BYTES:
+            return [Push(messages)]
     pushes, first, total = [], 0, 0
     for position, message in enumerate(messages):
         try:

@@ -248,7 +248,7 @@ class Driver:
                 return False
             self._put(LargeEvent(event, size))
             return True
-        if self._node.awaits(event):
+        if type(event) is Request or self._node.awaits(event):
             self._put(event)
             return True
         self._unhurried.append(event)

@@ -159,6 +159,8 @@ class Node:
         4. The service gets the core's events, and the replies leave whose index is visible."""
         core = self.core
         core.begin(now, clock)
+        if len(events) > 1 and (prefetch := getattr(self.service, "_prefetch", None)):
+            prefetch(self, events)
         for event in events:
             handler = self._service_events.get(type(event))
             if handler is None:
@@ -178,7 +180,7 @@ class Node:
 
     def _request(self, context: Context, request: fx.Request) -> None:
         """A request is for the service, unless it is about the group itself."""
-        if isinstance(request.payload, ChangeVoters | ChooseLeader):
+        if type(request.payload) in (ChangeVoters, ChooseLeader):
             self.core.handle(request)
         elif (required := levels.required_by(request.payload)) > self.core.replica.level:
             self.reply(request.correlation_id, LevelTooLow(required))

@@ -6,6 +6,7 @@ knows the newest rows of the ledger before its group has recorded them.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterator
 from itertools import chain, islice
 
@@ -57,7 +58,19 @@ class KnownOrders:
 
     def order(self, number: int) -> Sale | None:
         """The order of this number, as it was placed."""
-        return next(iter(self.after(number - 1, 1)), None) if number > 0 else None
+        placed = self._placement(number)
+        return None if placed is None else sale_of(placed)
+
+    def _placement(self, number: int) -> LedgerRecord | None:
+        if number <= self._state.orders.orders:
+            return OrderBook(self._state.orders).placement(number)
+        rows = range(self._state.watermark + 1, self.newest + 1)
+        at = bisect_left(rows, number, key=self._orders_at)
+        return self._sequencer.sale(rows[at]) if at < len(rows) else None
+
+    def _orders_at(self, row: int) -> int:
+        unrecorded = self._sequencer.sale(row)
+        return 0 if unrecorded is None else order_count(unrecorded)
 
     def after(self, number: int, limit: int) -> tuple[Sale, ...]:
         """At most `limit` orders with numbers above `number`, as they were placed."""

@@ -20,7 +20,6 @@ from emporium.contracts.catalog_requests import (
     SIDES,
     LedgerPart,
     LedgerRecord,
-    Order,
     StockTaken,
     TakeDecided,
 )
@@ -36,6 +35,7 @@ from emporium.contracts.order_requests import (
 )
 from emporium.ledger._received_rows import ReceivedRow, rows_in
 from emporium.ledger.event_keys import _is_derived
+from emporium.ledger.records import order_change_of
 from emporium.node._shares import SMALL_LINES, Shares
 from emporium.node.node import Context
 from emporium.node.pending_requests import Handler, HeldReply, PendingRequests, Steps
@@ -231,6 +231,12 @@ class OrderService:
 
     # --- writes ---
 
+    def _prefetch(self, context: Context, events: Sequence[object]) -> None:
+        """Look up the keys of a step's purchases at once. The node calls it first."""
+        if context.leading:
+            asked = [each.payload for each in events if type(each) is Request]
+            self.state.rows.prefetch([each.request_id for each in asked if type(each) is Purchase])
+
     def _submit(self, context: Context, request: Request) -> Steps:
         """Serve a purchase, cart, confirmation or cancellation."""
         write: Purchase | shop.PlaceOrder | shop.SettleOrder = request.payload
@@ -264,8 +270,12 @@ class OrderService:
         return reply
 
     def _lines(self, write: Purchase | shop.PlaceOrder | shop.SettleOrder) -> int:
-        order = self._orders.order(write.number) if isinstance(write, shop.SettleOrder) else write
-        return len(order.lines) if isinstance(order, shop.PlaceOrder | Order) else 1
+        if isinstance(write, Purchase):
+            return 1
+        if isinstance(write, shop.PlaceOrder):
+            return len(write.lines)
+        placed = self._orders._placement(write.number)  # noqa: SLF001 - not a released name
+        return 1 if placed is None else len(order_change_of(placed).lines)
 
     def _next_number(self, context: Context) -> int:
         self._attempts += 1

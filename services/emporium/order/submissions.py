@@ -213,12 +213,12 @@ class Submissions:
         request, outcome = submission.request, submission.outcome
         if len(submission.numbers) > 1 and may_hide_success(request, outcome):
             return None
-        if isinstance(outcome, OrderResult):
-            joined = yield from self._joined(context, submission, outcome.sequence, outcome.chain)
-            return outcome if joined else None
         if isinstance(request, Purchase) and isinstance(outcome, LedgerRecord):
             joined = yield from self._joined(context, submission, outcome.number, outcome.chain)
             return _purchases.response(request, outcome, submission.sent_stamp) if joined else None
+        if isinstance(outcome, OrderResult):
+            joined = yield from self._joined(context, submission, outcome.sequence, outcome.chain)
+            return outcome if joined else None
         return outcome
 
     def _attempt(self, context: Context, submission: _Submission) -> None:
