@@ -10,13 +10,14 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from emporium.cli.console import Console
 from emporium.cli.restarts import Restarts
 from emporium.contracts.roles import GROUPS
 from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
+from emporium.local.layout import Endpoint
 from emporium.local.modes import DEFAULT_MODE
 from emporium.local.readiness import status_of
 
@@ -75,8 +76,8 @@ class Supervisor:
         self.launcher.read_plan()
         names = [endpoint.name for endpoint in self.launcher.plan.endpoints]
         self.states = {name: self.states.get(name, "dead") for name in names}
-        for name, before in self.states.items():
-            now = self.launcher.state(name)
+        for name, now in self.launcher._states(names).items():  # noqa: SLF001 - not a released name
+            before = self.states[name]
             if now == before:
                 continue
             self.states[name] = now
@@ -130,14 +131,11 @@ class Supervisor:
     def _check_primaries(self) -> None:
         """Report a new primary of a group."""
         for role in GROUPS:
-            found = [
-                (int(status.get("epoch", 0)), endpoint.replica)
-                for endpoint in self.launcher.plan.of(role)
-                if self.states[endpoint.name] == "up"
-                for status in [status_of(endpoint)]
-                if status and status.get("leading")
-            ]
-            if not found or max(found) == self.primaries.get(role):
+            known, endpoints = self.primaries.get(role), self.launcher.plan.of(role)
+            if known and known in self._leaders(e for e in endpoints if e.replica == known[1]):
+                continue
+            found = self._leaders(endpoints)
+            if not found or max(found) == known:
                 continue
             epoch, replica = max(found)
             if role in self.primaries:
@@ -145,3 +143,13 @@ class Supervisor:
                 name = "primary" if mode == DEFAULT_MODE else "leader"
                 self.console.line(f"{role}-{replica} is the new {name} (epoch {epoch})", "bold")
             self.primaries[role] = (epoch, replica)
+
+    def _leaders(self, endpoints: Iterable[Endpoint]) -> list[tuple[int, int]]:
+        """The epoch and id of each of these replicas that reports itself as the leader."""
+        return [
+            (int(status.get("epoch", 0)), endpoint.replica)
+            for endpoint in endpoints
+            if self.states[endpoint.name] == "up"
+            for status in [status_of(endpoint)]
+            if status and status.get("leading")
+        ]

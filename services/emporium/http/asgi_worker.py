@@ -27,6 +27,7 @@ from emporium.http.loop_routes import ON_LOOP_START
 from emporium.http.parent_death import die_with_parent
 from emporium.ops import coroutines
 from emporium.ops.clock import SYSTEM
+from emporium.ops.coroutines import Wakeup
 from emporium.ops.errors import FatalError
 from emporium.ops.lifecycle import PROCESS, leave_at_once
 from emporium.ops.telemetry import logs
@@ -34,6 +35,7 @@ from emporium.ops.telemetry import logs
 DRAIN_MS: Final = 3_000.0
 """How long a frontend stays open after SIGTERM."""
 TICK_S: Final = 0.25
+_IDLE_TICK_S: Final = 1.0  # without connections
 
 _log = logs.logger("worker")
 
@@ -51,7 +53,9 @@ async def _serve(worker: AsgiWorker, responder: Responder) -> None:
     dispatcher.on_stall = [each._discard_backlog for each in listeners]  # noqa: SLF001
     while worker.alive and worker.ppid == os.getppid():
         dispatcher.tick()
-        await asyncio.sleep(TICK_S)
+        worker._stopped = Wakeup()  # noqa: SLF001
+        if worker.alive:
+            await worker._stopped.wait(1000 * (TICK_S if len(table) else _IDLE_TICK_S))  # noqa: SLF001
     for listener in listeners:
         listener.close()
     table.stop()
@@ -80,6 +84,7 @@ class AsgiWorker(UvicornWorker):  # type: ignore[misc]
     timeouts: ClassVar[Timeouts] = Timeouts()
     quitting = False
     _leaving = _serving = False
+    _stopped: Wakeup | None = None
 
     def init_process(self) -> None:
         """In the new process: die with the master, then load the role and serve."""
@@ -114,11 +119,12 @@ class AsgiWorker(UvicornWorker):  # type: ignore[misc]
             try:
                 threading.Thread(target=self._leave, name="leave", daemon=True).start()
             except RuntimeError:  # no thread is available
-                self.alive = False
+                self._stop()
 
     def handle_quit(self, sig: int, frame: Any) -> None:
         """SIGINT or SIGQUIT: stop without waiting for requests."""
-        self.alive, self.quitting = False, True
+        self.quitting = True
+        self._stop()
         if not self._serving:  # the loop would catch SystemExit inside a callback
             super().handle_quit(sig, frame)
 
@@ -127,7 +133,12 @@ class AsgiWorker(UvicornWorker):  # type: ignore[misc]
         _log.info("shutting down")
         PROCESS.leave()
         SYSTEM.sleep_ms(self.drain_ms - (SYSTEM.now_ms() - started))
+        self._stop()
+
+    def _stop(self) -> None:
         self.alive = False
+        if self._stopped is not None:
+            self._stopped.set()
 
 
 class FrontendAsgiWorker(AsgiWorker):

@@ -31,7 +31,7 @@ from emporium.local.layout import HOST
 from emporium.ops.config._token_files import read_tokens
 
 WAIT_S: Final = 10.0
-STOP_POLL_S: Final = 0.05
+STOP_POLL_S: Final = 0.25
 MOST_BYTES: Final = 4_096
 REQUEST_TIMEOUT_S: Final = 15.0
 LATER_S: Final = 0.1

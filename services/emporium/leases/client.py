@@ -17,7 +17,7 @@ from emporium.ops.ticker import Ticker
 from emporium.replication.messages import Heartbeat, Invalidate
 
 CATALOG = "catalog"
-SHORTEST_WAIT_MS, LONGEST_WAIT_MS = 5.0, 100.0
+SHORTEST_WAIT_MS, LONGEST_WAIT_MS = 5.0, 150.0
 _log = logs.logger("holder")
 
 

@@ -340,11 +340,12 @@ class Launcher:
 
     def state(self, name: str) -> str:
         """`up`, `paused` or `dead`."""
+        return self._states([name])[name]
+
+    def _states(self, names: Iterable[str]) -> dict[str, str]:
         self.reap()
-        key = self.keys().get(name)
-        if key is None or not processes.alive(key):
-            return "dead"
-        return "paused" if processes.paused(key) else "up"
+        keys, state = self.keys(), processes._state  # noqa: SLF001 - not a released name
+        return {name: state(keys[name]) if name in keys else "dead" for name in names}
 
     def exit_reason(self, name: str) -> str:
         """How a process ended, as far as it is known: only the parent gets the exit code."""

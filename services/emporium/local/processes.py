@@ -142,6 +142,16 @@ def paused(key: ProcessKey) -> bool:
     return False
 
 
+def _state(key: ProcessKey) -> str:
+    """`up`, `paused` or `dead`. The usual case reads the process only once."""
+    with contextlib.suppress(*_UNAVAILABLE):
+        process = psutil.Process(key.pid)
+        active = process.status() in (psutil.STATUS_SLEEPING, psutil.STATUS_RUNNING)
+        if active and _matches(process, key):
+            return "up"
+    return "dead" if not alive(key) else "paused" if paused(key) else "up"
+
+
 def signal_group(key: ProcessKey, number: signal.Signals) -> bool:
     """Signal every process of the group. False when none is left."""
     if not group_members(key):

@@ -22,6 +22,7 @@ Send = Callable[[Sequence[bytes]], object]
 class _Thread(threading.local):
     bodies: dict[Send, list[bytes]] | None = None
     schedule: Callable[[Callable[[], None]], object] | None = None
+    everything = False  # not only requests and responses
 
 
 _thread = _Thread()
@@ -47,6 +48,21 @@ def gathered() -> Iterator[None]:
     finally:
         _flush()
         _thread.bodies = outer
+
+
+@contextmanager
+def _all_gathered() -> Iterator[None]:
+    """Like `gathered`, for records of every kind."""
+    _thread.everything = True
+    try:
+        with gathered():
+            yield
+    finally:
+        _thread.everything = False
+
+
+def _gathers_all() -> bool:
+    return _thread.everything
 
 
 def gather_until(schedule: Callable[[Callable[[], None]], object] | None) -> None:

@@ -189,8 +189,8 @@ class Stream:
             self._faults.send(self._name, lambda: self._send(body))
             return not self.closed
         # With a full queue, `_send` tells the caller at once that the record is not sent.
-        may_gather = isinstance(record, (Ask, Answered)) and not self._full(body)
-        if may_gather and gathering.gather(self._send_all, body):
+        may_gather = type(record) in (Ask, Answered) or gathering._gathers_all()  # noqa: SLF001
+        if may_gather and not self._full(body) and gathering.gather(self._send_all, body):
             return not self.closed  # if it is lost later, its call ends as unanswered
         return self._send(body)
 

@@ -35,7 +35,7 @@ from typing import Any, Protocol
 from msgspec import structs
 
 from emporium.net.connection_manager import Done
-from emporium.net.gathering import gathered
+from emporium.net.gathering import _all_gathered, gathered
 from emporium.net.streams import after_records, frame_bytes
 from emporium.net.transport import Transport, VitalsPublisher
 from emporium.node.large_events import LARGE_BYTES, LargeEvent, LargeEvents
@@ -195,6 +195,7 @@ class Driver:
         self._stopping = threading.Event()
         self._step_began = math.inf  # the present one
         self._heartbeat: Heartbeat | None = None  # the last one
+        self._leading = threading.Event()  # only a leader repeats heartbeats
         self._broadcasting = threading.Lock()
         self._stepped_at = clock.now_ms()
         self.refused = 0
@@ -214,6 +215,7 @@ class Driver:
         """End after the present step. Nothing is sent or written afterwards. Returns the node's
         last status; an empty one to the driver's own thread."""
         self._stopping.set()
+        self._leading.set()
         self._alarm.put(None)
         if not self._threads or threading.current_thread() in self._threads:
             return {}
@@ -366,7 +368,11 @@ class Driver:
         processor = self._clock.processor_ms()
         self._expire_calls(now, events)
         effects = self._node.step(events, now, self._clock.stamp_ms())
-        self._apply(transport, effects)
+        if effects.heartbeat is not None and effects.persist is None and not effects.replies:
+            with _all_gathered():  # the heartbeat and the vitals wake each peer once
+                self._apply(transport, effects)
+        else:
+            self._apply(transport, effects)
         self._stepped_at, self._step_began = self._clock.now_ms(), math.inf
         processor = self._clock.processor_ms() - processor
         self._meter.step((self._stepped_at - now) / 1000, processor / 1000, len(events))
@@ -431,6 +437,8 @@ class Driver:
         if effects.heartbeat is not None:
             with self._broadcasting:
                 self._heartbeat = effects.heartbeat
+                if effects.heartbeat.leading:
+                    self._leading.set()
                 transport.broadcast(effects.heartbeat)
         for fact in effects.activity:
             self._on_activity(fact)
@@ -457,11 +465,15 @@ class Driver:
         """The thread that does that while a step lasts."""
         interval_ms = self._settings.heartbeat_interval_ms
         longest_ms = REPEATING_TIMEOUTS * self._settings.failure_timeout_ms
-        while not self._stopping.wait(interval_ms / 1000):
+        while self._leading.wait() and not self._stopping.wait(interval_ms / 1000):
             with self._broadcasting:  # so that none overtakes a newer one
                 lasts_ms, last = self._clock.now_ms() - self._step_began, self._heartbeat
                 if interval_ms < lasts_ms < longest_ms and last is not None and last.leading:
                     transport.broadcast(structs.replace(last, clock=self._clock.stamp_ms()))
+                if last is None or not last.leading:
+                    self._leading.clear()
+            if self._stopping.is_set():  # `stop` may have set `_leading` before it was cleared
+                return
 
     def _call(self, transport: Transport, call: Call) -> None:
         number = next(self._numbers)

@@ -332,9 +332,10 @@ class ClusterClient:
             self._react_to(self._view.tick(self._clock.now_ms()))
             self._nominate()
             reports = self._view.report(self._clock.now_ms())
+            calm_ms = 0.0 if self._picker else self._view._calm_ms(self._clock.now_ms())  # noqa: SLF001
         for name, vitals in reports:
             self._caller.send(*name, vitals)
-        return LOOK_MS
+        return max(calm_ms, LOOK_MS)
 
     def _react_to(self, changes: list[ClusterChange]) -> None:
         """Abandon the calls whose answers won't come, and wake the threads that wait for a change.

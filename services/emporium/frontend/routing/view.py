@@ -145,6 +145,15 @@ class ClusterView:
             changes += self._settle(role)
         return changes
 
+    def _calm_ms(self, now: float) -> float:
+        """For how long time alone changes nothing, at most a quarter of the failure timeout. It is
+        0 while any replica is unhealthy or any leader is not reached directly."""
+        direct = all(each and each.route == each.replica for each in self._leaders.values())
+        if self._one_way or not direct or not all(each.healthy for each in self._replicas.values()):
+            return 0.0
+        heard = min((each.observed_at for each in self._replicas.values()), default=now)
+        return min(heard + self._timeout_ms - now, self._timeout_ms / 4)
+
     def disconnected(self, role: str, replica: int) -> None:
         """A stream to a replica has ended: it may have died."""
         if (role, replica) in self._replicas:
