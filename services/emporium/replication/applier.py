@@ -25,8 +25,9 @@ ROWS_A_WRITE: Final = 64
 """So many rows wait in memory before they are written. One by one they would cost more pages."""
 WRITE_CHARACTERS: Final = 16 * 1024
 """Fewer rows are written if they have this total size."""
+_BULK_STEP_CHARACTERS: Final = 1024
 _BULK_CHARACTERS: Final = 128 * 1024
-"""While steps apply many rows each, this much waits, so that more keys share an index page."""
+"""While steps apply several rows each, this much waits, so that more keys share an index page."""
 APPLY_CHARACTERS: Final = 32 * 1024
 """A step stops applying entries at this size, counting the larger of each command and its rows."""
 SNAPSHOT_CHARACTERS: Final = 1024 * 1024
@@ -115,7 +116,7 @@ class Applier:
         or neither incarnation counts for it."""
         rows = self.machine.rows
         many = rows.waiting >= ROWS_A_WRITE or rows.waiting_characters >= WRITE_CHARACTERS
-        if self._room < APPLY_CHARACTERS - WRITE_CHARACTERS:
+        if self._room < APPLY_CHARACTERS - _BULK_STEP_CHARACTERS:
             many = rows.waiting_characters >= _BULK_CHARACTERS
         if at_once or (self._head_due() and not self.replica.gets_state and not self._postpone()):
             self._take_snapshot()
