@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import json
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Final, Literal, cast
 
 import msgspec
@@ -77,6 +78,17 @@ def _stored_fingerprint(record: LedgerRecord) -> str:
 
 def fingerprint_digest(fingerprint: Sequence[object]) -> bytes:
     """An 8-byte digest of a request's fingerprint, which consists of strings and integers."""
+    if isinstance(fingerprint, tuple) and fingerprint[:1] == ("take",):
+        return _repeated_digest(fingerprint)
+    return _digest(fingerprint)
+
+
+@lru_cache(256)  # a sold-out item gets the same request from everyone
+def _repeated_digest(fingerprint: tuple[object, ...]) -> bytes:
+    return _digest(fingerprint)
+
+
+def _digest(fingerprint: Sequence[object]) -> bytes:
     return hashlib.blake2b(json.dumps(list(fingerprint)).encode(), digest_size=8).digest()
 
 

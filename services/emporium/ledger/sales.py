@@ -78,7 +78,7 @@ def keys_of_rows(previous: str, texts: Sequence[str]) -> list[str]:
 
     A row begins with the very text that its sale's hash covers. So a row with the right hash is one
     that a ledger has written, and nothing has to be encoded."""
-    keys, number, chain = [], 0, ""
+    number, chain = 0, ""
     if previous:
         last = _sale(previous)
         number, chain = last.number, last.chain
@@ -93,9 +93,8 @@ def keys_of_rows(previous: str, texts: Sequence[str]) -> list[str]:
             raise BadState(
                 f"the row after sale {number - 1} is not a valid record of sale {number}"
             )
-        keys.append(_keys(_sale(text)))
         chain = hashed
-    return keys
+    return list(map(_keys, _sales(texts)))
 
 
 def _check_extra_fields(number: int, text: str) -> None:

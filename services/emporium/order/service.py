@@ -149,13 +149,13 @@ class OrderService:
         """Take sales of the catalog's ledger in, and what else came of takes."""
         self._notice_leadership(context)
         for message in pushed.messages if self._leadership is not None else ():
-            match message:
-                case LedgerRows() | LedgerPart():
+            if not isinstance(message, TakeDecided):
+                if isinstance(message, (LedgerRows, LedgerPart)):
                     self._follower.observe(context, message)
-                case TakeDecided(outcome=StockTaken() as repeated):
-                    self._sales_observed(context, *rows_in(repeated))
-                case TakeDecided():
-                    self._submissions.decided(context, message)
+            elif isinstance(message.outcome, StockTaken):
+                self._sales_observed(context, *rows_in(message.outcome))
+            else:
+                self._submissions.decided(context, message)
 
     def seen(self, context: Context, seen: Seen) -> None:
         """Take a heartbeat of the catalog in: perhaps a newer leader, always a newer stamp."""

@@ -28,6 +28,7 @@ import weakref
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import chain
+from operator import itemgetter
 from pathlib import Path
 from typing import Any, Final
 from zlib import crc32
@@ -124,12 +125,12 @@ def put_rows(
     """Write keys into the index, and rows with the keys that it lacks, within the transaction that
     is open. `indexed_counts` is `Persist.secondary_counts`. Returns about how many pages have
     changed."""
-    new = index_entries((row.number, row.key) for row in rows)
+    new = index_entries(map(itemgetter(0, 1), rows))
     _put(connection, "row_keys", [(h, n, (h + n) % _PRIME) for h, n in chain(keys, new)])
     counts = {**(indexed_counts or {}), **secondary_counts(new)}
     values = [(n, text, row_checksum(n, text, counts.get(n, 0))) for n, _, text in rows]
     _put(connection, "rows", values)
-    characters = sum(len(row.text) for row in rows)
+    characters = sum(map(len, map(itemgetter(2), rows)))
     return len(new) + len(keys) // _KEYS_A_PAGE + characters // _CHARACTERS_A_PAGE + 1
 
 
