@@ -447,12 +447,12 @@ def restore(
 def _replace_groups(folder: StoreFolder, backup: StoreBackup, progress: Progress) -> list[str]:
     """Stage both groups, then replace them. The marker keeps a mix of old and new from starting."""
     with contextlib.ExitStack() as stack:
-        commits = {}
+        commits, tables = {}, dict[tuple[int, str], Path]()
         for role in ROLES:
             folders = [folder.replica(f"{role}-{n}") for n in range(backup.replicas[role])]
             part = decode_backup(encode_backup(backup.part(role)))  # checks the fields' types
             texts = _counted(backup.row_texts(role), part, progress)
-            staged = _staged_rows(folders, part, texts, keys_of_rows, progress)
+            staged = _staged_rows(folders, part, texts, keys_of_rows, progress, tables)
             commits[role] = stack.enter_context(staged)
         write_json(folder.restoring_file, {"backup": backup.catalog.chain})
         done: list[str] = []

@@ -74,7 +74,7 @@ def staged_restore(
     lines = iter(lines)
     backup = decode_backup(next(lines, ""))
     texts = read_rows(lines, backup.ledger_length)
-    with _staged_rows(folders, backup, texts, keys_of, progress) as commit:
+    with _staged_rows(folders, backup, texts, keys_of, progress, {}) as commit:
         yield commit
 
 
@@ -85,8 +85,10 @@ def _staged_rows(
     texts: Iterator[str],
     keys_of: KeysOf,
     progress: Progress,
+    staged: dict[tuple[int, str], Path],
 ) -> Iterator[Callable[[], list[str]]]:
-    """`staged_restore` for a backup that is already decoded."""
+    """`staged_restore` for a backup that is already decoded. `staged` has the tables so far, by
+    their ledger's length and hash: both groups mostly have the same rows."""
     with contextlib.ExitStack() as stack:
         stack.callback(progress, "")
         for folder in folders:
@@ -103,11 +105,12 @@ def _staged_rows(
         tables = [folder / f"{RESTORED_ROWS}.new" for folder in left]
         for table in tables:
             stack.callback(table.unlink, missing_ok=True)
-            if table == tables[0]:
+            source = staged.setdefault((backup.ledger_length, backup.ledger_chain), table)
+            if table == source:
                 write_rows(table, _exactly(backup.ledger_length, texts), keys_of)
             progress(f"{table.parent.name}: writing rows")
-            if table != tables[0]:
-                shutil.copy(tables[0], table)
+            if table != source:
+                shutil.copy(source, table)
         yield lambda: done + [place(table.parent, backup, table) for table in tables]
 
 
