@@ -18,6 +18,7 @@ from emporium.cli.console import Console
 from emporium.cli.options import Commands
 from emporium.contracts.roles import GROUPS
 from emporium.lab.bench import (
+    _connections,
     _mass_expiry,
     _rush,
     failover,
@@ -51,7 +52,7 @@ PARTS = ("failover", *RATES, "request", "cost", "overload", "viewers", "scale", 
 LASTING = {"faults": lasting_faults.measure, "busy": lasting_faults.measure_busy}  # on request
 RIVALS = "rivals"  # only on request: it needs PostgreSQL, Redis and wrk
 _RUSH = "rush"  # only on request: unlike the others, it can fail on a wrong outcome
-_PEAKS = {"expiry": _mass_expiry.measure}  # on request
+_PEAKS = {"connections": _connections.measure, "expiry": _mass_expiry.measure}  # on request
 COST_BUYS, QUICK_COST_BUYS = 3_000, 500
 
 
@@ -73,7 +74,8 @@ def register(commands: Commands) -> None:
         " items (100,000 items and holds), faults (lasting faults), busy (elections on a busy"
         " machine), rivals (comparison with PostgreSQL behind Flask and Redis, and behind"
         " asyncpg and uvicorn), rush (100,000 buyers for 2,000 tickets, with a leader kill; exits"
-        " with 1 on a wrong outcome) (default: all except the last four)",
+        " with 1 on a wrong outcome), connections (up to 10,000; needs wrk), expiry (100,000 holds"
+        " at once) (default: all except the last six)",
     )
     parser.add_argument(
         "--quick", action="store_true", help="run fewer and shorter rounds, and a tenth of the rush"

@@ -30,8 +30,13 @@ def measure(progress: Progress, *, quick: bool) -> Iterator[ScaleFigure]:
     """Raises LocalError and DeadlinePassedError."""
     holds, seconds = QUICK if quick else FULL
     progress(f"Mass expiry: {holds:,} holds end in {seconds} s")
-    sizes = {"holds_per_item": holds // len(ITEMS), "hold_seconds": seconds}
-    prepare = partial(write_held_store, items=ITEMS, progress=progress, **sizes)
+    prepare = partial(
+        write_held_store,
+        items=ITEMS,
+        progress=progress,
+        holds_per_item=holds // len(ITEMS),
+        hold_seconds=seconds,
+    )
     due = time.monotonic() + seconds
     counts = {"frontend": 1, "catalog": 3, "order": 3}
     with LocalCluster.fresh(counts, faults=False, prepare=prepare) as cluster:

@@ -19,6 +19,7 @@ CREATE TABLE carts (number bigserial PRIMARY KEY, items text[], quantities int[]
     request_id text UNIQUE, state text, expires_at timestamptz,
     committed_at timestamptz DEFAULT now());
 INSERT INTO items SELECT n::text, 'a book', {STOCK} FROM generate_series(1, {ITEM_COUNT}) n;
+INSERT INTO items VALUES ('0', 'a sold-out book', 0);
 
 -- The caller sorts the lines by item, so all carts lock rows in one order and cannot deadlock.
 -- The insert comes first, which keeps it out of the time for which the rows are locked.

@@ -23,6 +23,7 @@ TIMEOUT_S = 30
 _MARKER = "totals: "
 
 # A workload that needs several requests per operation counts operations in the global `completed`.
+# Error responses that it counts in `expected_errors` are not failures.
 _PRELUDE = """
 local key_prefix, key_count, worker = "", 0, nil
 
@@ -39,7 +40,7 @@ function done(summary, latency)
   print(string.format(
     'totals: {"duration_us": %d, "responses": %d, "error_responses": %d, "socket_errors": %d,'
       .. ' "p99_us": %d, "completed": %s}',
-    summary.duration, summary.requests, errors.status,
+    summary.duration, summary.requests, errors.status - (worker:get("expected_errors") or 0),
     errors.connect + errors.read + errors.write + errors.timeout,
     latency:percentile(99), tostring(worker:get("completed") or "null")))
 end

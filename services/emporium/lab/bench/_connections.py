@@ -1,0 +1,48 @@
+"""Measures a frontend's throughput with thousands of connections that ignore `Retry-After`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from statistics import median
+from typing import Final
+
+from emporium.lab.bench import systems_under_test, wrk, wrk_workloads
+from emporium.lab.bench.failover import Progress
+from emporium.lab.bench.lasting_faults import _epochs
+from emporium.lab.bench.scale import MIB, ScaleFigure
+from emporium.lab.bench.tuned_comparison import _drain
+from emporium.local.errors import LocalError
+from emporium.ops import descriptors
+from emporium.ops.telemetry.scrape import read_metrics
+
+CONNECTIONS: Final = (256, 1_900, 10_000)
+ROUNDS, SECONDS = 3, 15
+
+
+def measure(progress: Progress, *, quick: bool) -> Iterator[ScaleFigure]:
+    """Raises LocalError."""
+    wrk.require()
+    if (limit := descriptors.raise_limit()) < descriptors.USEFUL:
+        raise LocalError(f"the limit of open files is {limit}, but {descriptors.USEFUL} are needed")
+    progress("Connections: starting a store")
+    runs: dict[int, list[wrk.WrkResult]] = {count: [] for count in CONNECTIONS}
+    with systems_under_test.store(3, "server", items=wrk_workloads.ITEMS_FILE) as cluster:
+        address, epochs = systems_under_test.frontends_of(cluster)[0], _epochs(cluster)
+        for count in CONNECTIONS * (1 if quick else ROUNDS):
+            runs[count].append(wrk.run(address, wrk_workloads.ORDER, count, SECONDS))
+            progress(f"  {count:,} connections: {runs[count][-1].rate:.0f} orders/s")
+            _drain(address)
+        frontend = next(each for each in cluster.members() if each.role == "frontend")
+        peak = read_metrics(frontend.health)["emporium_peak_memory_bytes"]
+        elections = _epochs(cluster) - epochs
+    for count, results in runs.items():
+        pairs = zip(results, runs[CONNECTIONS[0]], strict=True)
+        for name, values, unit in (
+            ("throughput", [each.rate for each in results], "orders/s"),
+            ("relative throughput", [each.rate / base.rate for each, base in pairs], "x"),
+            ("rejected or failed", [each.failed / each.seconds for each in results], "requests/s"),
+            ("p99", [each.p99_ms for each in results], "ms"),
+        ):
+            yield ScaleFigure(f"{count:,} connections: {name}", median(values), unit)
+    yield ScaleFigure("peak frontend memory", peak / MIB, "MiB")
+    yield ScaleFigure("elections", elections, "")
