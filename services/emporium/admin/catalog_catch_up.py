@@ -12,13 +12,20 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from msgspec.structs import replace
 
-from emporium.catalog._stock import move_stock
+from emporium.catalog._stock import move_stock, return_stock
 from emporium.catalog.inventory import Inventory
 from emporium.catalog.item_writes import ItemWrites
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts._extended import editing, item_values
 from emporium.contracts.catalog_requests import SELL, LedgerRecord, Sale
-from emporium.contracts.events import BASELINE, CREATED, EVENTS_LEVEL, ItemBatch, OrderChange
+from emporium.contracts.events import (
+    BASELINE,
+    CREATED,
+    EVENTS_LEVEL,
+    ItemBatch,
+    OrderChange,
+    _ExpiredBatch,
+)
 from emporium.contracts.shop_requests import ItemEdit
 from emporium.ledger import event_keys
 from emporium.ledger._received_rows import required_level
@@ -84,6 +91,8 @@ class _Applier:
         catalog.level = max(catalog.level, required_level(record))
         if isinstance(change, OrderChange):
             move_stock(self._inventory, catalog.holds, change)
+        elif isinstance(change, _ExpiredBatch):
+            return_stock(self._inventory, catalog.holds, change)
         else:
             self._apply_items(change)
 

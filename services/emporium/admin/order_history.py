@@ -21,6 +21,7 @@ from emporium.contracts.events import (
     LedgerEvent,
     OrderChange,
     OrderStatus,
+    _ExpiredBatch,
 )
 from emporium.contracts.prices import format_price
 from emporium.ledger._row_pages import records_of
@@ -62,6 +63,9 @@ class OrderHistory:
                         values = msgspec.to_builtins(attributes)  # omits defaults
                         self._set.update(values)
                         self.is_ascii &= str(values).isascii()
+                elif isinstance(record, LedgerEvent) and isinstance(record.change, _ExpiredBatch):
+                    for number in record.change.orders:
+                        self._states[number] = _STATES.index(EXPIRED)
 
     def _attributes_in_use(self) -> list[Attribute]:
         return [each for each in LATER_ORDER_ATTRIBUTES if each.name in self._set]

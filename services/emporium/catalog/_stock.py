@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 from emporium.catalog.holds import Holds
 from emporium.catalog.inventory import Inventory
 from emporium.contracts._transitions import stock_effect
-from emporium.contracts.catalog_requests import BUY
-from emporium.contracts.events import EXPIRED, HELD, OrderChange
+from emporium.contracts.events import OrderChange, _ExpiredBatch
 
 
 def move_stock(inventory: Inventory, holds: Holds, change: OrderChange) -> int:
@@ -27,16 +24,9 @@ def move_stock(inventory: Inventory, holds: Holds, change: OrderChange) -> int:
     return sold_back - bought
 
 
-def release_holds(
-    inventory: Inventory, holds: Holds, expired: Iterable[OrderChange]
-) -> dict[str, int]:
-    """`move_stock` for the expiry of many holds, once per item. Returns the units by item."""
-    returned: dict[str, int] = {}
-    for hold in expired:
-        holds.remove(hold.number)
-        for line in hold.lines:
-            returned[line.item] = returned.get(line.item, 0) + line.quantity
-    bought, _, held = stock_effect(HELD, EXPIRED, BUY)
-    for item, units in returned.items():
-        inventory.allocate(inventory[item], bought * units, held * units)
-    return returned
+def return_stock(inventory: Inventory, holds: Holds, batch: _ExpiredBatch) -> None:
+    """`move_stock` for holds that expire together."""
+    for number in batch.orders:
+        holds.remove(number)
+    for item, units in batch.units:
+        inventory.allocate(inventory[item], -units, -units)

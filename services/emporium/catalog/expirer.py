@@ -6,7 +6,7 @@ import math
 from typing import Final
 
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._housekeeping import ExpireManyHolds
+from emporium.contracts._housekeeping import ExpireBatch
 from emporium.contracts.shop_requests import ExpireHolds
 from emporium.node.node import Context
 from emporium.node.pending_requests import Background, CommitCommand, PendingRequests
@@ -41,8 +41,8 @@ class Expirer:
 
     def _expire(self, context: Context) -> Background:
         while context.leading and self._state.holds.due(stamp := context.clock, 1):
-            many = self._state.level >= ExpireManyHolds.min_level
-            command = ExpireManyHolds(stamp, _ENTRY_LINES) if many else ExpireHolds(stamp)
+            many = self._state.level >= ExpireBatch.min_level
+            command = ExpireBatch(stamp, _ENTRY_LINES) if many else ExpireHolds(stamp)
             answer: Answer = yield CommitCommand(wire.encode(command))
             if not isinstance(answer.fact, int):
                 break

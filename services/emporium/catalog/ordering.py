@@ -5,13 +5,12 @@ Each transition of `contracts/_transitions.py` is one ledger record.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
-from itertools import groupby
+from collections.abc import Callable, Iterable
 from typing import Final, Literal, cast
 
 from msgspec.structs import replace
 
-from emporium.catalog._stock import move_stock, release_holds
+from emporium.catalog._stock import move_stock, return_stock
 from emporium.catalog.cache_keys import cache_keys
 from emporium.catalog.holds import Holds
 from emporium.catalog.inventory import Inventory
@@ -37,11 +36,11 @@ from emporium.contracts.events import (
     Line,
     OrderChange,
     OrderStatus,
+    _ExpiredBatch,
 )
 from emporium.contracts.order_requests import OrderMissing
 from emporium.contracts.shop_requests import OrderResult, PlaceOrder, Rejection, SettleOrder
 from emporium.ledger import event_keys
-from emporium.ledger.event_keys import _UNLISTED
 from emporium.ledger.order_book import OrderBook
 from emporium.ledger.records import order_change_of, order_of
 from emporium.ledger.sales import Ledger
@@ -154,7 +153,8 @@ class Ordering:
         placed = self.book.placement(request.number)
         if placed is None:
             return Outcome(OrderMissing(request.number))
-        order, previous = order_change_of(placed), cast("str", HELD)
+        order = order_change_of(placed)
+        previous: str = HELD
         if request.number not in self._holds:
             before = self.current(placed)
             if not self._can_change(before, request):
@@ -167,34 +167,35 @@ class Ordering:
 
     def expire(self, index: int, stamp: int, lines: int = 0) -> Outcome:
         """Expire a bounded number of the holds that have run out. The fact is their count. `lines`
-        replaces both limits, from feature level 5 on."""
-        due: dict[int, OrderChange] = {}  # by row
+        replaces both limits, and makes the holds share one row."""
+        due: list[LedgerRecord] = []
         room = lines or MAX_EXPIRED_LINES
-        for placed in self._placements(self._holds.due(stamp, lines or MAX_EXPIRED_HOLDS)):
-            due[placed.number] = hold = order_change_of(placed)
-            room -= len(hold.lines)
+        for placed in self.book._placements_of(self._holds.due(stamp, lines or MAX_EXPIRED_HOLDS)):  # noqa: SLF001
+            due.append(placed)
+            room -= len(order_change_of(placed).lines)
             if room <= 0:
                 break
-        firsts = {hold.customer: row for row, hold in reversed(due.items()) if hold.customer}
-        unlisted = self.book._unsuperseded({row: due[row] for row in firsts.values() if lines})  # noqa: SLF001
-        for row, hold in due.items():
-            self._record_expiry(index, stamp, hold, unlisted=row in unlisted)
-        returned = release_holds(self._inventory, self._holds, due.values())
-        updates = [ItemUpdated(item, None, units) for item, units in returned.items()]
-        return Outcome(len(due), self.keys(returned), tuple(updates))
-
-    def _record_expiry(self, index: int, stamp: int, hold: OrderChange, *, unlisted: bool) -> None:
-        """`unlisted`: the hold has its customer's current units."""
-        if unlisted:
-            lines = tuple(
-                [replace(n, customer_units=n.customer_units - n.quantity) for n in hold.lines]
-            )
-            self.book._forget_units(hold)  # noqa: SLF001 - not a released name
+        updates: list[ItemUpdated] = []
+        if lines and due:
+            updates += self._expire_together(index, stamp, due)
         else:
-            lines = self._with_customer_units(hold.customer, list(hold.lines), -1)
-        change = replace(hold, state=EXPIRED, previous=HELD, lines=lines)
-        key = event_keys.of_transition(hold.number, released=True)
-        self._ledger.add_event(index, stamp, change, key, _UNLISTED if unlisted else "")
+            for placed in due:
+                updates += self._transition(index, stamp, placed, HELD, EXPIRED)[1]
+        return Outcome(len(due), self.keys([each.item for each in updates]), tuple(updates))
+
+    def _expire_together(
+        self, index: int, stamp: int, due: list[LedgerRecord]
+    ) -> list[ItemUpdated]:
+        holds = {placed.number: order_change_of(placed) for placed in due}
+        units = shop_limits.summed(line for hold in holds.values() for line in hold.lines)
+        batch = _ExpiredBatch(
+            tuple([hold.number for hold in holds.values()]),
+            tuple(units.items()),
+            tuple(self.book._release_units(holds)),  # noqa: SLF001 - not a released name
+        )
+        return_stock(self._inventory, self._holds, batch)
+        self._ledger.add_event(index, stamp, batch)
+        return [ItemUpdated(item, None, count) for item, count in batch.units]
 
     def _prefetch(self, requests: Iterable[object]) -> None:
         """Read at once which of these small carts come from customers new to their items."""
@@ -204,12 +205,6 @@ class Ordering:
             if isinstance(cart, PlaceOrder) and cart.customer and len(cart.lines) <= _FEW_LINES
             for line in cart.lines
         )
-
-    def _placements(self, numbers: list[int]) -> Iterator[LedgerRecord]:
-        """Reads each run of consecutive orders as one page."""
-        for _, run in groupby(enumerate(numbers), lambda each: each[1] - each[0]):
-            (_, first), *others = run
-            yield from self.book.placements(first - 1, 1 + len(others))
 
     def keys(self, items: Iterable[str]) -> tuple[str, ...]:
         """The cache entries that an order of these items invalidates."""

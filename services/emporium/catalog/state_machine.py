@@ -32,7 +32,7 @@ from emporium.catalog.outcomes import Outcomes
 from emporium.catalog.refusals import Refusals
 from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
-from emporium.contracts._housekeeping import ExpireManyHolds, LimitRejections
+from emporium.contracts._housekeeping import ExpireBatch, LimitRejections
 from emporium.contracts._plain_purchases import as_cart, as_refusal
 from emporium.contracts.activity import InitialItem, ItemUpdated
 from emporium.contracts.catalog_requests import (
@@ -93,6 +93,9 @@ class CatalogState:
     order_group: str  # the registered one; empty before the first
     order_epoch: int  # of its newest leader that has registered or taken
     former_groups: list[str]  # registered before it; never again
+    _overflow: Overflow
+    _aged_at: int  # no rejection in the first table and no outcome is due at this stamp
+    _decoded: tuple[str, wire.Record] | None  # a leader applies the command that it has checked
 
     def __init__(self, table: RowTable | None = None) -> None:
         """`table` has the sales that are on the disk; None: all stay in memory."""
@@ -106,7 +109,7 @@ class CatalogState:
             shop.OrderBatch: self._apply_batch,
             shop.ItemCommand: self._apply_items,
             shop.ExpireHolds: self._apply_expiry,
-            ExpireManyHolds: self._apply_expiry,
+            ExpireBatch: self._apply_expiry,
             LimitRejections: self._apply_limits,
             SetLevel: self._apply_level,
             MigratedCommand: self._apply_migrated,
@@ -369,7 +372,7 @@ class CatalogState:
             self.rows.prefetch([each.request_id for each in new])
             self.ordering._prefetch(new)  # noqa: SLF001 - not a released name
 
-    def _apply_expiry(self, index: int, command: shop.ExpireHolds | ExpireManyHolds) -> Outcome:
+    def _apply_expiry(self, index: int, command: shop.ExpireHolds | ExpireBatch) -> Outcome:
         self._advance(command.stamp)
         return self.ordering.expire(index, self.stamp, getattr(command, "lines", 0))
 
@@ -471,8 +474,7 @@ class CatalogState:
         self.checkpoints = Checkpoints(self.digest)
         self.level = levels.BASE
         self.stamp = 0
-        self._aged_at = -1  # no rejection in the first table and no outcome is due at this stamp
-        self._decoded: tuple[str, wire.Record] | None = None  # a leader applies what it has checked
+        self._aged_at, self._decoded = -1, None
         self.inventory = Inventory()
         self.ledger = Ledger(self.rows, base)
         self.refusals = Refusals()

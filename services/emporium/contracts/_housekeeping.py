@@ -17,8 +17,8 @@ class LimitRejections(Record, frozen=True):
     brief_ms: Int64  # for which those are kept at least
 
 
-class ExpireManyHolds(Record, frozen=True):
-    """Replaces ExpireHolds. It stops when the expired holds have this many lines."""
+class ExpireBatch(Record, frozen=True):
+    """Replaces ExpireHolds, and writes one row. It stops when the holds have this many lines."""
 
     min_level: ClassVar[int] = 5
     stamp: Int64

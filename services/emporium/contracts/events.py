@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final, Literal, TypeAlias
+from typing import ClassVar, Final, Literal, TypeAlias
 
 from msgspec import Struct
 
@@ -103,19 +103,30 @@ class _ExtendedItemBatch(ItemBatch, frozen=True):
         return max(level_of(each.attributes) for each in self.items)
 
 
+class _ExpiredBatch(Record, frozen=True):
+    """The holds `orders`, in ascending order, expired together and returned these `units` of each
+    item. `customer_units` has a customer, an item and the new total, except where the total follows
+    from the hold itself (PROTOCOL 6.3)."""
+
+    min_level: ClassVar[int] = 5
+    orders: tuple[Int64, ...]
+    units: tuple[tuple[str, Int64], ...]
+    customer_units: tuple[tuple[str, str, Int64], ...]
+
+
 _Change: TypeAlias = OrderChange | ItemBatch | _ExtendedOrderChange | _ExtendedItemBatch
+_RowChange: TypeAlias = _Change | _ExpiredBatch
 
 
 class LedgerEvent(Record, frozen=True):
     """One row of the ledger. `number` is its sequence number, and `orders` counts the orders up to
     and including it. `request_id` is the client's idempotency key or a derived key. `fingerprint`
-    identifies the request, and is empty for a `Purchase`. Under a derived key it is empty or a
-    flag (`ledger/event_keys.py`)."""
+    identifies the request, and is empty for a `Purchase` and under a derived key."""
 
     number: Int64
     request_id: str
     orders: Int64
     stamp: Int64
     fingerprint: str
-    change: _Change
+    change: _RowChange
     chain: str

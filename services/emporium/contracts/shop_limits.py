@@ -9,7 +9,7 @@ from typing import Final
 from emporium.contracts import limits
 from emporium.contracts._attributes import ITEM_ATTRIBUTES
 from emporium.contracts.catalog_requests import MOST_STOCK
-from emporium.contracts.events import ItemState
+from emporium.contracts.events import ItemState, Line
 from emporium.contracts.failures import Malformed
 from emporium.contracts.shop_requests import (
     ANY_PRICE,
@@ -41,7 +41,7 @@ _ID_RULE: Final = (
 )
 
 
-def summed(lines: Iterable[CartLine]) -> dict[str, int]:
+def summed(lines: Iterable[CartLine | Line]) -> dict[str, int]:
     """The quantity of each item, in order of first appearance."""
     quantities: dict[str, int] = {}
     for line in lines:

@@ -139,7 +139,8 @@ class ReadFeed(ShopRecord, frozen=True):
 
 
 class FeedEntry(Part, frozen=True):
-    """One ledger row without its key. `stamp` is 0 for a new store's baseline."""
+    """One ledger row without its key. `stamp` is 0 for a new store's baseline. Holds that expired
+    together have an entry each, at the same position."""
 
     position: Int64
     stamp: Int64

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from emporium.contracts._ledger_rows import ROWS_LEVEL, LedgerRows, RecordRows, RowTaken
+from emporium.contracts._ledger_rows import LedgerRows, RecordRows, RowTaken
 from emporium.contracts.catalog_requests import LedgerPart, LedgerRecord, Sale, StockTaken
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.order_requests import RecordSales
-from emporium.ledger.event_keys import _UNLISTED
 from emporium.ledger.sales import _sale, _sales, row_of
 from emporium.replication import levels
 
@@ -38,7 +37,4 @@ def records_only(callback: Callable[..., None]) -> Callable[..., None]:
 
 def required_level(record: LedgerRecord) -> int:
     """The lowest feature level at which a group may store the record."""
-    if isinstance(record, Sale):
-        return levels.BASE
-    layout = ROWS_LEVEL if record.fingerprint == _UNLISTED else EVENTS_LEVEL
-    return max(layout, record.change.min_level)
+    return levels.BASE if isinstance(record, Sale) else max(EVENTS_LEVEL, record.change.min_level)

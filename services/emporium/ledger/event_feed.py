@@ -13,11 +13,12 @@ from __future__ import annotations
 
 from typing import Final
 
+from emporium.contracts.events import _ExpiredBatch
 from emporium.contracts.failures import Unavailable
 from emporium.contracts.shop_requests import CursorInvalid, FeedEntry, FeedPage, ReadFeed
 from emporium.ledger import event_keys
-from emporium.ledger.order_book import PAGE_BYTES
-from emporium.ledger.records import change_of, order_count, payload_bytes
+from emporium.ledger.order_book import PAGE_BYTES, OrderBook
+from emporium.ledger.records import _expiry_of, change_of, order_count, payload_bytes
 from emporium.ledger.sales import Ledger
 
 PAGE_ROWS: Final = 256
@@ -42,7 +43,15 @@ def read_feed(ledger: Ledger, query: ReadFeed) -> FeedPage | CursorInvalid | Una
             after, last = position, ledger.length
         for record in ledger.after(after, last, PAGE_ROWS - len(entries)):
             position += 1
-            size += payload_bytes(record)
-            entries.append(FeedEntry(position, record.stamp, change_of(record)))
+            change = change_of(record)
+            if not isinstance(change, _ExpiredBatch):
+                size += payload_bytes(record)
+                entries.append(FeedEntry(position, record.stamp, change))
+                continue
+            for placed in OrderBook(ledger)._placements_of(change.orders):  # noqa: SLF001
+                size += payload_bytes(placed)
+                entries.append(FeedEntry(position, record.stamp, _expiry_of(placed)))
+            if len(entries) >= PAGE_ROWS or size >= PAGE_BYTES:
+                break
     chain = ledger.record(max(position, end)).chain
     return FeedPage(tuple(entries), position, chain, ledger.length)

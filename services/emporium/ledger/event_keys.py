@@ -9,12 +9,10 @@ from __future__ import annotations
 from typing import Final
 from zlib import crc32
 
-from emporium.contracts.events import ItemBatch, OrderChange
+from emporium.contracts.events import OrderChange, _ExpiredBatch, _RowChange
 
 BASELINE_END: Final = "\tbaseline"
-_UNLISTED: Final = "-"
-"""The fingerprint of an expiry without secondary keys, from feature level 5 on. Its hold is the
-newest row under each of those keys, and leads to it (PROTOCOL 6.1)."""
+_NEIGHBORS: Final = 16  # bounds the rows that the lookup of an expiry reads
 
 
 def _is_derived(key: str) -> bool:
@@ -41,11 +39,20 @@ def of_units(customer_key: str, item: str) -> str:
     return f"{customer_key}\t{item}"
 
 
-def indexed(key: str, change: OrderChange | ItemBatch, fingerprint: str = "") -> str:
+def _of_expiries(order: int) -> str:
+    """The secondary key of the batches that have expired this hold or one of its neighbors."""
+    return f"{order >> 8:010x}\t\texpired {order // _NEIGHBORS}"
+
+
+def indexed(key: str, change: _RowChange) -> str:
     """All keys of an event, as `Rows.append` takes them."""
-    if fingerprint == _UNLISTED or not (
-        isinstance(change, OrderChange) and change.customer and change.sign
-    ):
+    if type(change) is _ExpiredBatch:
+        firsts = dict.fromkeys([order - order % _NEIGHBORS for order in change.orders])
+        totals = [
+            of_units(of_customer(customer), item) for customer, item, _ in change.customer_units
+        ]
+        return "\n".join([key, *map(_of_expiries, firsts), *totals])
+    if not isinstance(change, OrderChange) or not change.customer or not change.sign:
         return key
     customer = of_customer(change.customer)
     units = [of_units(customer, line.item) for line in change.lines]

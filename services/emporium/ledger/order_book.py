@@ -6,26 +6,33 @@ customers.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import OrderedDict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cache
 from itertools import compress
 from typing import Final
 
+from msgspec.structs import replace
+
 from emporium.contracts._transitions import LATER_SLOTS
 from emporium.contracts.catalog_requests import LedgerRecord, Order
-from emporium.contracts.events import HELD, LedgerEvent, OrderChange
+from emporium.contracts.events import HELD, LedgerEvent, OrderChange, _ExpiredBatch, _RowChange
 from emporium.ledger import event_keys
-from emporium.ledger.event_keys import _UNLISTED
+from emporium.ledger.event_keys import _of_expiries
 from emporium.ledger.records import (
+    _expiry_of,
     change_of,
     order_change_of,
     order_of,
     payload_bytes,
     places_order,
 )
-from emporium.ledger.sales import Ledger
+from emporium.ledger.sales import Ledger, _orders_in, _sale
+from emporium.replication.rows import PAGE_ROWS
 
 PAGE_BYTES: Final = 128 * 1024
+_SKIPPED_ORDERS: Final = 32  # reading past more takes longer than a search
 CACHED_UNITS: Final = 20_000
 """A cart needs its customer's units when it is proposed, checked, placed and released."""
 
@@ -66,7 +73,19 @@ class OrderBook:
         for slot in LATER_SLOTS[change.state]:
             if found := self._ledger.find(event_keys.of_transition(change.number, slot=slot)):
                 return found
-        return placed
+        batch = self._expired_in(change)
+        return placed if batch is None else replace(batch, change=_expiry_of(placed))
+
+    def _expired_in(self, change: _RowChange) -> LedgerEvent | None:
+        """The batch that has expired the hold which `change` placed."""
+        if isinstance(change, OrderChange) and change.state == HELD:
+            for row in self._ledger.rows.matching_numbers(_of_expiries(change.number)):
+                match self._ledger.record(row):
+                    case LedgerEvent(change=_ExpiredBatch(orders)) as batch if (
+                        change.number in orders
+                    ):
+                        return batch
+        return None
 
     def order(self, number: int) -> Order | None:
         """The order in its current state."""
@@ -87,6 +106,23 @@ class OrderBook:
             for record in ledger.placements(self._locate(number + 1), number, last - number):
                 number += 1
                 yield record
+
+    def _placements_of(self, numbers: Sequence[int]) -> Iterator[LedgerRecord]:
+        """The records that placed these ascending orders. Neighbors are read as one page."""
+        ledger, texts, counts = self._ledger, list[str](), list[int]()
+        for position, number in enumerate(numbers):
+            at = bisect_left(counts, number)
+            if at == len(counts):
+                last = number
+                for each in numbers[position + 1 :]:
+                    if each - last > _SKIPPED_ORDERS or each - number >= PAGE_ROWS:
+                        break
+                    last = each
+                first = self._locate(number)
+                end = first if last == number else self._locate(last)
+                texts, at = ledger.rows.after(first - 1, end, 4 * PAGE_ROWS, PAGE_BYTES), 0
+                counts = [_orders_in(text, row) for row, text in enumerate(texts, first)]
+            yield _sale(texts[at])
 
     def customer_units(self, customer: str, items: Iterable[str]) -> dict[str, int]:
         """The customer's units of each item in held and confirmed orders. Whoever appends to
@@ -115,52 +151,57 @@ class OrderBook:
             self._units.update(dict.fromkeys(compress(missing, new), 0))
             self.update_units("", {})
 
-    def _unsuperseded(self, placements: dict[int, OrderChange]) -> set[int]:
-        """Those of these rows whose units no later row has changed. Replicas agree on the result,
-        because a match in the index counts only if its row confirms it."""
-        rows, found = self._ledger.rows, set(placements)
-        lines = [
-            (row, each.customer, line.item)
-            for row, each in placements.items()
-            for line in each.lines
+    def _release_units(self, holds: dict[int, OrderChange]) -> list[tuple[str, str, int]]:
+        """The `customer_units` of the batch that expires the holds in these rows, which the caller
+        must append next."""
+        released: dict[tuple[str, str], int] = {}
+        first_rows: dict[tuple[str, str], int] = {}
+        for row, hold in holds.items():
+            for line in hold.lines if hold.customer else ():
+                owner = hold.customer, line.item
+                released[owner] = released.get(owner, 0) + line.quantity
+                first_rows.setdefault(owner, row)
+        listed: dict[str, list[str]] = {}
+        for customer, item in self._superseded(first_rows):
+            listed.setdefault(customer, []).append(item)
+        totals = [
+            (customer, item, units - released[customer, item])
+            for customer, items in listed.items()
+            for item, units in self.customer_units(customer, items).items()
         ]
-        positions = [(_units_key(customer, item), row) for row, customer, item in lines]
-        for (row, customer, item), sure in zip(lines, rows._none_after(positions), strict=True):  # noqa: SLF001
-            if not sure and row in found:
-                later = rows.matching_numbers(_units_key(customer, item), after=row)
-                if any(item in _units_in(self._ledger.record(each), customer) for each in later):
-                    found.remove(row)
-        return found
+        for owner, units in released.items():
+            if owner in self._units:
+                self._units[owner] -= units
+        return totals
 
-    def _forget_units(self, change: OrderChange) -> None:
-        """Instead of `update_units`, for a customer who is unlikely to return soon."""
-        for line in change.lines:
-            self._units.pop((change.customer, line.item), None)
+    def _superseded(self, rows: dict[tuple[str, str], int]) -> Iterator[tuple[str, str]]:
+        """Each customer and item whose units are also in a later row than the given row. Replicas
+        agree on the result, because a match in the index counts only if its row confirms it."""
+        ledger = self._ledger
+        units_in = cache(lambda row: _units_in(change_of(ledger.record(row))))
+        positions = [(_units_key(*owner), row) for owner, row in rows.items()]
+        newest = ledger.rows._none_after(positions)  # noqa: SLF001 - not a released name
+        for owner, (key, row), sure in zip(rows, positions, newest, strict=True):
+            if not sure:
+                later = ledger.rows.matching_numbers(key, after=row, newest_first=True)
+                if any(owner in units_in(each) for each in later):
+                    yield owner
 
     def _stored_units(self, customer: str, items: list[str]) -> dict[str, int]:
         units, rows = dict.fromkeys(items, 0), self._ledger.rows
         key = event_keys.of_customer(customer)
         if next(rows.matching_numbers(key), None) is None:
             return units
-        decoded: dict[int, dict[str, int]] = {}
+        decoded: dict[int, dict[tuple[str, str], int]] = {}
         for item in units:
             for number in rows.matching_numbers(event_keys.of_units(key, item), newest_first=True):
                 if number not in decoded:
-                    decoded[number] = _units_in(self._with_expiry(number), customer)
-                if item in decoded[number]:
-                    units[item] = decoded[number][item]
+                    change = change_of(self._ledger.record(number))
+                    decoded[number] = _units_in(change, expired=bool(self._expired_in(change)))
+                if (customer, item) in decoded[number]:
+                    units[item] = decoded[number][customer, item]
                     break
         return units
-
-    def _with_expiry(self, row: int) -> LedgerRecord:
-        """The record in a row, or its expiry if the customer's keys do not list that."""
-        record = self._ledger.record(row)
-        change = change_of(record)
-        if isinstance(change, OrderChange) and change.state == HELD:
-            release = self._ledger.find(event_keys.of_transition(change.number, released=True))
-            if isinstance(release, LedgerEvent) and release.fingerprint == _UNLISTED:
-                return release
-        return record
 
     def _placed_by(self, customer: str, after: int) -> Iterator[LedgerRecord]:
         ledger = self._ledger
@@ -196,9 +237,13 @@ def _units_key(customer: str, item: str) -> str:
     return event_keys.of_units(event_keys.of_customer(customer), item)
 
 
-def _units_in(record: LedgerRecord, customer: str) -> dict[str, int]:
-    change = change_of(record)
-    if not isinstance(change, OrderChange) or change.customer != customer:
+def _units_in(change: _RowChange, *, expired: bool = False) -> dict[tuple[str, str], int]:
+    """The totals by customer and item in a row, or after the hold that it placed has `expired`."""
+    if isinstance(change, _ExpiredBatch):
+        return {(customer, item): units for customer, item, units in change.customer_units}
+    if not isinstance(change, OrderChange) or not change.sign:
         return {}
-    lines = change.lines if change.sign else ()
-    return {line.item: line.customer_units for line in lines}
+    return {
+        (change.customer, line.item): line.customer_units - expired * line.quantity
+        for line in change.lines
+    }

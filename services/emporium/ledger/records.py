@@ -14,17 +14,19 @@ from emporium.contracts._extended import extended, extension
 from emporium.contracts.catalog_requests import LedgerRecord, Order, Sale
 from emporium.contracts.events import (
     CONFIRMED,
-    ItemBatch,
+    EXPIRED,
+    HELD,
     LedgerEvent,
     Line,
     OrderChange,
     OrderStatus,
+    _RowChange,
 )
 
 _MAX_LINE_BYTES: Final = 110
 
 
-def change_of(record: LedgerRecord) -> OrderChange | ItemBatch:
+def change_of(record: LedgerRecord) -> _RowChange:
     """What the record changed. A sale is a confirmed order with one line."""
     if isinstance(record, LedgerEvent):
         return record.change
@@ -36,6 +38,11 @@ def change_of(record: LedgerRecord) -> OrderChange | ItemBatch:
 def order_change_of(record: LedgerRecord) -> OrderChange:
     """`change_of` a record that is known to concern an order."""
     return record.change if isinstance(record, LedgerEvent) else change_of(record)  # type: ignore[return-value]
+
+
+def _expiry_of(placed: LedgerRecord) -> OrderChange:
+    """The change that a batch of expiries stands for, for one of its holds."""
+    return msgspec.structs.replace(order_change_of(placed), state=EXPIRED, previous=HELD)
 
 
 def places_order(record: LedgerRecord) -> bool:

@@ -25,7 +25,7 @@ import msgspec
 from msgspec.structs import astuple
 
 from emporium.contracts.catalog_requests import SIDES, LedgerRecord, Sale
-from emporium.contracts.events import ItemBatch, LedgerEvent, OrderChange, _Change
+from emporium.contracts.events import LedgerEvent, OrderChange, _RowChange
 from emporium.ledger import event_keys
 from emporium.ledger.json_text import BadState, dump
 from emporium.ledger.records import order_count
@@ -38,7 +38,7 @@ _SALE_FIELDS = 8  # in a row, before the log index
 _decode = msgspec.json.Decoder().decode  # several times as fast as `json`
 _Fields = tuple[int, str, str, int, str, int, int, str, int]
 _decode_fields = msgspec.json.Decoder(_Fields).decode
-_EventFields = tuple[int, str, int, int, str, _Change, str, int]
+_EventFields = tuple[int, str, int, int, str, _RowChange, str, int]
 _decode_event = msgspec.json.Decoder(_EventFields).decode
 _event_start = re.compile(r'\[[0-9]+,"[^"\\]*(?:\\.[^"\\]*)*",([0-9]+),').match
 _PAGE_CHARACTERS = 128 * 1024
@@ -162,7 +162,7 @@ def _orders_in(text: str, number: int) -> int:
 
 def _keys(record: LedgerRecord) -> str:
     if isinstance(record, LedgerEvent):
-        return event_keys.indexed(record.request_id, record.change, record.fingerprint)
+        return event_keys.indexed(record.request_id, record.change)
     return record.request_id
 
 
@@ -228,7 +228,7 @@ class Ledger:
         self,
         index: int,
         stamp: int,
-        change: OrderChange | ItemBatch,
+        change: _RowChange,
         key: str = "",
         fingerprint: str = "",
     ) -> LedgerEvent:
@@ -240,8 +240,7 @@ class Ledger:
         fields = (number, key, orders, stamp, fingerprint, change)
         hashed = dump(fields)  # as in `next_chain`; the row begins with the same text
         chain = first_chain(self.chain + hashed)
-        keys = event_keys.indexed(key, change, fingerprint)
-        self._rows.append(keys, f'{hashed[:-1]},"{chain}",{index}]')
+        self._rows.append(event_keys.indexed(key, change), f'{hashed[:-1]},"{chain}",{index}]')
         if orders > self.orders:
             self._placed_in.append(number)
         self.orders, self.chain, self._last_index = orders, chain, index
@@ -278,9 +277,6 @@ class Ledger:
         are `orders` orders. Other rows are not decoded."""
         size = None if self.orders == self.length else _PAGE_CHARACTERS
         texts = self._rows.after(first - 1, self.length, limit, size)
-        if texts and _orders_in(texts[-1], first - 1 + len(texts)) == orders + len(texts):
-            yield from _sales(texts) if size else map(_sale, texts)  # each is a new order
-            return
         for number, text in enumerate(texts, first):
             if _orders_in(text, number) > orders:
                 orders += 1

@@ -11,14 +11,12 @@ from emporium.contracts.events import EVENTS_LEVEL, OrderChange
 from emporium.contracts.order_requests import AskOrderDigest, OrderDigest
 from emporium.ledger.order_book import OrderBook
 from emporium.ledger.records import change_of
-from emporium.ledger.sales import _PAGE_CHARACTERS, Ledger, _sales
+from emporium.ledger.sales import Ledger
 from emporium.order.state_machine import OrderState
 from emporium.order.totals import COLUMNS
 
 QUERIES: Final = (AskOrderDigest, audit.CopyDigest, audit.AskSummary, audit.ExportOrders)
 PAGE_ROWS: Final = 256
-_EXPIRY: Final = ',"expired","held","buy",'
-"""Such a row changes no export, which omits open holds too. Quotes in users' text are escaped."""
 
 
 def respond(state: OrderState, applied: int, query: object) -> object:
@@ -40,8 +38,7 @@ def _changes(ledger: Ledger, first: int, row: int) -> audit.OrderChanges:
     if not row:
         placed = OrderBook(ledger).placement(first + 1)
         row = ledger.length if placed is None else placed.number - 1
-    texts = ledger.rows.after(row, ledger.length, PAGE_ROWS, _PAGE_CHARACTERS)
-    changes = map(change_of, _sales([text for text in texts if _EXPIRY not in text]))
-    row += len(texts)
+    changes = [change_of(record) for record in ledger.after(row, ledger.length, PAGE_ROWS)]
+    row += len(changes)
     orders = tuple(c for c in changes if isinstance(c, OrderChange) and c.number > first)
     return audit.OrderChanges(orders, row, row < ledger.length, ledger.orders)

@@ -19,7 +19,7 @@ from emporium.replication import levels, wire
 from emporium.replication.effects import Answer
 
 AGAIN_MS = 50.0  # pause after a proposal that failed
-BATCH_SALES = 256  # in one entry
+BATCH_SALES = 128  # in one entry
 
 Recorded = Callable[[Context, LedgerRecord, int], None]
 """The order of a sale is in the state, at this index."""

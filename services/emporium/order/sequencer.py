@@ -18,8 +18,8 @@ from emporium.ledger._received_rows import required_level
 from emporium.ledger.sales import _chain_of, check_side, row_of
 from emporium.replication import levels
 
-BUFFER_LIMIT = 2_048
-IN_FLIGHT_LIMIT = 512  # sales proposed and not yet recorded
+BUFFER_LIMIT = 1_024
+IN_FLIGHT_LIMIT = 256  # sales proposed and not yet recorded
 BATCH_BYTES = 64 * 1024  # of rows, after which an entry is full
 
 

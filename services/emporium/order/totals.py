@@ -11,7 +11,7 @@ from msgspec import Struct
 from emporium.contracts._transitions import stock_effect
 from emporium.contracts.audit_requests import MAX_SUMMARY_ROWS, TotalsAt
 from emporium.contracts.catalog_requests import LedgerRecord
-from emporium.contracts.events import OrderChange
+from emporium.contracts.events import OrderChange, _ExpiredBatch
 from emporium.ledger.columns import Columns
 from emporium.ledger.records import change_of
 from emporium.ledger.totals_digest import add_totals
@@ -61,6 +61,10 @@ class Totals:
                     kind = (item, bought, sold, held)
                     moved[kind] = moved.get(kind, 0) + units
                     digest = add_totals(digest, item, bought * units, sold * units, held * units)
+            elif isinstance(change, _ExpiredBatch):
+                for item, units in change.units:
+                    moved[item, -1, 0, -1] = moved.get((item, -1, 0, -1), 0) + units
+                    digest = add_totals(digest, item, -units, 0, -units)
             remember((record.number, record.chain, digest))
         self.digest = digest
         for (item, bought, sold, held), units in moved.items():

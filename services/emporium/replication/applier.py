@@ -149,7 +149,7 @@ class Applier:
 
     def _head_due(self) -> bool:
         """Whether a restart would have many entries to apply, or many rows to make: an entry of the
-        orders has up to 256."""
+        orders has up to 128."""
         replica, settings, head = self.replica, self.replica.settings, self.replica.snapshot
         # A large head is written less often, so that its cost per entry stays constant.
         size = len(head.head) // 256 if head else 0

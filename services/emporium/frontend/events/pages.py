@@ -6,6 +6,7 @@ Class names and docstrings are published in the OpenAPI document.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import groupby
 from typing import Annotated, Final, Literal
 
 import msgspec
@@ -88,17 +89,22 @@ def cursor_after(page: FeedPage) -> Cursor:
 
 def encode(page: FeedPage) -> bytes:
     """The response body."""
-    events = [event for entry in page.entries for event in _events(entry)]
+    events = [
+        event
+        for _, row in groupby(page.entries, lambda entry: entry.position)
+        for place, entry in enumerate(row)
+        for event in _events(entry, place)
+    ]
     return msgspec.json.encode(EventPage(events, str(cursor_after(page)))) + b"\n"
 
 
-def _events(entry: FeedEntry) -> Iterator[Event]:
+def _events(entry: FeedEntry, place: int) -> Iterator[Event]:
     change, at = entry.change, timestamp(entry.stamp) if entry.stamp else None
     # The stamp keeps ids unique when a restored store reuses positions.
     prefix = f"{entry.position}.{entry.stamp:x}"
     if isinstance(change, OrderChange):
         previous = change.previous or None
-        yield Event(f"{prefix}.0", f"order.{change.state}", at, previous, _order(change))
+        yield Event(f"{prefix}.{place}", f"order.{change.state}", at, previous, _order(change))
     else:
         kind = "item.changed" if change.action == CHANGED else "item.created"
         for index, item in enumerate(change.items):

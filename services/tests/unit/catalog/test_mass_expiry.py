@@ -1,10 +1,15 @@
-"""An expiry that the customer's keys do not list still returns the customer's units."""
+"""Holds that expire together share a ledger row, and each still expires for every reader."""
 
+import json
 import random
 from collections import Counter
 
 import pytest
 
+from emporium.admin.catalog_catch_up import catalog_from_baseline, catch_up
+from emporium.admin.order_history import OrderHistory
+from emporium.contracts.shop_requests import ReadFeed
+from emporium.frontend.events import pages
 from emporium.ledger import order_book
 from emporium.ledger.sales import keys_of_rows
 from emporium.replication import levels
@@ -17,17 +22,44 @@ def _keys(state):
     return [row.key for row in state.rows.take()]
 
 
-@pytest.mark.parametrize(("level", "listed"), [(4, True), (levels.NEWEST, False)])
-def test_the_expiry_of_a_customers_newest_order_adds_no_secondary_key(level, listed):
-    """Level 4 keeps its released rows. Both groups and a restore derive the same index."""
+@pytest.mark.parametrize("level", [4, levels.NEWEST])
+def test_every_reader_sees_each_expiry(level):
+    """Level 4 keeps its released rows. Other orders and their rows lie between the holds."""
     store = WiredShop(level=level)
-    store.ask(cart(("a", 1), customer="x", hold_seconds=1))
+    store.operate(edit("a", stock=1_000))
+    expired = [n for n in range(1, 701) if n % 7 and not 300 < n < 400]
+    for number in range(1, 701):
+        store.ask(cart(("a", 1), customer=f"c{number}", hold_seconds=1))
+        if number not in expired:
+            store.ask(confirm(number))
+    ledger, rows = store.state.ledger, store.state.ledger.length
     store.wait(1_000)
     store.wait(100)
-    assert store.states() == ["expired"]
+    assert ledger.length - rows == (len(expired) if level == 4 else 3)
+    assert store.units("a") == (300 + len(expired), 0)
+    assert store.state.totals_digest == store.order_state.totals_digest
     keys = _keys(store.state)
-    assert ("\n" in keys[-1]) == listed
     assert keys == _keys(store.order_state) == keys_of_rows("", list(store.state.rows.texts()))
+    assert store.ask(confirm(1)).order.state == "expired"
+
+    listed = order_book.OrderBook(store.order_state.orders).page(0, 700)[0]
+    assert [each.number for each in listed if each.state == "expired"] == expired
+    assert [each for page in OrderHistory(ledger, print).pages() for each in page] == list(listed)
+
+    events, cursor = [], (rows, ledger.chain_at(rows))
+    while (page := store.ask(ReadFeed(*cursor))).entries:
+        assert len(page.entries) <= 256
+        events += json.loads(pages.encode(page))["events"]
+        cursor = page.position, page.chain
+    assert [each["order"]["customer"] for each in events] == [f"c{n}" for n in expired]
+    assert {(each["type"], each["previous_state"]) for each in events} == {
+        ("order.expired", "held")
+    }
+    assert len({each["id"] for each in events}) == len(expired)
+
+    rebuilt = catalog_from_baseline(ledger, sells_within_stock=False)
+    catch_up(rebuilt, ledger, level)
+    assert (rebuilt.inventory.rows(), len(rebuilt.holds)) == (store.state.inventory.rows(), 0)
 
 
 @pytest.mark.parametrize("cached", [0, order_book.CACHED_UNITS])
