@@ -49,6 +49,7 @@ from emporium.replication.state_machine import Outcome
 MAX_EXPIRED_HOLDS: Final = 32
 MAX_EXPIRED_LINES: Final = 256
 """One entry stops expiring holds when it reaches either limit."""
+_BATCHED_LINES: Final = 16  # a larger hold expires in a row of its own
 _FEW_LINES: Final = 4  # for more, one lookup of the customer is cheaper than one for each line
 
 _Append = Callable[[int, int, OrderChange, str, str], LedgerRecord]
@@ -167,7 +168,7 @@ class Ordering:
 
     def expire(self, index: int, stamp: int, lines: int = 0) -> Outcome:
         """Expire a bounded number of the holds that have run out. The fact is their count. `lines`
-        replaces both limits, and makes the holds share one row."""
+        replaces both limits, and makes small holds share one row."""
         due: list[LedgerRecord] = []
         room = lines or MAX_EXPIRED_LINES
         for placed in self.book._placements_of(self._holds.due(stamp, lines or MAX_EXPIRED_HOLDS)):  # noqa: SLF001
@@ -176,11 +177,14 @@ class Ordering:
             if room <= 0:
                 break
         updates: list[ItemUpdated] = []
-        if lines and due:
-            updates += self._expire_together(index, stamp, due)
-        else:
-            for placed in due:
+        together = []
+        for placed in due:
+            if lines and len(order_change_of(placed).lines) <= _BATCHED_LINES:
+                together.append(placed)
+            else:
                 updates += self._transition(index, stamp, placed, HELD, EXPIRED)[1]
+        if together:
+            updates += self._expire_together(index, stamp, together)
         return Outcome(len(due), self.keys([each.item for each in updates]), tuple(updates))
 
     def _expire_together(

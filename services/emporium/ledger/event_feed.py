@@ -44,13 +44,13 @@ def read_feed(ledger: Ledger, query: ReadFeed) -> FeedPage | CursorInvalid | Una
         for record in ledger.after(after, last, PAGE_ROWS - len(entries)):
             position += 1
             change = change_of(record)
-            if not isinstance(change, _ExpiredBatch):
+            if isinstance(change, _ExpiredBatch):  # a cursor cannot split it
+                for placed in OrderBook(ledger)._placements_of(change.orders):  # noqa: SLF001
+                    size += payload_bytes(placed)
+                    entries.append(FeedEntry(position, record.stamp, _expiry_of(placed)))
+            else:
                 size += payload_bytes(record)
                 entries.append(FeedEntry(position, record.stamp, change))
-                continue
-            for placed in OrderBook(ledger)._placements_of(change.orders):  # noqa: SLF001
-                size += payload_bytes(placed)
-                entries.append(FeedEntry(position, record.stamp, _expiry_of(placed)))
             if len(entries) >= PAGE_ROWS or size >= PAGE_BYTES:
                 break
     chain = ledger.record(max(position, end)).chain

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import OrderedDict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from functools import cache
 from itertools import compress
 from typing import Final
@@ -33,6 +33,7 @@ from emporium.replication.rows import PAGE_ROWS
 
 PAGE_BYTES: Final = 128 * 1024
 _SKIPPED_ORDERS: Final = 32  # reading past more takes longer than a search
+_CACHED_BATCHES: Final = 128
 CACHED_UNITS: Final = 20_000
 """A cart needs its customer's units when it is proposed, checked, placed and released."""
 
@@ -55,6 +56,7 @@ class OrderBook:
     def __init__(self, ledger: Ledger) -> None:
         self._ledger = ledger
         self._units: OrderedDict[tuple[str, str], int] = OrderedDict()  # by customer and item
+        self._batches: dict[int, tuple[LedgerEvent, Container[int]]] = {}  # by row
 
     @property
     def chain(self) -> str:
@@ -80,12 +82,21 @@ class OrderBook:
         """The batch that has expired the hold which `change` placed."""
         if isinstance(change, OrderChange) and change.state == HELD:
             for row in self._ledger.rows.matching_numbers(_of_expiries(change.number)):
-                match self._ledger.record(row):
-                    case LedgerEvent(change=_ExpiredBatch(orders)) as batch if (
-                        change.number in orders
-                    ):
-                        return batch
+                batch, orders = self._batches.get(row) or self._batch(row)
+                if change.number in orders:
+                    return batch
         return None
+
+    def _batch(self, row: int) -> tuple[LedgerEvent | None, Container[int]]:
+        """Cache a batch without its contents, and its orders. Neighboring holds share batches."""
+        record = self._ledger.record(row)
+        if not isinstance(record, LedgerEvent) or not isinstance(record.change, _ExpiredBatch):
+            return None, ()
+        if len(self._batches) >= _CACHED_BATCHES:
+            self._batches.clear()
+        emptied = replace(record, change=_ExpiredBatch((), (), ()))
+        self._batches[row] = emptied, frozenset(record.change.orders)
+        return self._batches[row]
 
     def order(self, number: int) -> Order | None:
         """The order in its current state."""
@@ -110,17 +121,19 @@ class OrderBook:
     def _placements_of(self, numbers: Sequence[int]) -> Iterator[LedgerRecord]:
         """The records that placed these ascending orders. Neighbors are read as one page."""
         ledger, texts, counts = self._ledger, list[str](), list[int]()
+        room = 8 * PAGE_BYTES  # then the rows between them are too many, and are skipped
         for position, number in enumerate(numbers):
             at = bisect_left(counts, number)
             if at == len(counts):
                 last = number
-                for each in numbers[position + 1 :]:
+                for each in numbers[position + 1 :] if room > 0 else ():
                     if each - last > _SKIPPED_ORDERS or each - number >= PAGE_ROWS:
                         break
                     last = each
                 first = self._locate(number)
                 end = first if last == number else self._locate(last)
                 texts, at = ledger.rows.after(first - 1, end, 4 * PAGE_ROWS, PAGE_BYTES), 0
+                room -= sum(map(len, texts))
                 counts = [_orders_in(text, row) for row, text in enumerate(texts, first)]
             yield _sale(texts[at])
 

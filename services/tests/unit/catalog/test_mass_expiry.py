@@ -3,17 +3,19 @@
 import json
 import random
 from collections import Counter
+from unittest import mock
 
 import pytest
 
 from emporium.admin.catalog_catch_up import catalog_from_baseline, catch_up
 from emporium.admin.order_history import OrderHistory
-from emporium.contracts.shop_requests import ReadFeed
+from emporium.contracts.events import ItemState
+from emporium.contracts.shop_requests import CreateItems, ReadFeed
 from emporium.frontend.events import pages
 from emporium.ledger import order_book
 from emporium.ledger.sales import keys_of_rows
 from emporium.replication import levels
-from tests.support.wired_shop import WiredShop, cancel, cart, confirm, edit
+from tests.support.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 
 CUSTOMERS, ITEMS = ("", "x", "y", "z"), ("a", "b")
 
@@ -86,3 +88,30 @@ def test_a_customers_units_are_those_of_its_open_orders(monkeypatch, seed, cache
         for customer in CUSTOMERS[1:]:
             assert book.customer_units(customer, ITEMS) == {n: owned[customer, n] for n in ITEMS}
         assert sum(store.units(item)[0] for item in ITEMS) == 2_000 - owned.total()
+
+
+def test_a_page_of_orders_decodes_each_batch_once():
+    """Neighbors with different durations expire in different batches."""
+    store = WiredShop()
+    store.operate(edit("a", stock=64))
+    for number in range(64):
+        store.ask(cart(("a", 1), hold_seconds=1 + number % 4))
+    for _ in range(4):
+        store.wait(1_000)
+    ledger = store.state.ledger
+    with mock.patch.object(ledger, "record", wraps=ledger.record) as decoded:
+        orders, _ = order_book.OrderBook(ledger).page(0, 64)
+    assert ({each.state for each in orders}, decoded.call_count) == ({"expired"}, 4)
+
+
+def test_a_large_hold_keeps_its_own_row():
+    """A batch would repeat the customer for every line."""
+    store, names = WiredShop(), [f"i{number}" for number in range(40)]
+    store.operate(CreateItems(key(), tuple(ItemState(name, "t", "", 1, 9) for name in names)))
+    for size in (1, 40, 1):
+        store.ask(cart(*[(name, 1) for name in names[:size]], customer="x", hold_seconds=1))
+    store.wait(1_000)
+    ledger = store.state.ledger
+    assert store.states() == ["expired"] * 3
+    assert ledger.record(ledger.length).change.orders == (1, 3)
+    assert not any(order_book.OrderBook(ledger).customer_units("x", names).values())
