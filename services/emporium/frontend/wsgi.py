@@ -136,7 +136,7 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         events=events,
     )
     app = create_app(dependencies)
-    app.extensions[LOOP_ROUTES]._queue = _order_queue(writes, meter)  # noqa: SLF001
+    app.extensions[LOOP_ROUTES]._queue = _order_queue(writes, meter, dependencies.limits)  # noqa: SLF001
     app.extensions[ON_LOOP_START] = lambda loop: gathering.gather_until(loop.call_soon)
     _start(settings, metrics, status, Live(dependencies), connections)
     for ticker in (checks.ticker, divergence.ticker):

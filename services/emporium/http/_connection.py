@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 import re
 import socket
 from collections.abc import Callable
@@ -71,6 +72,7 @@ class ClientConnection(asyncio.Protocol):
     url = b""
     interrupted = False  # the client has left, or has sent another request
     status = 0  # of the last response
+    retry_at = -math.inf  # an earlier request ignores the `Retry-After` of a queue
     _receiving = True
     _serving = False  # the dispatcher has the request
     _responded = False  # the response is complete, but the client has not taken it

@@ -197,8 +197,14 @@ class Dispatcher:
         self.orders -= len(requests)
         environs = [(connection.environ, arrived) for connection, arrived in requests]
         replies = contextvars.Context().run(self._routes._rejections, environs, error)  # noqa: SLF001
+        now, timeout_ms = self._clock.now_ms(), self._routes._limits.request_timeout_ms  # noqa: SLF001
+        longest_ms = min(2 * self._responder.queue_timeout_ms, timeout_ms)
         for (connection, arrived), reply in zip(requests, replies, strict=True):
-            self.loop.call_later(self._delay_ms(reply, arrived) / 1000, _send, connection, reply)
+            delay_ms = self._delay_ms(reply, arrived)
+            if arrived < connection.retry_at:  # its next request would come at once again
+                delay_ms = max(delay_ms, arrived + longest_ms - now)
+            connection.retry_at = now + delay_ms + RETRY_AFTER_MS
+            self.loop.call_later(delay_ms / 1000, _send, connection, reply)
 
     def _too_late(self, environ: WSGIEnvironment) -> Reply:
         REQUEST_LOAD.refuse("long-wait")

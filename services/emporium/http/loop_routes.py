@@ -67,6 +67,7 @@ class _Queue(NamedTuple):
 
     line: Line
     rules: Mapping[str, Callable[[Overloaded], object]]
+    admits: Callable[[WSGIEnvironment], bool]  # whether this caller may take a place
 
 
 class _Match(NamedTuple):
@@ -110,7 +111,7 @@ class LoopRoutes:
         if self._queue is None or match is None:
             return False
         environ[ROUTE] = match.rule
-        return match.rule in self._queue.rules
+        return match.rule in self._queue.rules and self._queue.admits(environ)
 
     def _rejections(
         self, requests: Iterable[tuple[WSGIEnvironment, float]], error: Overloaded

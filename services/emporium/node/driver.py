@@ -368,7 +368,7 @@ class Driver:
         processor = self._clock.processor_ms()
         self._expire_calls(now, events)
         effects = self._node.step(events, now, self._clock.stamp_ms())
-        if effects.heartbeat is not None and effects.persist is None and not effects.replies:
+        if effects.heartbeat and not (effects.persist or effects.replies or effects.events):
             with _all_gathered():  # the heartbeat and the vitals wake each peer once
                 self._apply(transport, effects)
         else:

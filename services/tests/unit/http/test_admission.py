@@ -6,6 +6,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from emporium.frontend.api.routes_orders import _order_queue
+from emporium.frontend.monitor.sales_meter import SalesMeter
 from emporium.http import web
 from emporium.http._passes import MIN_ORDERS, next_pass
 from emporium.http.application import make_app
@@ -37,7 +39,7 @@ def shop():
     @async_route
     async def order():
         made.routed.append(web.body(""))
-        if made.routed[-1] == b"invalid":
+        if made.routed[-1] in (b"invalid", b"anonymous"):
             raise Unauthorized
         await next_pass()
         async with line as waited_ms:
@@ -46,7 +48,9 @@ def shop():
 
     app.post("/operator")(lambda: "done")
     app.extensions[LOOP_ROUTES] = routes = LoopRoutes(app, limits, None)
-    routes._queue = _Queue(line, {"/order": made.counted.append})
+    routes._queue = _Queue(
+        line, {"/order": made.counted.append}, lambda each: each["HTTP_X_REQUEST_ID"] != "anonymous"
+    )
     with Server(app) as made.server:
         permits.clock = made.server.clock
         made.invalid = made.server.connect(post(b"invalid"))
@@ -101,3 +105,34 @@ def test_a_client_with_invalid_requests_takes_no_place_in_the_queue(shop):
     shop.release.set()
     assert shop.invalid.responses()[-1].status == 201
     assert earlier.output
+
+
+def test_a_client_that_may_not_order_takes_no_place_in_the_queue(shop):
+    """Also on a new connection."""
+    assert shop.server.ask(post(b"anonymous")).status == 401
+
+
+@pytest.mark.parametrize(("pause_ms", "held"), [(0, True), (1_000, False)])
+def test_the_next_rejection_is_late_for_a_client_that_ignores_retry_after(shop, pause_ms, held):
+    """Another client's rejection overtakes it."""
+    server = shop.server
+    client = server.connect(post(b"once"))
+    server.clock.advance(PATIENCE_MS + 1)
+    assert len(client.responses()) == 1
+    server.clock.advance(pause_ms)
+    client.output = b""
+    client.send(post(b"twice"))
+    other = server.connect(post(b"other"))
+    server.clock.advance(PATIENCE_MS + 1)
+    assert [each.status for each in other.responses()] == [503]
+    assert bool(client.output) != held
+
+
+@pytest.mark.parametrize(
+    ("needs_token", "token", "admitted"), [(True, "s", True), (True, "r", False), (False, "", True)]
+)
+def test_the_frontend_queues_only_callers_who_may_order(needs_token, token, admitted):
+    """Others would hold the permits of orders while the key of a confirmation is checked."""
+    limits = Limits(sell_token="s", read_token="r", ordering_needs_token=needs_token)
+    queue = _order_queue(RequestPermits(1).line(), SalesMeter(), limits)
+    assert queue.admits({"HTTP_AUTHORIZATION": f"Bearer {token}"}) == admitted

@@ -68,4 +68,6 @@ def test_it_fails_once(tmp_path: Path) -> None:
     assert opened.outcome == AMNESIAC
     opened.journal.write(Persist(entries=[order(log, FAILS_AT)]))
     folder.close()
-    assert open_folder(tmp_path)[1].outcome == INTACT
+    folder, opened, _ = open_folder(tmp_path)
+    assert opened.outcome == INTACT
+    folder.close()
