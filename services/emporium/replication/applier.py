@@ -25,9 +25,8 @@ ROWS_A_WRITE: Final = 64
 """So many rows wait in memory before they are written. One by one they would cost more pages."""
 WRITE_CHARACTERS: Final = 16 * 1024
 """Fewer rows are written if they have this total size."""
-_BULK_STEP_CHARACTERS: Final = 1024
-_BULK_CHARACTERS: Final = 128 * 1024
-"""While steps apply several rows each, this much waits, so that more keys share an index page."""
+_BULK_STEPS, _BULK_CHARACTERS = 16, 512 * 1024
+"""Under load, the rows of this many steps wait, up to this size, so that keys share index pages."""
 APPLY_CHARACTERS: Final = 32 * 1024
 """A step stops applying entries at this size, counting the larger of each command and its rows."""
 SNAPSHOT_CHARACTERS: Final = 1024 * 1024
@@ -48,6 +47,7 @@ class Applier:
         self._characters = 0  # applied since the last snapshot
         self._staged: set[str] = set()  # sections on disk for the next snapshot
         self._staging_steps = 0
+        self._largest_step = 0  # in characters, since rows were last written
         self.begin_step()
 
     def begin_step(self) -> None:
@@ -116,12 +116,14 @@ class Applier:
         or neither incarnation counts for it."""
         rows = self.machine.rows
         many = rows.waiting >= ROWS_A_WRITE or rows.waiting_characters >= WRITE_CHARACTERS
-        if self._room < APPLY_CHARACTERS - _BULK_STEP_CHARACTERS:
-            many = rows.waiting_characters >= _BULK_CHARACTERS
+        self._largest_step = max(self._largest_step, APPLY_CHARACTERS - self._room)
+        many &= rows.waiting_characters >= min(_BULK_STEPS * self._largest_step, _BULK_CHARACTERS)
         if at_once or (self._head_due() and not self.replica.gets_state and not self._postpone()):
             self._take_snapshot()
         elif many and (taken := rows.take()):
             self.outbox.persist().rows += taken
+        if not rows.waiting:
+            self._largest_step = 0
 
     def _postpone(self) -> bool:
         """Whether the due snapshot is too much work for this step."""
