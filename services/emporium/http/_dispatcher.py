@@ -45,6 +45,8 @@ BYTES_PER_COST: Final = 256
 PROMPT_REJECTIONS: Final = 20
 """Responses with `Retry-After` per second that are sent at once. The others are held back, so that
 clients that ignore the header cannot spin."""
+_REJECTION_COST: Final = 4
+"""In its lane. Thousands of requests time out together, and each may be repeated at once."""
 _INVALID: Final = range(400, 406)
 _RETRYABLE: Final = 429  # the lowest status that may have `Retry-After`
 
@@ -107,6 +109,7 @@ class Dispatcher:
         self._routes: LoopRoutes = getattr(responder, "_routes", None)  # type: ignore[assignment]
         queue = getattr(self._routes, "_queue", None)
         self._admission = queue and Admission(loop, queue.line, self._start_admitted, self._reject)
+        self._rejections = Lane(loop, _send)
         self._ticked = math.inf
         self._prompt, self._prompt_until = 0, -math.inf
         self._viewers: dict[Viewer, Wakeup] = {}
@@ -204,7 +207,9 @@ class Dispatcher:
             if arrived < connection.retry_at:  # its next request would come at once again
                 delay_ms = max(delay_ms, arrived + longest_ms - now)
             connection.retry_at = now + delay_ms + RETRY_AFTER_MS
-            self.loop.call_later(delay_ms / 1000, _send, connection, reply)
+            self.loop.call_later(
+                delay_ms / 1000, self._rejections.add, (connection, reply), _REJECTION_COST
+            )
 
     def _too_late(self, environ: WSGIEnvironment) -> Reply:
         REQUEST_LOAD.refuse("long-wait")
@@ -253,6 +258,8 @@ class Dispatcher:
             wakeup.set()
 
 
-def _send(connection: ClientConnection, reply: Reply) -> None:
+def _send(response: tuple[ClientConnection, Reply], cost: int) -> int:
+    connection, reply = response
     connection.respond(reply)
     connection.on_response_complete()
+    return cost

@@ -16,7 +16,7 @@ from emporium.http.connection_table import ConnectionTable
 from emporium.ops import descriptors
 from emporium.ops.telemetry import logs
 
-ACCEPTS_PER_ITERATION: Final = 128
+ACCEPTS_PER_ITERATION: Final = 32
 _log = logs.logger("worker")
 
 
