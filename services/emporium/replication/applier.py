@@ -117,7 +117,8 @@ class Applier:
         rows = self.machine.rows
         many = rows.waiting >= ROWS_A_WRITE or rows.waiting_characters >= WRITE_CHARACTERS
         self._largest_step = max(self._largest_step, APPLY_CHARACTERS - self._room)
-        many &= rows.waiting_characters >= min(_BULK_STEPS * self._largest_step, _BULK_CHARACTERS)
+        if (bulk := _BULK_STEPS * self._largest_step) > WRITE_CHARACTERS:
+            many = rows.waiting_characters >= min(bulk, _BULK_CHARACTERS)
         if at_once or (self._head_due() and not self.replica.gets_state and not self._postpone()):
             self._take_snapshot()
         elif many and (taken := rows.take()):
