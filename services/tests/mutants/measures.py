@@ -73,6 +73,7 @@ def measured(
 def measures_of(everybody: list[Witness]) -> dict[str, Measure]:
     """Run each once. Ends the process when one fails."""
     tracer = coverage.Coverage(data_file=None, config_file=False, include=[str(CODE / "*")])
+    tracer.set_option("run:core", "ctrace")  # the default of Python 3.14 has no contexts
     tracer.start()
     found = {}
     for witness in everybody:
