@@ -193,7 +193,7 @@ requests:
   purchaseRateBy: address
   # @schema {minimum: 1, maximum: 65536}
   # -- Memory per catalog replica for the idempotency keys of rejected purchases, which are kept for
-  # 24 hours
+  # 24 hours. At feature level 5, further rejections are kept for at least a minute
   refusalsMib: 64
 restock:
   # @schema {type: [integer, 'null'], minimum: 0, maximum: 3600000}
