@@ -149,9 +149,8 @@ def test_a_restore_says_what_it_does(tmp_path: Path) -> None:
     shown.clear()
     backup = read_store_backup(path, shown.append)
     restore(StoreFolder(tmp_path / "new"), backup, {}, shown.append)
-    expected = [str(path), "order:", "catalog:"]
+    expected = [str(path), "order:", "catalog:", "order:"]  # both groups get the same table
     for role in ("order", "catalog"):
-        expected += [f"{role}:"]
         expected += [f"{role}-{number}:" for number in range(3)]
     for subject, line in zip(expected, filter(None, shown), strict=True):
         assert subject in line

@@ -120,21 +120,23 @@ def test_restore_is_retried_until_the_disk_has_room(folder, run, tmp_path, exist
         gc.collect()  # closes the readers, which would keep the file system busy
 
 
-@pytest.mark.parametrize("step", ["write_rows", "place"])
+@pytest.mark.parametrize("step", ["write_rows", "copy", "place"])
 def test_failed_restore_leaves_the_old_store_or_blocks_it(folder, run, tmp_path, monkeypatch, step):
     """A mix of old and restored groups never starts."""
-    real = getattr(restore, step)
+    owner = restore.shutil if step == "copy" else restore
+    real = getattr(owner, step)
 
-    def fail_for_the_catalog(path, *more):
-        if "catalog-" in str(path):
+    def fail(path, *more):
+        # The catalog's tables are copies of the order group's.
+        if step == "write_rows" or "catalog-" in str(more[0] if step == "copy" else path):
             raise OSError(errno.ENOSPC, "No space left on device")
         return real(path, *more)
 
     run(folder, "backup", tmp_path / "backup")
     with monkeypatch.context() as patch:
-        patch.setattr(restore, step, fail_for_the_catalog)
+        patch.setattr(owner, step, fail)
         run(folder, "restore", tmp_path / "backup", code=1)
-    if step == "write_rows":
+    if step != "place":
         run(folder, "verify")
     else:
         assert "emporium restore" in run(folder, "verify", code=1)
