@@ -15,10 +15,6 @@ BASELINE_END: Final = "\tbaseline"
 _NEIGHBORS: Final = 16  # bounds the rows that the lookup of an expiry reads
 
 
-def _is_derived(key: str) -> bool:
-    return "\t" in key
-
-
 def of_row(sequence: int) -> str:
     """The key of a row that is never looked up by key."""
     return f"{sequence >> 8:010x}\t\trow {sequence}"

@@ -34,7 +34,6 @@ from emporium.contracts.order_requests import (
     ReadOrder,
 )
 from emporium.ledger._received_rows import ReceivedRow, rows_in
-from emporium.ledger.event_keys import _is_derived
 from emporium.ledger.records import order_change_of
 from emporium.node._shares import SMALL_LINES, Shares
 from emporium.node.node import Context
@@ -288,26 +287,27 @@ class OrderService:
         if self._leadership is None:
             return
         sequencer = self._recorder.sequencer
-        watermark, ledger = self.state.watermark, self.state.orders
-        keyed = [sale for sale, _ in rows if not _is_derived(sale.request_id)]
-        self.state.rows.prefetch([sale.request_id for sale in keyed])
-        reused = [
-            sale for sale in keyed if sale.number > watermark and ledger.find(sale.request_id)
-        ]
+        self.state.rows.prefetch([sale.request_id for sale, _ in rows])
+        added = []
         for sale, text in rows:
-            # A different recorded order has its key or its number.
-            if sale in reused or (sale.number <= watermark and ledger.sale(sale.number) != sale):
+            if self._contradicts_orders(sale):
                 sequencer.reject(sale)
-                keyed = [each for each in keyed if each.number < sale.number]
                 break
             sequencer.add(sale, text)
-        self._submissions._rows_seen(context, keyed)  # noqa: SLF001 - not a released name
+            added.append(sale)
+        self._submissions._rows_seen(context, added)  # noqa: SLF001 - not a released name
         self._recorder.flush(context)
         if (conflict := sequencer.take_conflict()) is not None:
             self._follower.contradicted(context, conflict)
             self._end_what_cannot_succeed(context)
         elif rows and rows[0][0].number > sequencer.reach:
             self._follower.fetch_missing(context)
+
+    def _contradicts_orders(self, sale: LedgerRecord) -> bool:
+        """Whether a different recorded order has the sale's number or idempotency key."""
+        if sale.number <= self.state.watermark:
+            return self.state.orders.sale(sale.number) != sale
+        return self.state.orders.find(sale.request_id) is not None
 
     def _interrupted(self, context: Context, sale: LedgerRecord) -> None:
         if sale.number == self._recorder.sequencer.proposed:  # the last one
