@@ -64,8 +64,12 @@ def require(limits: Limits, scope: Scope) -> None:
 def require_to_order(limits: Limits, authorization: str | None) -> None:
     """Raises Unauthorized unless a request with this `Authorization` header may place an order.
     Needs no request context."""
-    if limits.ordering_needs_token and scope_of(limits, authorization) < SELL:
+    if not _may_order(limits, authorization):
         raise _unauthorized("ordering", SELL)
+
+
+def _may_order(limits: Limits, authorization: str | None) -> bool:
+    return not limits.ordering_needs_token or scope_of(limits, authorization) >= SELL
 
 
 def _unauthorized(action: str, scope: Scope) -> errors.Unauthorized:

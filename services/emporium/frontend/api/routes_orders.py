@@ -86,8 +86,7 @@ def _order_queue(line: Line, meter: SalesMeter, limits: web.Limits) -> _Queue:
     """Lets the writes of these routes wait in `line` before they are routed."""
 
     def may_order(environ: dict[str, Any]) -> bool:
-        token = environ.get("HTTP_AUTHORIZATION")
-        return not limits.ordering_needs_token or access.scope_of(limits, token) >= access.SELL
+        return access._may_order(limits, environ.get("HTTP_AUTHORIZATION"))  # noqa: SLF001
 
     uncounted = dict.fromkeys((_CONFIRM, _CANCEL), lambda _error: None)
     return _Queue(line, {ROUTE: meter._rejected, **uncounted}, may_order)  # noqa: SLF001 - not a released name
