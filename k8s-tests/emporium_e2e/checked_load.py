@@ -8,11 +8,14 @@ from __future__ import annotations
 import os
 import signal
 import sys
+import time
+from collections.abc import Sequence
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import cast
 
 from emporium.client.orders import BUY, SELL
-from emporium.lab.checkers.history import REFUSED
+from emporium.lab.checkers.history import REFUSED, Operation
 from emporium.lab.cluster.fault_injection import REPORT
 from emporium.lab.cluster.port import Cluster, HttpCluster, Member
 from emporium.lab.report.results import ScenarioResult
@@ -25,6 +28,7 @@ from emporium.ops.config import settings
 
 # Slow enough to leave CPU time for the rollouts.
 LOAD = LoadSettings(buy_pause_s=0.1, read_pause_s=0.1)
+SLOWEST = 12
 HELD_ITEM = "seat"
 """An item that a test may hold meanwhile, outside the history of the load."""
 
@@ -60,6 +64,16 @@ def _until_sigterm(context: ScenarioContext) -> None:
     signal.sigwait({signal.SIGTERM})
 
 
+def _print_slowest(operations: Sequence[Operation]) -> None:
+    """With their start times, which locate a stall in the pods' logs."""
+    now, offset = time.monotonic_ns(), time.time() - time.monotonic()
+    slowest = sorted(operations, key=lambda each: each.invoked - (each.returned or now))[:SLOWEST]
+    for each in sorted(slowest, key=lambda each: each.invoked):
+        start = datetime.fromtimestamp(offset + each.invoked / 1e9, UTC)
+        seconds = ((each.returned or now) - each.invoked) / 1e9
+        print(f"slow  {start:%T} UTC  {seconds:.2f} s  {each.process} {each.kind} {each.outcome}")
+
+
 def main(max_downtime_s: float) -> int:
     """Print every finding. Returns 0 if all of them passed."""
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})  # threads inherit the mask
@@ -79,6 +93,7 @@ def main(max_downtime_s: float) -> int:
     for each in findings:
         print("ok" if each.passed else "FAILED", each.name, each.detail, sep="  ")
     print("checked", result.figures.get("checked", "nothing"))
+    _print_slowest(context.recorder.operations())
     print(result.error, end="")
     return 0 if all(each.passed for each in findings) and not result.error else 1
 
