@@ -28,6 +28,8 @@ TREES = Path("/sys/fs/cgroup")
 POLL_S = 0.05
 KILL_S = 20.0
 FREEZE_S = 10.0
+_POD_SHARES = 8 * 1024
+"""The CPU weight of all pods together in version 1, where each daemon's session has 1024."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +59,8 @@ class Cgroups:
                     _fill_cpuset(parent, folder)
             if self.version != 1:
                 _enable_controllers(folder)
+            elif (shares := tree / Path(group).parts[0] / "cpu.shares").exists():
+                shares.write_text(str(_POD_SHARES), "ascii")
 
     def processes(self, group: str) -> list[int]:
         """The processes of a group and of all groups below it."""

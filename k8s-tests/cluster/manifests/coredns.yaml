@@ -76,6 +76,9 @@ spec:
           image: localhost/emporium-cluster/coredns:1
           imagePullPolicy: Never
           args: [-conf, /etc/coredns/Corefile]
+          # The upstream defaults. As a BestEffort pod, it answers seconds late during a rollout.
+          resources:
+            requests: {cpu: 100m, memory: 70Mi}
           ports:
             - name: dns
               containerPort: 1053

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 
 from emporium_cluster import archives, cgroups, network, nodes, processes
 from emporium_cluster.faults import is_gone
@@ -148,6 +149,24 @@ def test_dns_responses_are_cached_as_on_eks() -> None:
     assert "ttl 5" in text
     assert "cache 30" in text
     assert "trafficDistribution: PreferSameNode" in text
+
+
+def test_dns_has_a_cpu_request() -> None:
+    """Otherwise busy pods starve it, and every new connection takes seconds."""
+    documents = yaml.safe_load_all((MANIFESTS / "coredns.yaml").read_text())
+    (pods,) = (each["spec"]["template"] for each in documents if each["kind"] == "DaemonSet")
+    assert all(each["resources"]["requests"]["cpu"] for each in pods["spec"]["containers"])
+
+
+def test_version_1_raises_the_cpu_weight_of_pods(tmp_path: Path) -> None:
+    """At the default weight, all pods together would count as much as one daemon."""
+    shares = tmp_path / "cpu" / "emporium" / "cpu.shares"
+    shares.parent.mkdir(parents=True)
+    shares.write_text("1024")
+    (other := tmp_path / "freezer").mkdir()
+    cgroups.Cgroups(1, other, (other, tmp_path / "cpu")).create_everywhere("emporium/node-1/pods")
+    assert int(shares.read_text()) > 1024
+    assert not list(other.rglob("cpu.shares"))
 
 
 def test_a_process_has_an_id_in_each_namespace() -> None:
