@@ -19,6 +19,7 @@ from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.modes import DEFAULT_MODE
+from emporium.local.processes import ProcessKey, _state
 from emporium.local.readiness import status_of
 
 CHECK_S = 0.25
@@ -45,6 +46,7 @@ class Supervisor:
         self._restart = restart
         self._on_states = on_states
         self._restarts = Restarts()
+        self._keys: list[ProcessKey | None] = [None]  # of the processes in `states`
 
     def watch(self) -> None:
         """Check four times a second, until an interrupt."""
@@ -63,12 +65,18 @@ class Supervisor:
 
     def check(self, *, primaries: bool) -> None:
         """Check the processes once, and the primaries where asked to. Raises LocalError."""
-        self._check_processes()
+        if primaries or not self._still_up():
+            self._check_processes()
         self._restart_due()
         self._on_states(self.states)
         if primaries:
             self._check_primaries()
             self.launcher.rotate_logs()
+
+    def _still_up(self) -> bool:
+        """Whether all known processes were and are running, without reading the run file."""
+        were_up = all(state == "up" for state in self.states.values())
+        return were_up and all(key and _state(key) == "up" for key in self._keys)
 
     def _check_processes(self) -> None:
         """Report each process that ended, came back, was paused or resumed since the last check.
@@ -76,6 +84,7 @@ class Supervisor:
         self.launcher.read_plan()
         names = [endpoint.name for endpoint in self.launcher.plan.endpoints]
         self.states = {name: self.states.get(name, "dead") for name in names}
+        self._keys = list(map(self.launcher.keys().get, names))
         for name, now in self.launcher._states(names).items():  # noqa: SLF001 - not a released name
             before = self.states[name]
             if now == before:

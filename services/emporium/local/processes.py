@@ -12,6 +12,7 @@ and the run file must identify a process to later commands, including those of l
 from __future__ import annotations
 
 import contextlib
+import io
 import os
 import signal
 import subprocess
@@ -49,9 +50,15 @@ def _start_time(process: psutil.Process) -> str:
     """On Linux, the boot ID and the clock ticks since boot: field 22 in proc(5)."""
     if not LINUX:
         return _ps_start_time(process)
-    stat = Path(f"/proc/{process.pid}/stat").read_text("utf-8", "replace")
-    # The name, field 2, is in parentheses and may itself contain parentheses and spaces.
-    return f"{_boot()}:{stat.rpartition(')')[2].split()[19]}"
+    return _linux_stat(process.pid)[1]
+
+
+def _linux_stat(pid: int) -> tuple[str, str]:
+    """The state's letter, and the start time. Raises OSError."""
+    with io.FileIO(f"/proc/{pid}/stat") as file:
+        # The name, field 2, is in parentheses and may itself contain parentheses and spaces.
+        fields = file.read(4096).rpartition(b")")[2].decode().split()
+    return fields[0], f"{_boot()}:{fields[19]}"
 
 
 @lru_cache(maxsize=256)  # two psutil processes differ if a pid was reused
@@ -143,11 +150,9 @@ def paused(key: ProcessKey) -> bool:
 
 
 def _state(key: ProcessKey) -> str:
-    """`up`, `paused` or `dead`. The usual case reads the process only once."""
-    with contextlib.suppress(*_UNAVAILABLE):
-        process = psutil.Process(key.pid)
-        active = process.status() in (psutil.STATUS_SLEEPING, psutil.STATUS_RUNNING)
-        if active and _matches(process, key):
+    """`up`, `paused` or `dead`. On Linux, the usual case takes one read."""
+    with contextlib.suppress(OSError):
+        if LINUX and _linux_stat(key.pid) in (("S", key.started), ("R", key.started)):
             return "up"
     return "dead" if not alive(key) else "paused" if paused(key) else "up"
 

@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 import io
+import signal
+import subprocess
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
 from emporium.cli.console import Console
 from emporium.cli.restarts import FIRST_DELAY_S, LONGEST_DELAY_S, STEADY_S, Restarts
 from emporium.cli.supervisor import Supervisor
+from emporium.lab.cluster.port import wait_until
+from emporium.local import processes
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Plan, default_endpoints
@@ -35,6 +40,29 @@ def test_a_new_leader_is_called_as_its_mode_does(
         supervisor.check(primaries=True)
     assert isinstance(console.stream, io.StringIO)
     assert {"catalog-2", name} <= set(console.stream.getvalue().splitlines()[0].split())
+
+
+@pytest.mark.parametrize(
+    ("number", "state"), [(signal.SIGSTOP, "paused"), (signal.SIGKILL, "dead")]
+)
+def test_a_quick_check_reads_the_run_file_only_after_a_change(tmp_path, number, state):
+    """The very next check reports the change."""
+    launcher = Launcher(StoreFolder(tmp_path), Plan("bookstore", "off", default_endpoints(COUNTS)))
+    supervisor = Supervisor(launcher, Console(io.StringIO(), colour=False))
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE, start_new_session=True) as child:
+        try:
+            key = processes.key_of(child.pid)
+            launcher.keys = mock.Mock(return_value=dict.fromkeys(supervisor.states, key))
+            supervisor.check(primaries=False)
+            launcher.keys.reset_mock()
+            supervisor.check(primaries=False)
+            launcher.keys.assert_not_called()
+            child.send_signal(number)
+            wait_until(lambda: processes._state(key) == state, 10, "the signal takes effect")
+            supervisor.check(primaries=False)
+        finally:
+            child.kill()
+    assert set(supervisor.states.values()) == {state}
 
 
 def test_delays_grow_and_start_again() -> None:
