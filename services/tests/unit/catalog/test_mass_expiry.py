@@ -115,3 +115,19 @@ def test_a_large_hold_keeps_its_own_row():
     assert store.states() == ["expired"] * 3
     assert ledger.record(ledger.length).change.orders == (1, 3)
     assert not any(order_book.OrderBook(ledger).customer_units("x", names).values())
+
+
+def test_finding_scattered_holds_skips_the_large_orders_between_them(monkeypatch):
+    """Otherwise carts could make one step of expiry arbitrarily long."""
+    monkeypatch.setattr(order_book, "PAGE_BYTES", 2_000)
+    store, names = WiredShop(), [f"item-{number}" for number in range(60)]
+    store.operate(CreateItems(key(), tuple(ItemState(name, "t", "", 1, 999) for name in names)))
+    for _ in range(100):
+        store.ask(cart((names[0], 1), hold_seconds=9))
+        store.ask(cart(*[(name, 1) for name in names]))
+    rows, read, holds = store.state.rows, [], range(1, 200, 2)
+    after = rows.after
+    monkeypatch.setattr(rows, "after", lambda *page: read.extend(after(*page)) or after(*page))
+    found = store.state.ordering.book._placements_of(holds)
+    assert [each.change.number for each in found] == list(holds)
+    assert len(holds) < len(read) < 1.2 * len(holds)

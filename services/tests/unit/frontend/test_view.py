@@ -188,3 +188,16 @@ def test_a_restored_group_is_another_leader_and_has_its_own_lag() -> None:
     assert new.after(old)
     assert not old.after(old)
     assert view.rows(200)[0]["lag"] == 0
+
+
+def test_a_calm_view_is_checked_again_before_any_timeout():
+    """It is never calm once a replica is silent."""
+    view = full_view()
+    for now in range(0, int(TIMEOUT), 70):
+        assert not view.tick(now)
+        assert 0 < view._calm_ms(now) <= TIMEOUT - now
+    for role in ADDRESSES:
+        for replica in (0, 1):
+            view.observe(heartbeat(role, replica, leading=replica == 0), TIMEOUT)
+    assert view.tick(TIMEOUT + 1)
+    assert view._calm_ms(TIMEOUT + 1) == 0

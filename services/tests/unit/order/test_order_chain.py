@@ -22,6 +22,7 @@ from emporium.replication import wire
 from tests.support.catalog_data import START
 from tests.support.fake_context import heartbeat
 from tests.support.orders_bench import SALES, buy, purchase, registered
+from tests.support.wired_shop import WiredShop, cancel, cart
 
 KEY = "another-customer"
 
@@ -150,3 +151,17 @@ def test_a_new_catalog_leader_is_checked_without_delaying_purchases(leader):
     assert not leader.none(TakeStock)
     leader.hear(check, LedgerMismatch(1, SALES[0].chain))
     assert mismatch(leader)
+
+
+def test_a_second_release_of_an_order_is_not_recorded():
+    """Its row continues the hash chain, and only its derived key shows the fault."""
+    store = WiredShop()
+    store.ask(cart(("a", 1)))
+    store.ask(cancel(1))
+    assert store.states() == ["cancelled"]
+    ledger = store.state.ledger
+    first = ledger.record(ledger.length)
+    ledger.add_event(store.catalog.context.applied, first.stamp, first.change, first.request_id)
+    store.wait(100)
+    assert store.orders.service.status()["ledger_mismatch"]
+    assert store.order_state.watermark == first.number
