@@ -27,7 +27,7 @@ from emporium.lab.workload.recording import LoadSettings
 from emporium.ops.config import settings
 
 # Slow enough to leave CPU time for the rollouts.
-LOAD = LoadSettings(buy_pause_s=0.1, read_pause_s=0.1)
+LOAD = LoadSettings(buy_pause_s=0.3, read_pause_s=0.3)
 SLOWEST = 12
 HELD_ITEM = "seat"
 """An item that a test may hold meanwhile, outside the history of the load."""

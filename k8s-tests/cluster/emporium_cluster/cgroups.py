@@ -28,7 +28,7 @@ TREES = Path("/sys/fs/cgroup")
 POLL_S = 0.05
 KILL_S = 20.0
 FREEZE_S = 10.0
-_POD_SHARES = 8 * 1024
+_POD_SHARES = 3 * 1024
 """The CPU weight of all pods together in version 1, where each daemon's session has 1024."""
 
 
