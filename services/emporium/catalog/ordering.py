@@ -195,7 +195,7 @@ class Ordering:
         batch = _ExpiredBatch(
             tuple([hold.number for hold in holds.values()]),
             tuple(units.items()),
-            tuple(self.book._release_units(holds)),  # noqa: SLF001 - not a released name
+            tuple(self.book._release_units(holds, self._holds)),  # noqa: SLF001 - not a released name
         )
         return_stock(self._inventory, self._holds, batch)
         self._ledger.add_event(index, stamp, batch)

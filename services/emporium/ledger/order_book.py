@@ -9,8 +9,8 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import OrderedDict
 from collections.abc import Container, Iterable, Iterator, Sequence
-from functools import cache
 from itertools import compress
+from operator import not_
 from typing import Final
 
 from msgspec.structs import replace
@@ -36,6 +36,8 @@ _SKIPPED_ORDERS: Final = 32  # reading past more takes longer than a search
 _CACHED_BATCHES: Final = 128
 CACHED_UNITS: Final = 20_000
 """A cart needs its customer's units when it is proposed, checked, placed and released."""
+
+_Owner = tuple[str, str]  # a customer and an item
 
 
 def first_page(records: Iterable[LedgerRecord], limit: int) -> tuple[list[LedgerRecord], bool]:
@@ -164,57 +166,59 @@ class OrderBook:
             self._units.update(dict.fromkeys(compress(missing, new), 0))
             self.update_units("", {})
 
-    def _release_units(self, holds: dict[int, OrderChange]) -> list[tuple[str, str, int]]:
+    def _release_units(
+        self, holds: dict[int, OrderChange], open_holds: Container[int]
+    ) -> list[tuple[str, str, int]]:
         """The `customer_units` of the batch that expires the holds in these rows, which the caller
-        must append next."""
-        released: dict[tuple[str, str], int] = {}
-        first_rows: dict[tuple[str, str], int] = {}
+        must append next. It lists each total that a row after the hold has changed."""
+        released: dict[_Owner, int] = {}
+        changed: dict[_Owner, int] = {}
+        rows: dict[_Owner, int] = {}
         for row, hold in holds.items():
             for line in hold.lines if hold.customer else ():
                 owner = hold.customer, line.item
+                if owner not in released:
+                    if self._units.get(owner, line.customer_units) == line.customer_units:
+                        rows[owner] = row
+                    else:
+                        changed[owner] = self._units[owner]
                 released[owner] = released.get(owner, 0) + line.quantity
-                first_rows.setdefault(owner, row)
-        listed: dict[str, list[str]] = {}
-        for customer, item in self._superseded(first_rows):
-            listed.setdefault(customer, []).append(item)
-        totals = [
-            (customer, item, units - released[customer, item])
-            for customer, items in listed.items()
-            for item, units in self.customer_units(customer, items).items()
-        ]
+        positions = [(_units_key(*owner), row) for owner, row in rows.items()]
+        unchanged = self._ledger.rows._none_after(positions)  # noqa: SLF001 - not a released name
+        changed |= self._units_after(dict(compress(rows.items(), map(not_, unchanged))), open_holds)
+        self._units.update(changed)
         for owner, units in released.items():
             if owner in self._units:
                 self._units[owner] -= units
+        totals = [(*owner, self._units[owner]) for owner in released if owner in changed]
+        self.update_units("", {})
         return totals
 
-    def _superseded(self, rows: dict[tuple[str, str], int]) -> Iterator[tuple[str, str]]:
-        """Each customer and item whose units are also in a later row than the given row. Replicas
+    def _units_after(
+        self, rows: dict[_Owner, int], open_holds: Container[int] = ()
+    ) -> dict[_Owner, int]:
+        """The current totals of those owners that have a later row than the given one. Replicas
         agree on the result, because a match in the index counts only if its row confirms it."""
-        ledger = self._ledger
-        units_in = cache(lambda row: _units_in(change_of(ledger.record(row))))
-        positions = [(_units_key(*owner), row) for owner, row in rows.items()]
-        newest = ledger.rows._none_after(positions)  # noqa: SLF001 - not a released name
-        for owner, (key, row), sure in zip(rows, positions, newest, strict=True):
-            if not sure:
-                later = ledger.rows.matching_numbers(key, after=row, newest_first=True)
-                if any(owner in units_in(each) for each in later):
-                    yield owner
-
-    def _stored_units(self, customer: str, items: list[str]) -> dict[str, int]:
-        units, rows = dict.fromkeys(items, 0), self._ledger.rows
-        key = event_keys.of_customer(customer)
-        if next(rows.matching_numbers(key), None) is None:
-            return units
-        decoded: dict[int, dict[tuple[str, str], int]] = {}
-        for item in units:
-            for number in rows.matching_numbers(event_keys.of_units(key, item), newest_first=True):
-                if number not in decoded:
-                    change = change_of(self._ledger.record(number))
-                    decoded[number] = _units_in(change, expired=bool(self._expired_in(change)))
-                if (customer, item) in decoded[number]:
-                    units[item] = decoded[number][customer, item]
+        ledger, units = self._ledger, {}
+        decoded: dict[int, dict[_Owner, int]] = {}
+        for owner, row in rows.items():
+            for later in ledger.rows.matching_numbers(
+                _units_key(*owner), after=row, newest_first=True
+            ):
+                if later not in decoded:
+                    change = change_of(ledger.record(later))
+                    is_open = isinstance(change, OrderChange) and change.number in open_holds
+                    expired = not is_open and self._expired_in(change) is not None
+                    decoded[later] = _units_in(change, expired=expired)
+                if owner in decoded[later]:
+                    units[owner] = decoded[later][owner]
                     break
         return units
+
+    def _stored_units(self, customer: str, items: list[str]) -> dict[str, int]:
+        known = any(self._ledger.rows.matching_numbers(event_keys.of_customer(customer)))
+        units = self._units_after({(customer, item): 0 for item in items}) if known else {}
+        return {item: units.get((customer, item), 0) for item in items}
 
     def _placed_by(self, customer: str, after: int) -> Iterator[LedgerRecord]:
         ledger = self._ledger
@@ -250,7 +254,7 @@ def _units_key(customer: str, item: str) -> str:
     return event_keys.of_units(event_keys.of_customer(customer), item)
 
 
-def _units_in(change: _RowChange, *, expired: bool = False) -> dict[tuple[str, str], int]:
+def _units_in(change: _RowChange, *, expired: bool) -> dict[_Owner, int]:
     """The totals by customer and item in a row, or after the hold that it placed has `expired`."""
     if isinstance(change, _ExpiredBatch):
         return {(customer, item): units for customer, item, units in change.customer_units}

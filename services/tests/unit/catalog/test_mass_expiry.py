@@ -90,6 +90,25 @@ def test_a_customers_units_are_those_of_its_open_orders(monkeypatch, seed, cache
         assert sum(store.units(item)[0] for item in ITEMS) == 2_000 - owned.total()
 
 
+@pytest.mark.parametrize("seed", range(5))
+def test_the_rows_do_not_depend_on_the_cache(monkeypatch, seed):
+    """Replicas cache different totals, and must write the same ledger."""
+
+    def changes(cached):
+        monkeypatch.setattr(order_book, "CACHED_UNITS", cached)
+        chance, store = random.Random(seed), WiredShop()
+        store.operate(edit("a", stock=1_000))
+        for number in range(1, 80):
+            line, customer = ("a", chance.randint(1, 2)), chance.choice(CUSTOMERS)
+            store.ask(cart(line, customer=customer, hold_seconds=chance.randrange(4)))
+            if chance.random() < 0.3:
+                store.ask(cancel(number))
+            store.wait(chance.choice([0, 0, 0, 1_000]))
+        return [each.change for each in store.state.ledger.after(0, 999, 999)]
+
+    assert changes(0) == changes(2) == changes(99)
+
+
 def test_a_page_of_orders_decodes_each_batch_once():
     """Neighbors with different durations expire in different batches."""
     store = WiredShop()

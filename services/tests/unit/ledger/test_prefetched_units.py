@@ -32,10 +32,11 @@ def test_only_units_without_a_later_change_are_cached(tmp_path):
     book._prefetch_units([(each, "a") for each in (*CUSTOMERS, "new")])
     assert list(book._units) == [("new", "a")]
     assert {each: book.customer_units(each, ["a"])["a"] for each in CUSTOMERS} == units
-    firsts = {(each, "a"): row for row, each in enumerate(CUSTOMERS, 1)}
-    changed = [each for each in firsts if units[each[0]] > 1]
-    assert list(book._superseded(firsts)) == changed
+    firsts = {row: ledger.record(row).change for row in range(1, len(CUSTOMERS) + 1)}
+    changed = [(each, "a", count - 1) for each, count in units.items() if count > 1]
+    assert book._release_units(firsts, ()) == changed
+    assert OrderBook(ledger)._release_units(firsts, ()) == changed  # a restarted replica
     collision = secondary_hash(_units_key("c1", "a"))
     journal.write(Persist(keys=[(collision, len(CUSTOMERS))]))
-    assert list(book._superseded(firsts)) == changed
+    assert OrderBook(ledger)._release_units(firsts, ()) == changed
     journal.close()
