@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import io
 import json
+import shutil
 import sys
 from contextlib import nullcontext
 from pathlib import Path
@@ -16,6 +17,8 @@ from emporium.cli import bench, evaluate
 from emporium.cli.console import Console
 from emporium.cli.main import build_parser
 from emporium.lab.bench import (
+    _connections,
+    _mass_expiry,
     cost_by_tier,
     failover,
     lasting_faults,
@@ -182,6 +185,26 @@ def test_bench_measures_lasting_faults_and_a_busy_machine(console, tmp_path, mon
     assert [each["name"].startswith(name) for each in found["faults"]] == [True] * 3
     assert found["busy"][0]["value"] > 0
     assert name in printed(console)
+
+
+@pytest.mark.long
+def test_bench_measures_mass_expiry(monkeypatch):
+    """It ends only when no hold is open."""
+    monkeypatch.setattr(_mass_expiry, "HOLDS_PER_CUSTOMER", {"x": 4})
+    found = {each.name: each.value for each in _mass_expiry.measure(print, quick=True)}
+    assert found["x: time until all stock is back"] > 0
+    assert found["x: throughput before"] > 0
+
+
+@pytest.mark.long
+@pytest.mark.skipif(not shutil.which("wrk"), reason="requires wrk")
+def test_bench_measures_many_connections(monkeypatch):
+    """Ratios refer to the smallest number of connections."""
+    monkeypatch.setattr(_connections, "CONNECTIONS", (4, 16))
+    monkeypatch.setattr(_connections, "SECONDS", 2)
+    found = {each.name: each.value for each in _connections.measure(print, quick=True)}
+    ratio = found["16 connections: throughput"] / found["4 connections: throughput"]
+    assert found["16 connections: relative throughput"] == pytest.approx(ratio)
 
 
 def test_bench_measures_the_gap_that_a_kill_leaves() -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
@@ -21,6 +22,7 @@ from emporium.ops.telemetry.scrape import read_metrics
 ITEMS: Final = tuple(InitialItem(str(n), 9_000_000, 100, "tickets", "A ticket") for n in range(100))
 FULL, QUICK = (100_000, 45), (10_000, 20)
 """The number of holds and their duration in seconds, within which the store must be running."""
+HOLDS_PER_CUSTOMER: Final = {"new customers": 1, "repeat customers": 4}
 CLIENTS: Final = 4
 BEFORE_S: Final = 3.0
 TIMEOUT_S: Final = 300.0
@@ -28,24 +30,33 @@ TIMEOUT_S: Final = 300.0
 
 def measure(progress: Progress, *, quick: bool) -> Iterator[ScaleFigure]:
     """Raises LocalError and DeadlinePassedError."""
-    holds, seconds = QUICK if quick else FULL
-    progress(f"Mass expiry: {holds:,} holds end in {seconds} s")
+    for name, per_customer in HOLDS_PER_CUSTOMER.items():
+        for figure in _expire(progress, *(QUICK if quick else FULL), per_customer):
+            yield replace(figure, name=f"{name}: {figure.name}")
+
+
+def _expire(
+    progress: Progress, holds: int, seconds: int, per_customer: int
+) -> Iterator[ScaleFigure]:
+    progress(f"Mass expiry: {holds:,} holds, {per_customer} per customer, end in {seconds} s")
     prepare = partial(
         write_held_store,
         items=ITEMS,
         progress=progress,
         holds_per_item=holds // len(ITEMS),
         hold_seconds=seconds,
+        holds_per_customer=per_customer,
     )
     due = time.monotonic() + seconds
     counts = {"frontend": 1, "catalog": 3, "order": 3}
     with LocalCluster.fresh(counts, faults=False, prepare=prepare) as cluster:
         wait_healthy(cluster)
-        epochs = _epochs(cluster)
         if time.monotonic() > due - 2 * BEFORE_S:
             raise LocalError("the store started too late; run this benchmark on an idle machine")
         with _buyers(cluster, CLIENTS) as buyers:
-            time.sleep(due - time.monotonic())
+            time.sleep(max(due - BEFORE_S - time.monotonic(), 0))
+            epochs = _epochs(cluster)
+            time.sleep(max(due - time.monotonic(), 0))
             progress("  waiting for the stock")
             wait_until(lambda: not _open_holds(cluster), TIMEOUT_S, "all holds expire", poll_s=0.5)
             ended = time.monotonic()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 from collections.abc import Callable, Sequence
 
 from emporium.catalog.fingerprints import fingerprint_of
@@ -29,14 +30,18 @@ def write_held_store(
     progress: Callable[[str], None],
     holds_per_item: int = 1,
     hold_seconds: int = MAX_HOLD_SECONDS,
+    holds_per_customer: int = 1,
 ) -> None:
-    """Each hold has its own customer, and all begin now. Raises OSError."""
+    """All holds begin now, and a customer's holds are for one item. Raises OSError."""
+    customers = [*range(len(items) * holds_per_item // holds_per_customer)] * holds_per_customer
+    if holds_per_customer > 1:
+        random.Random(0).shuffle(customers)
     progress(f"  generating {holds_per_item * len(items):,} holds")
     catalog, order = CatalogState(), OrderState()
     catalog.start(data_set(items, level=levels.NEWEST))
     catalog.stamp = SYSTEM.stamp_ms()
-    for number, item in enumerate([*items] * holds_per_item):
-        lines = (CartLine(item.item, 1),)
+    for number in customers:
+        lines = (CartLine(items[number % len(items)].item, 1),)
         cart = PlaceOrder(new_request_id(), lines, f"customer-{number}", hold_seconds)
         fingerprint = fingerprint_digest(fingerprint_of(cart)).hex()
         catalog.ordering.place(0, catalog.stamp, cart, fingerprint)
