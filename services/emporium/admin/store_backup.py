@@ -54,6 +54,7 @@ from emporium.replication import unsupported
 from emporium.replication.policies import policy_of
 from emporium.replication.wire import Unsupported
 from emporium.storage.backup import (
+    _CHUNK_LINES,
     VERSIONS,
     Backup,
     backup_lines,
@@ -229,7 +230,9 @@ def _file_lines(backup: StoreBackup, progress: Progress) -> Iterator[str]:
     }
     yield json.dumps(head) + "\n"
     for role in ROLES:
-        yield from backup.lines(role, progress)
+        lines = backup.lines(role, progress)
+        while chunk := "".join(islice(lines, _CHUNK_LINES)):
+            yield chunk
 
 
 def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
