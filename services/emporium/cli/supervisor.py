@@ -46,7 +46,7 @@ class Supervisor:
         self._restart = restart
         self._on_states = on_states
         self._restarts = Restarts()
-        self._keys: list[ProcessKey | None] = [None]  # of the processes in `states`
+        self._keys: list[ProcessKey | None] = []  # of `states`; empty after a failed check
 
     def watch(self) -> None:
         """Check four times a second, until an interrupt."""
@@ -75,12 +75,13 @@ class Supervisor:
 
     def _still_up(self) -> bool:
         """Whether all known processes were and are running, without reading the run file."""
-        were_up = all(state == "up" for state in self.states.values())
+        were_up = bool(self._keys) and all(state == "up" for state in self.states.values())
         return were_up and all(key and _state(key) == "up" for key in self._keys)
 
     def _check_processes(self) -> None:
         """Report each process that ended, came back, was paused or resumed since the last check.
         `emporium group` may have changed which processes there are."""
+        self._keys = []
         self.launcher.read_plan()
         names = [endpoint.name for endpoint in self.launcher.plan.endpoints]
         self.states = {name: self.states.get(name, "dead") for name in names}

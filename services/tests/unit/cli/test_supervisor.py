@@ -15,6 +15,7 @@ from emporium.cli.restarts import FIRST_DELAY_S, LONGEST_DELAY_S, STEADY_S, Rest
 from emporium.cli.supervisor import Supervisor
 from emporium.lab.cluster.port import wait_until
 from emporium.local import processes
+from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Plan, default_endpoints
@@ -57,6 +58,11 @@ def test_a_quick_check_reads_the_run_file_only_after_a_change(tmp_path, number, 
             launcher.keys.reset_mock()
             supervisor.check(primaries=False)
             launcher.keys.assert_not_called()
+            with mock.patch.object(launcher, "read_plan", side_effect=LocalError("corrupt")):
+                for primaries in (True, False):  # otherwise `watch` would report it repeatedly
+                    with pytest.raises(LocalError):
+                        supervisor.check(primaries=primaries)
+            supervisor.check(primaries=False)
             child.send_signal(number)
             wait_until(lambda: processes._state(key) == state, 10, "the signal takes effect")
             supervisor.check(primaries=False)
