@@ -29,7 +29,7 @@ POLL_S = 0.05
 KILL_S = 20.0
 FREEZE_S = 10.0
 _POD_SHARES = 3 * 1024
-"""The CPU weight of all pods together in version 1, where each daemon's session has 1024."""
+"""The CPU weight of all pods together in version 1. Each daemon's autogroup or thread has 1024."""
 
 
 @dataclass(frozen=True, slots=True)

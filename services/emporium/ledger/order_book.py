@@ -155,6 +155,9 @@ class OrderBook:
         """Cache the customer's units as of the ledger's newest row."""
         for item, count in units.items():
             self._units[customer, item] = count
+        self._evict()
+
+    def _evict(self) -> None:
         while len(self._units) > CACHED_UNITS:
             self._units.popitem(last=False)
 
@@ -164,13 +167,13 @@ class OrderBook:
             positions = [(_units_key(*each), 0) for each in missing]
             new = self._ledger.rows._none_after(positions)  # noqa: SLF001 - not a released name
             self._units.update(dict.fromkeys(compress(missing, new), 0))
-            self.update_units("", {})
+            self._evict()
 
     def _release_units(
         self, holds: dict[int, OrderChange], open_holds: Container[int]
     ) -> list[tuple[str, str, int]]:
         """The `customer_units` of the batch that expires the holds in these rows, which the caller
-        must append next. It lists each total that a row after the hold has changed."""
+        must append next. It lists the owners that have a row after their hold."""
         released: dict[_Owner, int] = {}
         changed: dict[_Owner, int] = {}
         rows: dict[_Owner, int] = {}
@@ -180,7 +183,7 @@ class OrderBook:
                 if owner not in released:
                     if self._units.get(owner, line.customer_units) == line.customer_units:
                         rows[owner] = row
-                    else:
+                    else:  # that implies a later row, whereas an equal total proves nothing
                         changed[owner] = self._units[owner]
                 released[owner] = released.get(owner, 0) + line.quantity
         positions = [(_units_key(*owner), row) for owner, row in rows.items()]
@@ -191,7 +194,7 @@ class OrderBook:
             if owner in self._units:
                 self._units[owner] -= units
         totals = [(*owner, self._units[owner]) for owner in released if owner in changed]
-        self.update_units("", {})
+        self._evict()
         return totals
 
     def _units_after(

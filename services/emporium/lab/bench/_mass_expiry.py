@@ -22,7 +22,7 @@ from emporium.ops.telemetry.scrape import read_metrics
 ITEMS: Final = tuple(InitialItem(str(n), 9_000_000, 100, "tickets", "A ticket") for n in range(100))
 FULL, QUICK = (100_000, 45), (10_000, 20)
 """The number of holds and their duration in seconds, within which the store must be running."""
-HOLDS_PER_CUSTOMER: Final = {"new customers": 1, "repeat customers": 4}
+HOLDS_PER_CUSTOMER: Final = (1, 2, 4)
 CLIENTS: Final = 4
 BEFORE_S: Final = 3.0
 TIMEOUT_S: Final = 300.0
@@ -30,9 +30,9 @@ TIMEOUT_S: Final = 300.0
 
 def measure(progress: Progress, *, quick: bool) -> Iterator[ScaleFigure]:
     """Raises LocalError and DeadlinePassedError."""
-    for name, per_customer in HOLDS_PER_CUSTOMER.items():
+    for per_customer in HOLDS_PER_CUSTOMER:
         for figure in _expire(progress, *(QUICK if quick else FULL), per_customer):
-            yield replace(figure, name=f"{name}: {figure.name}")
+            yield replace(figure, name=f"{per_customer} per customer: {figure.name}")
 
 
 def _expire(

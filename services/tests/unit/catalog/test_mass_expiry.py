@@ -109,6 +109,18 @@ def test_the_rows_do_not_depend_on_the_cache(monkeypatch, seed):
     assert changes(0) == changes(2) == changes(99)
 
 
+def test_totals_are_listed_in_the_order_of_the_holds():
+    """The order is part of the row's hash."""
+    store = WiredShop()
+    store.operate(edit("b", stock=5))
+    for seconds in (1, 0):
+        for customer, item in ("xa", "ya", "xb"):
+            store.ask(cart((item, 1), customer=customer, hold_seconds=seconds))
+    store.wait(1_000)
+    batch = store.state.ledger.record(store.state.ledger.length).change
+    assert batch.customer_units == (("x", "a", 1), ("y", "a", 1), ("x", "b", 1))
+
+
 def test_a_page_of_orders_decodes_each_batch_once():
     """Neighbors with different durations expire in different batches."""
     store = WiredShop()

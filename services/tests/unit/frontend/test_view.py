@@ -191,7 +191,7 @@ def test_a_restored_group_is_another_leader_and_has_its_own_lag() -> None:
 
 
 def test_a_calm_view_is_checked_again_before_any_timeout():
-    """It is never calm once a replica is silent."""
+    """The view is never calm once a replica is silent."""
     view = full_view()
     for now in range(0, int(TIMEOUT), 70):
         assert not view.tick(now)
