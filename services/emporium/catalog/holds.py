@@ -44,9 +44,9 @@ class Holds:
         """The number of open holds."""
         return self._count
 
-    def __contains__(self, order: int) -> bool:
+    def __contains__(self, order: object) -> bool:
         """Whether the order is an open hold."""
-        page = self._pages.get(order // PAGE_ORDERS)
+        page = self._pages.get(order // PAGE_ORDERS) if isinstance(order, int) else None
         return page is not None and order in page.expiry
 
     def add(self, order: int, expires_at: int) -> None:
