@@ -54,7 +54,6 @@ from emporium.replication import unsupported
 from emporium.replication.policies import policy_of
 from emporium.replication.wire import Unsupported
 from emporium.storage.backup import (
-    _CHUNK_LINES,
     VERSIONS,
     Backup,
     backup_lines,
@@ -230,9 +229,7 @@ def _file_lines(backup: StoreBackup, progress: Progress) -> Iterator[str]:
     }
     yield json.dumps(head) + "\n"
     for role in ROLES:
-        lines = backup.lines(role, progress)
-        while chunk := "".join(islice(lines, _CHUNK_LINES)):
-            yield chunk
+        yield from backup.lines(role, progress)
 
 
 def read_store_backup(path: Path, progress: Progress) -> StoreBackup:

@@ -8,7 +8,7 @@ from operator import itemgetter
 import msgspec
 
 from emporium.contracts.catalog_requests import SIDES, LedgerRecord, Sale
-from emporium.ledger.sales import _decode_fields, _Fields, _sales
+from emporium.ledger.sales import _decode_fields, _Fields, _sales, _with_index, row_for_new_group
 
 _side = itemgetter(Sale.__struct_fields__.index("side"))
 
@@ -22,9 +22,9 @@ def records_of(texts: Sequence[str]) -> list[LedgerRecord]:
 
 def rows_for_new_group(texts: Sequence[str]) -> list[str]:
     """`row_for_new_group` of each row. Raises Unsupported."""
-    if not _only_sales(texts):
-        _sales(texts)
-    return [text.rpartition(",")[0] + ",0]" for text in texts]
+    if _only_sales(texts):
+        return [_with_index(text, 0) for text in texts]
+    return list(map(row_for_new_group, texts))
 
 
 def _only_sales(texts: Sequence[str]) -> list[_Fields]:

@@ -81,8 +81,6 @@ def secondary_counts(entries: Iterable[tuple[int, int]]) -> dict[int, int]:
 
 def limit_size(texts: Iterable[str], max_characters: int) -> list[str]:
     """The longest prefix of `texts` within `max_characters`, but at least one text."""
-    if isinstance(texts, list) and sum(map(len, texts)) <= max_characters:
-        return texts.copy()
     page: list[str] = []
     for text in texts:
         max_characters -= len(text)

@@ -42,7 +42,6 @@ from emporium.storage.sqlite_access import check_version, connect_read_only, ret
 FORMAT, VERSION = "emporium-backup", 3
 VERSIONS = tuple(formats.backup for formats in levels.FORMATS.values())
 """These share one layout. The version follows the feature level of the state."""
-_CHUNK_LINES = 32  # hashed and written at once
 LONGEST_LINE = 1 << 30
 """A head is bounded by the catalogue, a row by the request: what is longer is no backup."""
 
@@ -86,11 +85,12 @@ def encode_backup(backup: Backup) -> str:
 def backup_lines(backup: Backup, texts: Iterable[str]) -> Iterator[str]:
     """All lines of a backup; `texts` are those of its rows."""
     yield encode_backup(backup)
-    digest, count, remaining = hashlib.blake2b(digest_size=16), 0, iter(texts)
-    while lines := [f"{text}\n" for text in islice(remaining, _CHUNK_LINES)]:
-        digest.update("".join(lines).encode())
-        count += len(lines)
-        yield from lines
+    digest, count = hashlib.blake2b(digest_size=16), 0
+    for text in texts:
+        line = f"{text}\n"
+        digest.update(line.encode())
+        count += 1
+        yield line
     yield json.dumps({"rows": count, "checksum": digest.hexdigest()}) + "\n"
 
 
