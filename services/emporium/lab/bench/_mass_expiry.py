@@ -51,11 +51,10 @@ def _expire(
     counts = {"frontend": 1, "catalog": 3, "order": 3}
     with LocalCluster.fresh(counts, faults=False, prepare=prepare) as cluster:
         wait_healthy(cluster)
+        epochs = _epochs(cluster)
         if time.monotonic() > due - 2 * BEFORE_S:
             raise LocalError("the store started too late; run this benchmark on an idle machine")
         with _buyers(cluster, CLIENTS) as buyers:
-            time.sleep(max(due - BEFORE_S - time.monotonic(), 0))
-            epochs = _epochs(cluster)
             time.sleep(max(due - time.monotonic(), 0))
             progress("  waiting for the stock")
             wait_until(lambda: not _open_holds(cluster), TIMEOUT_S, "all holds expire", poll_s=0.5)
