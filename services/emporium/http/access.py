@@ -1,7 +1,10 @@
 """Authorization by bearer token.
 
-Scopes are ranked: operator > sell > read. A token grants its own scope and all lower scopes.
-`Limits.faults` grants every scope to every caller.
+Tokens are ranked: operator > manage > sell > read. Each includes the access of all lower tokens.
+`Limits.faults` grants everything to every caller.
+
+The values of `Scope` are released and leave no room between SELL and OPERATOR. The manage token
+therefore has the scope SELL, and the item writes ask for it with `_require_manager`.
 """
 
 from __future__ import annotations
@@ -27,27 +30,44 @@ class Scope(IntEnum):
 READ: Final = Scope.READ
 SELL: Final = Scope.SELL
 OPERATOR: Final = Scope.OPERATOR
-_ACCEPTED: Final = {READ: "read, sell or operator", SELL: "sell or operator", OPERATOR: "operator"}
+_ACCEPTED: Final = {
+    READ: "read, sell, manage or operator",
+    SELL: "sell, manage or operator",
+    OPERATOR: "operator",
+}
+_SCOPES: Final = {
+    "": Scope.PUBLIC,
+    "read": READ,
+    "sell": SELL,
+    "manage": SELL,
+    "operator": OPERATOR,
+}
+# Each token's name and its field in `Limits`. The manage token is last, since it is the least used.
+_FIELDS: Final = tuple(
+    (name, f"{prefix}{name}_token")
+    for prefix in ("", "new_")
+    for name in ("read", "sell", "operator", "manage")
+)
 
 
 def scope_of(limits: Limits, authorization: str | None) -> Scope:
     """The highest scope that an `Authorization` header grants. Needs no request context."""
+    return _SCOPES[_token_of(limits, authorization)]
+
+
+def _token_of(limits: Limits, authorization: str | None) -> str:
+    """The name of the token in an `Authorization` header: "read", "sell", "manage" or "operator",
+    or empty if it has no valid token. Needs no request context."""
     if limits.faults:
-        return OPERATOR
+        return "operator"
     scheme, _, token = (authorization or "").partition(" ")
     if scheme.lower() == "bearer":
         given = token.strip().encode()
-        for scope, expected in (
-            (READ, limits.read_token),
-            (SELL, limits.sell_token),
-            (OPERATOR, limits.operator_token),
-            (READ, limits.new_read_token),
-            (SELL, limits.new_sell_token),
-            (OPERATOR, limits.new_operator_token),
-        ):
+        for name, field in _FIELDS:
+            expected = getattr(limits, field)
             if expected and hmac.compare_digest(given, expected.encode()):
-                return scope
-    return Scope.PUBLIC
+                return name
+    return ""
 
 
 def has(limits: Limits, scope: Scope) -> bool:
@@ -59,6 +79,14 @@ def require(limits: Limits, scope: Scope) -> None:
     """Raises Unauthorized unless the current request has `scope`."""
     if not has(limits, scope):
         raise _unauthorized("this route", scope)
+
+
+def _require_manager(limits: Limits) -> None:
+    """Raises Unauthorized unless the current request has the manage or the operator token."""
+    if _token_of(limits, header("Authorization")) not in ("manage", "operator"):
+        raise errors.Unauthorized(
+            "this route requires the manage or operator token as a bearer token"
+        )
 
 
 def require_to_order(limits: Limits, authorization: str | None) -> None:

@@ -73,6 +73,8 @@ def limits_of(settings: CommonSettings) -> Limits:
         new_operator_token="".join(settings.operator_tokens[:-1]),
         new_sell_token="".join(settings.sell_tokens[:-1]),
         new_read_token="".join(settings.read_tokens[:-1]),
+        manage_token="".join(settings.manage_tokens[-1:]),
+        new_manage_token="".join(settings.manage_tokens[:-1]),
     )
 
 
@@ -95,14 +97,16 @@ def link_to_rest(path: str, **query: str) -> dict[str, str]:
 
 
 def allow_purchase(limits: Limits, request_id: str) -> None:
-    """Count a purchase of this caller. Operators are exempt. The sell token is exempt from a limit
-    by address, because a backend orders for all of its customers. Raises TooMany."""
+    """Count a purchase of this caller. Operators are exempt. The sell and manage tokens are exempt
+    from a limit by address, because their holders order for many customers. Raises TooMany."""
     if (
         not limits.purchases.per_minute
         or request_queue.restarted()
         or (limits.operator_token and is_operator(limits))
         or (
-            limits.sell_token and limits.purchases.by == ADDRESS and access.has(limits, access.SELL)
+            (limits.sell_token or limits.manage_token)
+            and limits.purchases.by == ADDRESS
+            and access.has(limits, access.SELL)
         )
     ):
         return

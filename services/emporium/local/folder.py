@@ -8,6 +8,7 @@
     run.lock          locked while a command changes the run file
     events            kills, pauses and starts since the store was started, a line each
     operator-token    bearer token of the operator routes, mode 0600
+    manage-token      bearer token that edits items and orders, mode 0600
     sell-token        bearer token that places, confirms and cancels orders, mode 0600
     read-token        bearer token that reads orders and the event feed, mode 0600
     secret            the secret that the roles share on the internal port, mode 0600
@@ -63,6 +64,7 @@ FILES = (
     "run.lock",
     "events",
     "operator-token",
+    "manage-token",
     "sell-token",
     "read-token",
     "secret",
@@ -157,6 +159,7 @@ class StoreFolder:
         """The token files by rank, highest first."""
         return {
             "operator": self.token_file,
+            "manage": self.root / "manage-token",
             "sell": self.sell_token_file,
             "read": self.read_token_file,
         }
@@ -322,9 +325,9 @@ class StoreFolder:
         self.make_scoped_tokens()
 
     def make_scoped_tokens(self) -> None:
-        """Create the sell and read tokens if they are missing, and validate all tokens. Raises
-        LocalError."""
-        for path in (self.sell_token_file, self.read_token_file):
+        """Create the manage, sell and read tokens if they are missing, and validate all tokens.
+        Raises LocalError."""
+        for path in (self.token_files["manage"], self.sell_token_file, self.read_token_file):
             _write_if_missing(path, secrets.token_urlsafe(32))
         kind, seen = secret_lines(MAX_TOKENS), dict[str, Path]()
         for path in filter(Path.exists, self.token_files.values()):

@@ -237,6 +237,8 @@ class Launcher:
             **{
                 f"{rank.upper()}_TOKEN_FILE": str(path)
                 for rank, path in self.folder.token_files.items()
+                # The default finds this file. After a rollback, 0.2.0 would exit on the setting.
+                if rank != "manage"
             },
             "LOCK_WAIT_MS": "0",  # only a running replica can hold the lock here
             **{role.upper(): _addresses(self.plan.of(role)) for role in ROLES},

@@ -32,7 +32,7 @@ CART_KEY, PLAIN_KEY = "the-key-of-the-cart", "the-key-of-a-plain-order"
 CART = {"lines": [{"item": item, "quantity": 1} for item in "ab"], "customer": CUSTOMER}
 PLAIN = {"item": "a", "quantity": 1}
 TRADE = {"name": "a", "quantity": 1}
-RANKS = {"read": 1, "sell": 2, "operator": 3}
+RANKS = {"read": 1, "sell": 2, "manage": 3, "operator": 4}
 
 ROUTES = {
     "public": """
@@ -94,9 +94,11 @@ ROUTES = {
         POST /v1/orders/<number>/confirm    /v1/orders/{n}/confirm
         POST /v1/orders/<number>/cancel     /v1/orders/{n}/cancel
     """,
-    "operator": """
+    "manage": """
         POST,PATCH /v1/items
         PATCH /v1/items/<item>              /v1/items/a
+    """,
+    "operator": """
         POST /v1/cluster/faults
         POST /v1/cluster/load
         PUT /v1/cluster/leaders/<role>      /v1/cluster/leaders/order
@@ -180,7 +182,7 @@ def rotate_tokens(store):
 
 
 def expected_status(rules, policy, rank, key, order_key):
-    """The specification. 400 is the result of an authorized operator request; see `check_route`."""
+    """The specification. 400 means that a manage or operator route let it in; see `check_route`."""
     owner = key == order_key and key in rules.secret_keys
     may_read = rank >= RANKS["read"] or not rules.restricted
     allowed, status = {
@@ -191,14 +193,15 @@ def expected_status(rules, policy, rank, key, order_key):
         "read": (rank >= RANKS["read"], 200),
         "purchase": (rank >= RANKS["sell"] or not rules.restricted, 200),
         "settle": (rank >= RANKS["sell"] or owner, 200),
+        "manage": (rank >= RANKS["manage"], 400),
         "operator": (rank >= RANKS["operator"], 400),
     }[policy]
     return status if allowed else 401
 
 
 def check_route(rules, endpoint, method, template, policy):
-    """The operator goes first and fills the caches. Operator requests get an unknown parameter,
-    which is rejected after authorization, so that they do not disturb the store."""
+    """The operator goes first and fills the caches. Manage and operator routes get an unknown
+    parameter, which is rejected after authorization, so that they do not disturb the store."""
     callers = [(name, token, "") for name, token in rules.tokens.items()]
     callers += [("key", "", CART_KEY), ("key", "", PLAIN_KEY)]
     orders = [(1, CART_KEY), (2, PLAIN_KEY)] if "{n}" in template else [(0, None)]
@@ -209,7 +212,7 @@ def check_route(rules, endpoint, method, template, policy):
     for (name, token, key), (number, order_key), (body, slow) in product(callers, orders, bodies):
         rank = RANKS["operator"] if rules.faults else RANKS.get(name, 0)
         expected = expected_status(rules, policy, rank, key, order_key)
-        path = template.format(n=number) + "?unknown=1" * (policy == "operator")
+        path = template.format(n=number) + "?unknown=1" * (policy in ("manage", "operator"))
         sent = uuid.uuid4().hex if policy == "purchase" and (expected == 200 or not key) else key
         status, text = send(endpoint, method, path, body, token, sent, slow=slow)
         case = f"{endpoint.name}: {method} {path} with {name} {key}\n{text[:1000]}"
@@ -301,7 +304,7 @@ def test_every_route_with_every_credential(name, faults, settings):
             restricted=name == "shop" or bool(settings),
             secret_keys={CART_KEY, PLAIN_KEY} if name == "shop" else {CART_KEY},
         )
-        fill(plan.endpoint("frontend-0"), tokens["operator"])
+        fill(plan.endpoint("frontend-0"), tokens["manage"])
         for endpoint, route in sorted(routes, key=lambda each: list(POLICIES).index(each[1])):
             (method, rule), (policy, paths) = route, POLICIES[route]
             assert name != "shop" or rule == "/" or rule.startswith(("/v1/", "/page/"))

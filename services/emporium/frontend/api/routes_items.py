@@ -1,4 +1,4 @@
-"""`/v1/items`: reads of items, and the operator's changes."""
+"""`/v1/items`: reads of items, and changes with the manage or operator token."""
 
 from __future__ import annotations
 
@@ -31,6 +31,7 @@ from emporium.frontend.api.representations import item_of
 from emporium.frontend.api.routes_answers import read_reply
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.http import documents, logged_keys, validation, web
+from emporium.http.access import _require_manager
 from emporium.http.loop_routes import async_route
 from emporium.http.replies import Reply
 from emporium.http.web import KEY_HEADER
@@ -118,8 +119,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
 
 def _authorized_key(limits: web.Limits) -> str:
-    """The idempotency key of an operator's write. Raises Unauthorized, BadRequest."""
-    web.require_operator(limits)
+    """The idempotency key of an item write. Raises Unauthorized, BadRequest."""
+    _require_manager(limits)
     logged_keys.mark_public(request.environ, limits)
     web.parameters()
     key = request.headers.get(KEY_HEADER)

@@ -252,7 +252,7 @@ class CommonSettings:
     )
     orders_private: bool = _on_in_shop("require an order's idempotency key or a token to read it")
     ordering_needs_token: bool = _on_in_shop(
-        "require the sell or operator token to place an order", optional=True
+        "require the sell, manage or operator token to place an order", optional=True
     )
     log_level: str = _setting(
         choice("debug", "info", "warning", "error"), "info", "minimum level of log messages"
@@ -280,6 +280,15 @@ class CommonSettings:
     tls_key_file: str = _setting(TLS_FILE, "", "PEM private key for TLS on the internal port")
     tls_ca_file: str = _setting(
         TLS_FILE, "", "PEM CA certificate that verifies peers on the internal port"
+    )
+    manage_tokens: tuple[str, ...] = _setting(
+        secret_lines(MAX_TOKENS),
+        "",
+        "file with one or two bearer tokens, newest first, that edit items and orders",
+        name="MANAGE_TOKEN_FILE",
+        default_text="manage-token beside the operator token file, if it has the same owner",
+        secret=True,
+        optional=True,
     )
 
     @property

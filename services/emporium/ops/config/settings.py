@@ -92,12 +92,12 @@ def read(environ: Mapping[str, str], role: str = "") -> Settings:
 
 
 def _adjacent_tokens(environ: Mapping[str, str]) -> dict[str, str]:
-    """Default the sell and read token files to those beside the operator's. The chart and Compose
-    rely on this, because older images exit on unknown settings. The owner must match, since other
-    users may be able to create files in that directory."""
+    """Default the other token files to those beside the operator's. The launcher, the chart and
+    Compose rely on this, because older releases exit on unknown settings. The owner must match,
+    since other users may be able to create files in that directory."""
     operator = environ.get(SETTINGS["operator_tokens"].variable, "").strip()
     found = {}
-    for rank in ("sell", "read") if operator else ():
+    for rank in ("manage", "sell", "read") if operator else ():
         variable = SETTINGS[f"{rank}_tokens"].variable
         path = Path(operator).parent / f"{rank}-token"
         with contextlib.suppress(OSError, ValueError):
@@ -221,7 +221,8 @@ class _Reader:
 
     def _check_tokens(self) -> None:
         """Equal tokens would give the holder of the lower rank the higher rank's access."""
-        for higher, lower in combinations(("operator_tokens", "sell_tokens", "read_tokens"), 2):
+        ranked = ("operator_tokens", "manage_tokens", "sell_tokens", "read_tokens")
+        for higher, lower in combinations(ranked, 2):
             if set(self.values[lower]) & set(self.values[higher]):
                 other = SETTINGS[higher].variable
                 raise self._refused(lower, f"a token that differs from every token in {other}")

@@ -21,6 +21,13 @@ def test_private_orders_hide_the_sales(path: str) -> None:
     assert client.get(path, headers=OPERATOR).status_code == 200
 
 
+def test_an_item_write_names_the_manage_token_under_the_released_title() -> None:
+    """Only the detail differs from that of an operator route."""
+    problem = make_frontend().client.patch("/v1/items/1", json={"price": 1}).get_json()
+    assert (problem["status"], problem["title"]) == (401, "Operator token required")
+    assert "the manage or operator token" in problem["detail"]
+
+
 def test_a_frontend_sells_nothing_after_it_acknowledges_its_own_pause() -> None:
     """The signal follows the response; when that call returns, the frontend has been resumed."""
     shop = make_frontend(supervised=True)

@@ -16,6 +16,7 @@ from emporium.ops.config.settings import read
 from emporium.ops.errors import SettingsError, TooMany
 
 NEW = "a-new-token-0123456789"
+RANKS = ("operator", "manage", "sell", "read")
 
 
 @pytest.fixture
@@ -32,14 +33,15 @@ def settings_of(folder, **more):
     return read({f"EMPORIUM_{name}": str(value) for name, value in given.items()}, "frontend")
 
 
-def test_tokens_beside_the_operators_are_optional(folder):
+@pytest.mark.parametrize("rank", RANKS[1:])
+def test_tokens_beside_the_operators_are_optional(folder, rank):
     """An explicit file takes precedence."""
-    folder.read_token_file.unlink()
-    found = settings_of(folder)
-    assert found.sell_tokens == (folder.sell_token_file.read_text().strip(),)
-    assert found.read_tokens == ()
-    explicit = settings_of(folder, SELL_TOKEN_FILE=folder.secret_file)
-    assert explicit.sell_tokens == (folder.secret_file.read_text().strip(),)
+    path, field = folder.token_files[rank], f"{rank}_tokens"
+    assert getattr(settings_of(folder), field) == (path.read_text().strip(),)
+    explicit = settings_of(folder, **{f"{rank.upper()}_TOKEN_FILE": folder.secret_file})
+    assert getattr(explicit, field) == (folder.secret_file.read_text().strip(),)
+    path.unlink()
+    assert getattr(settings_of(folder), field) == ()
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="changing a file's owner requires root")
@@ -49,7 +51,7 @@ def test_another_users_file_grants_nothing(folder):
     assert settings_of(folder).sell_tokens == ()
 
 
-@pytest.mark.parametrize(("higher", "lower"), [*combinations(("operator", "sell", "read"), 2)])
+@pytest.mark.parametrize(("higher", "lower"), [*combinations(RANKS, 2)])
 def test_equal_tokens_are_rejected(folder, higher, lower):
     """Both the process and the launcher name the file."""
     folder.token_files[lower].write_text(folder.token_files[higher].read_text())
@@ -59,7 +61,7 @@ def test_equal_tokens_are_rejected(folder, higher, lower):
         folder.make_secrets()
 
 
-@pytest.mark.parametrize("rank", ["operator", "sell", "read"])
+@pytest.mark.parametrize("rank", RANKS)
 def test_both_tokens_of_a_file_grant_its_scope(folder, rank):
     """Their concatenation grants nothing, and neither token is printed with the limits."""
     path = folder.token_files[rank]
@@ -67,8 +69,10 @@ def test_both_tokens_of_a_file_grant_its_scope(folder, rank):
     path.write_text(f"{NEW}\r\n\n{old}\n")
     folder.make_secrets()
     limits = web.limits_of(settings_of(folder))
-    scopes = [access.scope_of(limits, f"Bearer {each}") for each in (NEW, old, NEW + old, "")]
-    assert [scope.name.lower() for scope in scopes] == [rank, rank, "public", "public"]
+    headers = [f"Bearer {each}" for each in (NEW, old, NEW + old, "")]
+    assert [access._token_of(limits, each) for each in headers] == [rank, rank, "", ""]
+    scope = access.SELL if rank == "manage" else access.Scope[rank.upper()]
+    assert [access.scope_of(limits, each) for each in headers] == [scope, scope, 0, 0]
     assert NEW not in repr(limits)
     assert old not in repr(limits)
 
@@ -99,8 +103,8 @@ def test_clients_send_the_old_token_until_it_is_removed(folder, monkeypatch):
 def test_an_existing_directory_gets_the_missing_tokens(folder):
     """The operator's token is kept."""
     operator = folder.token()
-    folder.sell_token_file.unlink()
-    folder.read_token_file.unlink()
+    for rank in RANKS[1:]:
+        folder.token_files[rank].unlink()
     folder.make_secrets()
     assert folder.token() == operator
     assert {path.stat().st_mode & 0o777 for path in folder.token_files.values()} == {0o600}
@@ -118,12 +122,15 @@ def test_a_frontend_of_another_edition_cannot_join_a_shop(folder, with_secret):
     assert not shop & bookstore
 
 
-def test_a_backend_is_rate_limited_only_by_key(folder):
+@pytest.mark.parametrize(("rank", "absent"), [("sell", "manage"), ("manage", "sell")])
+def test_a_backend_is_rate_limited_only_by_key(folder, rank, absent):
     """All of its customers share its address."""
+    folder.token_files[absent].unlink()
+    token = folder.token_files[rank].read_text().strip()
 
     def order_twice(by):
         limits = web.limits_of(settings_of(folder, PURCHASE_RATE=1, PURCHASE_RATE_BY=by))
-        headers = {"Authorization": f"Bearer {limits.sell_token}"}
+        headers = {"Authorization": f"Bearer {token}"}
         with Flask(__name__).test_request_context(headers=headers):
             web.allow_purchase(limits, "ann:1")
             web.allow_purchase(limits, "ann:2")
