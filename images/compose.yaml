@@ -18,7 +18,7 @@ x-settings: &settings
   EMPORIUM_EDITION: ${EDITION:-bookstore}
   EMPORIUM_HOST: 0.0.0.0
   EMPORIUM_SECRET_FILE: /store/secret
-  EMPORIUM_OPERATOR_TOKEN_FILE: /store/operator-token # sell-token and read-token are beside it
+  EMPORIUM_OPERATOR_TOKEN_FILE: /store/operator-token # the other tokens are beside it
   EMPORIUM_CATALOG: catalog-0:8001,catalog-1:8001,catalog-2:8001
   EMPORIUM_ORDER: order-0:8011,order-1:8011,order-2:8011
   EMPORIUM_CACHE: cache-0:8031
@@ -55,7 +55,7 @@ services:
       - |
         import os, pathlib, secrets
         store = pathlib.Path("/store")
-        for name in ("secret", "operator-token", "sell-token", "read-token"):
+        for name in ("secret", "operator-token", "manage-token", "sell-token", "read-token"):
             if not (store / name).exists():
                 (store / name).write_text(secrets.token_hex(32))
             (store / name).chmod(0o400)

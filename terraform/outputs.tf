@@ -33,6 +33,11 @@ output "operator_token_command" {
   value       = "kubectl --namespace ${local.namespace} get secret ${local.secret_name} --output 'jsonpath={.data.operator-token}' | base64 --decode"
 }
 
+output "manage_token_command" {
+  description = "Command that prints the manage token, after `configure_kubectl`."
+  value       = "kubectl --namespace ${local.namespace} get secret ${local.secret_name} --output 'jsonpath={.data.manage-token}' | base64 --decode"
+}
+
 output "sell_token_command" {
   description = "Command that prints the sell token, after `configure_kubectl`."
   value       = "kubectl --namespace ${local.namespace} get secret ${local.secret_name} --output 'jsonpath={.data.sell-token}' | base64 --decode"

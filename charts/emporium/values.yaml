@@ -13,7 +13,7 @@
 #   monitoring.prometheusRule.slowDiskSeconds, monitoring.prometheusRule.fullRefusals,
 #   monitoring.prometheusRule.freeVolume, monitoring.prometheusRule.runbooks, zoneSpread,
 #   networkPolicy.dnsPorts, secrets.sellTokenGeneration, secrets.readTokenGeneration,
-#   secrets.tokenRotation, order.needsToken, priceDecimals]
+#   secrets.tokenRotation, secrets.manageTokenGeneration, order.needsToken, priceDecimals]
 # properties:
 #   global: {type: object, description: Set by Helm for subcharts; unused}
 # definitions:
@@ -264,9 +264,9 @@ tls:
       group: cert-manager.io
 
 secrets:
-  # -- Existing Secret with `internal` and `operator-token`, and optionally `sell-token` and
-  # `read-token`, each with one or two lines, newest first. If empty, the chart generates one and
-  # keeps it across upgrades
+  # -- Existing Secret with `internal` and `operator-token`, and optionally `manage-token`,
+  # `sell-token` and `read-token`, each with one or two lines, newest first. If empty, the chart
+  # generates one and keeps it across upgrades
   existing: ""
   # @schema {minimum: 1, maximum: 1000000}
   # -- Increase to rotate the internal secret; follow the two steps in UPGRADING.md
@@ -276,6 +276,9 @@ secrets:
   # @schema {minimum: 1, maximum: 1000000}
   # -- Increase to rotate the operator token
   operatorTokenGeneration: 1
+  # @schema {minimum: 1, maximum: 1000000}
+  # -- Increase to rotate the manage token
+  manageTokenGeneration: 1
   # @schema {minimum: 1, maximum: 1000000}
   # -- Increase to rotate the sell token
   sellTokenGeneration: 1
@@ -505,7 +508,7 @@ order:
   threads: 16
   # -- Require an order's idempotency key or a token to read it. Always on in the `shop` edition
   private: false
-  # -- Require the sell or operator token to place an order. Always on in the `shop` edition
+  # -- Require the sell, manage or operator token to place an order. Always on in the `shop` edition
   needsToken: false
   service:
     annotations: {}

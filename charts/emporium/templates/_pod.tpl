@@ -150,6 +150,8 @@ httpGet:
           name: {{ $secret }}
           optional: {{ ne (include "emporium.secretOwner" .root) "job" }}
           items:
+            - key: manage-token{{ $suffix }}
+              path: manage-token
             - key: sell-token{{ $suffix }}
               path: sell-token
             - key: read-token{{ $suffix }}

@@ -27,10 +27,13 @@ rotated-{{ $step }}
 {{- end -}}
 {{- end }}
 
-{{/* The generations of the sell and read tokens; empty before either is rotated. */}}
+{{/* The generations of the sell, read and manage tokens; empty before any is rotated. The manage
+token's is omitted while it is 1, which keeps the markers that chart 0.2.0 added to the Secret. */}}
 {{- define "emporium.scopedGenerations" -}}
-{{- $both := printf "%d-%d" (int .Values.secrets.sellTokenGeneration) (int .Values.secrets.readTokenGeneration) -}}
-{{- if ne $both "1-1" }}{{ $both }}{{ end -}}
+{{- $all := printf "%d-%d" (int .Values.secrets.sellTokenGeneration) (int .Values.secrets.readTokenGeneration) -}}
+{{- $manage := int .Values.secrets.manageTokenGeneration -}}
+{{- if ne $manage 1 }}{{ $all = printf "%s-%d" $all $manage }}{{ end -}}
+{{- if ne $all "1-1" }}{{ $all }}{{ end -}}
 {{- end }}
 
 {{/* During a token rotation, replicas mount keys with this suffix, which hold both tokens. The plain
@@ -42,6 +45,7 @@ keys always hold one token, for clients and for the pods of earlier charts. */}}
 {{/* The Secret key of each token's current generation, by the key that clients read. */}}
 {{- define "emporium.tokenKeys" -}}
 operator-token: operator-token-{{ int .Values.secrets.operatorTokenGeneration }}
+manage-token: manage-token-{{ int .Values.secrets.manageTokenGeneration }}
 sell-token: sell-token-{{ int .Values.secrets.sellTokenGeneration }}
 read-token: read-token-{{ int .Values.secrets.readTokenGeneration }}
 {{- end }}

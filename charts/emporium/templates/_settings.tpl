@@ -49,8 +49,8 @@ EMPORIUM_FAILURE_TIMEOUT_MS: {{ int64 . | quote }}
 EMPORIUM_LEASE_MS: {{ int64 . | quote }}
 {{- end }}
 EMPORIUM_OPERATOR_TOKEN_FILE: /etc/emporium/secrets/operator-token
-{{- /* EMPORIUM_SELL_TOKEN_FILE and EMPORIUM_READ_TOKEN_FILE stay unset, because older images reject
-them. They default to the files beside the operator token. */}}
+{{- /* EMPORIUM_MANAGE_TOKEN_FILE, EMPORIUM_SELL_TOKEN_FILE and EMPORIUM_READ_TOKEN_FILE stay unset,
+because older images reject them. They default to the files beside the operator token. */}}
 {{- $scaled := and (eq .role "frontend") $v.frontend.autoscaling.enabled }}
 {{- if has .role (list "client" "frontend") }}
 EMPORIUM_FRONTEND: {{ include "emporium.addresses" (dict "root" .root "role" "frontend" "count" (ternary $v.frontend.autoscaling.maxReplicas 0 $scaled)) | quote }}

@@ -36,6 +36,23 @@ tests:
       - matchRegex:
           path: data["read-token"]
           pattern: ^[A-Za-z0-9+/=]{64}$
+      - matchRegex:
+          path: data["manage-token"]
+          pattern: ^[A-Za-z0-9+/=]{64}$
+  - it: the manage token rotates alone
+    kubernetesProvider:
+      scheme:
+        v1/Secret: {gvr: {version: v1, resource: secrets}, namespaced: true}
+      objects:
+        - apiVersion: v1
+          kind: Secret
+          metadata: {name: bookstore-emporium-secrets, namespace: shop}
+          data: {manage-token: b2xk, manage-token-1: b2xk, sell-token: c2VsbA==, sell-token-1: c2VsbA==}
+    set: {secrets.manageTokenGeneration: 2, secrets.tokenRotation: prepare}
+    asserts:
+      - equal: {path: 'data["manage-token"]', value: b2xk}
+      - matchRegex: {path: 'data["manage-token-accepted"]', pattern: '^[A-Za-z0-9+/]{64}Cm9sZA==$'}
+      - equal: {path: 'data["sell-token-accepted"]', value: c2VsbA==}
   - it: the sell token rotates alone
     kubernetesProvider: *there
     set:

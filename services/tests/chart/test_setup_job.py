@@ -5,10 +5,12 @@ import json
 
 import pytest
 
+from emporium_tools.releases import checkout
 from tests.support import chart
 from tests.support.chart import Network, Place, of_kind, render
 
 ROTATING = "--set=secrets.generation=2,secrets.acceptPrevious=true"
+SCOPED = ("manage", "sell", "read")
 
 
 def run_job(documents, stored):
@@ -63,10 +65,10 @@ def test_new_pods_wait_for_each_rotation_step():
     old, both, new, last = states
     assert both["internal"].splitlines() == [new["internal"], old["internal"]]
     assert (new["operator-token"], new["internal"]) == (old["operator-token"], last["internal"])
-    assert {*old.values()} & {*last.values()} == {old["sell-token"], old["read-token"]}
+    assert {*old.values()} & {*last.values()} == {old[f"{rank}-token"] for rank in SCOPED}
 
 
-@pytest.mark.parametrize("rank", ["sell", "read"])
+@pytest.mark.parametrize("rank", SCOPED)
 def test_a_scoped_token_rotates_alone(rank):
     """New pods wait for it, and the old value is removed."""
     old = run_job(chart.example("bookstore"), {})
@@ -84,6 +86,19 @@ def test_a_released_secret_keeps_working():
     assert old.items() < new.items()
     assert (can_mount(documents, old), can_mount(documents, new)) == (False, True)
     assert can_mount(render("--set=secrets.existing=mine"), old)
+
+
+@pytest.mark.parametrize("generations", [(), ("--set=secrets.sellTokenGeneration=2",)])
+def test_an_upgrade_adds_only_the_manage_token(generations):
+    """New pods wait for it, the rotation marker stays, and a rollback keeps every key."""
+    released = render(*generations, source=checkout("92a41824") / "charts" / "emporium")
+    documents = render(*generations)
+    old = run_job(released, {})
+    new = run_job(documents, old)
+    assert {key for key, _ in new.items() ^ old.items()} == {"manage-token", "manage-token-1"}
+    assert (can_mount(documents, old), can_mount(documents, new)) == (False, True)
+    assert can_mount(render(*generations, "--set=secrets.existing=mine"), old)
+    assert run_job(released, new) == new
 
 
 def test_the_job_runs_wherever_a_frontend_can():
@@ -136,7 +151,7 @@ def stage(rank, generation, rotation):
     )
 
 
-@pytest.mark.parametrize("rank", ["operator", "sell", "read"])
+@pytest.mark.parametrize("rank", ["operator", *SCOPED])
 def test_every_pod_accepts_the_published_token_throughout_a_rotation(rank):
     """During each rollout, pods of the previous step still run, and may restart."""
     key, before = f"{rank}-token", chart.example("bookstore")
