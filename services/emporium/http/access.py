@@ -42,12 +42,6 @@ _SCOPES: Final = {
     "manage": SELL,
     "operator": OPERATOR,
 }
-# Each token's name and its field in `Limits`. The manage token is last, since it is the least used.
-_FIELDS: Final = tuple(
-    (name, f"{prefix}{name}_token")
-    for prefix in ("", "new_")
-    for name in ("read", "sell", "operator", "manage")
-)
 
 
 def scope_of(limits: Limits, authorization: str | None) -> Scope:
@@ -63,8 +57,16 @@ def _token_of(limits: Limits, authorization: str | None) -> str:
     scheme, _, token = (authorization or "").partition(" ")
     if scheme.lower() == "bearer":
         given = token.strip().encode()
-        for name, field in _FIELDS:
-            expected = getattr(limits, field)
+        for name, expected in (
+            ("read", limits.read_token),
+            ("sell", limits.sell_token),
+            ("operator", limits.operator_token),
+            ("manage", limits.manage_token),
+            ("read", limits.new_read_token),
+            ("sell", limits.new_sell_token),
+            ("operator", limits.new_operator_token),
+            ("manage", limits.new_manage_token),
+        ):
             if expected and hmac.compare_digest(given, expected.encode()):
                 return name
     return ""
