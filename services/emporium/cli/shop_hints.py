@@ -11,7 +11,8 @@ from emporium.ops.random_ids import new_request_id
 
 
 def first_steps(launcher: Launcher) -> list[str]:
-    """Commands that add an item and order it. Empty once the shop has items."""
+    """Where staff sign in, and commands that add an item and order it. Empty once the shop has
+    items."""
     folder, frontend = launcher.folder, launcher.plan.of("frontend")[0]
     _, page = get_json(frontend.host, frontend.port, "/v1/items")
     if not isinstance(page, dict) or page.get("items") != []:
@@ -25,11 +26,14 @@ def first_steps(launcher: Launcher) -> list[str]:
             f"    -d '{body}'",
         ]
 
+    manage_file = folder.token_files["manage"]
     item = '{"item": "ticket", "price": 2500, "stock": 100}'
     order = '{"lines": [{"item": "ticket", "quantity": 2}]}'
     return [
-        f"The shop is empty. Add items with {folder.command('import FILE')}, or add one:",
-        *post("/v1/items", folder.token_file, new_request_id(), item),
+        f"The shop is empty. Set up a sale in the web UI at {frontend.url}/",
+        f"Staff sign in there with the manage token in {manage_file}",
+        f"You can also add items with {folder.command('import FILE')}, or add one:",
+        *post("/v1/items", manage_file, new_request_id(), item),
         "Then place an order:",
         *post("/v1/orders", folder.sell_token_file, new_request_id(), order),
         "",

@@ -16,7 +16,9 @@ from emporium.local.launcher import Launcher
 from emporium.ops.config._token_files import token_to_send
 
 DEADLINE_S = 10.0
-_TOKEN_VARIABLES = [f"EMPORIUM_{scope}_TOKEN_FILE" for scope in ("OPERATOR", "SELL", "READ")]
+_TOKEN_VARIABLES = [
+    f"EMPORIUM_{scope}_TOKEN_FILE" for scope in ("OPERATOR", "MANAGE", "SELL", "READ")
+]
 
 
 def add_store_options(parser: argparse.ArgumentParser) -> None:
@@ -31,8 +33,9 @@ def add_store_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--token-file",
         metavar="FILE",
-        help="file with an operator, sell or read token (default: the data directory's operator"
-        f" token or, with --url, the first of ${', $'.join(_TOKEN_VARIABLES)})",
+        help="file with an operator, manage, sell or read token; changing items needs manage or"
+        " operator (default: the data directory's operator token or, with --url, the first"
+        f" of ${', $'.join(_TOKEN_VARIABLES)})",
     )
 
 

@@ -51,9 +51,9 @@ class FrontendPool:
         retry_s: float = DEADLINE_S,
         direct: bool = False,
     ) -> None:
-        """`frontends` are base URLs or HOST:PORT, `token` is the operator, sell or read token.
-        `first` is the index of the frontend to start with; by default it is random, but avoids
-        frontends that recently gave this process no response. Raises ValueError.
+        """`frontends` are base URLs or HOST:PORT, `token` is the operator, manage, sell or read
+        token. `first` is the index of the frontend to start with; by default it is random, but
+        avoids frontends that recently gave this process no response. Raises ValueError.
 
         `deadline_s` bounds each whole call; 0 means a single attempt. Without it, each request of
         a call is retried for `retry_s`. `answer_timeout_s` bounds each attempt. Without it, an

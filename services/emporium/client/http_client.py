@@ -134,8 +134,8 @@ class Client(FrontendPool):
         self, number: int, request_id: str = "", deadline_s: float | None = None
     ) -> OrderOutcome:
         """Confirm a held order; safe to repeat. Pass the order's own key as `request_id`: after a
-        restore, the number alone may name another order. Without the key, it needs the sell or
-        operator token."""
+        restore, the number alone may name another order. Without the key, it needs the sell,
+        manage or operator token."""
         return self._transition(number, "confirm", CONFIRMED, request_id, deadline_s)
 
     def cancel(
@@ -362,7 +362,7 @@ class Client(FrontendPool):
             )
         return answer
 
-    # --- item writes, which need the operator token ---
+    # --- item writes, which need the manage or operator token ---
 
     def create_item(
         self,

@@ -323,7 +323,10 @@ def test_an_empty_shop_is_healthy_and_its_hints_work():
         get = smoke.getter(store.launcher.plan.endpoint("frontend-0").url)
         assert smoke.wait_until_healthy(get, 20) == []
         run_apart("status", "--data", str(store.folder.root))
-        script = "\n".join(line for line in first_steps(store.launcher) if line.startswith(" "))
+        hints = first_steps(store.launcher)
+        assert store.frontends()[0] in hints[0]
+        script = "\n".join(line for line in hints if line.startswith(" "))
+        assert "operator-token" not in script
         output = subprocess.check_output(["env", "no_proxy=*", "sh", "-c", script], timeout=30)
         order = json.loads(output.splitlines()[-1])
         assert (order["number"], order["total"]) == (1, 5000)

@@ -108,7 +108,7 @@ def test_item_writes_change_what_buy_may_do(client):
     assert [each.item for each in client.search("CAP red")] == ["cap"]
 
 
-def test_commands_run_a_sale_locally_and_remotely(store, run):
+def test_commands_run_a_sale_locally_and_remotely(store, run, monkeypatch):
     """Each token allows only its own commands."""
     url = f"--url {store.frontends()[0]}"
     sell = f"{url} --token-file {store.folder.sell_token_file}"
@@ -116,8 +116,12 @@ def test_commands_run_a_sale_locally_and_remotely(store, run):
     run("add-item mug --price 7.50 --stock 4 --no-on-sale")
     assert "mug" in run("buy mug", 1)
     run("edit-item mug", 2)
-    run(f"edit-item mug --on-sale {sell}", 1)
-    run("edit-item mug --on-sale")
+    assert "manage" in run(f"edit-item mug --on-sale {sell}", 1)
+    monkeypatch.setenv("EMPORIUM_SELL_TOKEN_FILE", str(store.folder.sell_token_file))
+    monkeypatch.setenv("EMPORIUM_MANAGE_TOKEN_FILE", str(store.folder.token_files["manage"]))
+    run(f"edit-item mug --on-sale {url}")
+    monkeypatch.delenv("EMPORIUM_MANAGE_TOKEN_FILE")
+    monkeypatch.delenv("EMPORIUM_SELL_TOKEN_FILE")
     assert "7.50" in run("buy mug@7", 1)
     assert "--token-file" in run(f"buy mug {read}", 1)
     order = run(f"buy mug:2@7.50 poster --customer cy --hold 600 --json {sell}")

@@ -10,11 +10,26 @@ import pytest
 from emporium import Client, Order
 from emporium.cli.main import main
 from emporium.lab.cluster.local import LocalCluster
+from tests.support.up_process import run_apart
 from tests.support.waiting import eventually
 
 COUNTS = {"frontend": 2, "cache": 0, "catalog": 1, "order": 1}
 ITEMS = "id,price,stock\nticket,45,1000000\n"
 NEW = "a-new-sell-token-0123456789"
+
+
+@pytest.mark.acceptance
+def test_a_restart_adds_the_manage_token_to_an_existing_store():
+    """The data directory of 0.2.0 lacks the file."""
+    with LocalCluster.fresh(
+        COUNTS, items=ITEMS, edition="shop", cache_mode="off", faults=False
+    ) as store:
+        path = store.folder.token_files["manage"]
+        path.unlink()
+        run_apart("restart", "frontend-0", "--data", str(store.folder.root))
+        remote = ("--url", store.frontends()[0], "--token-file", str(path))
+        assert main(["restock", "ticket", "1", *remote]) == 0
+        assert main(["upgrade", "status", *remote]) == 1
 
 
 @pytest.mark.acceptance
