@@ -196,10 +196,10 @@ class Shop:
             return [(each, each.state, each.lines, each.customer) for each in store.orders()]
 
     @contextlib.contextmanager
-    def open_store(self) -> Iterator[Store]:
-        """The store as an operator reaches it from outside, through a port-forward."""
+    def open_store(self, rank: str = "operator") -> Iterator[Store]:
+        """The store as the holder of this token reaches it from outside, through a port-forward."""
         secret = self.kubectl.get("secret", f"{STORE}-secrets")
-        token = base64.b64decode(secret["data"]["operator-token"]).decode()
+        token = base64.b64decode(secret["data"][f"{rank}-token"]).decode()
         with self.kubectl.forward(f"service/{STORE}-frontend", FRONTEND_PORT) as url:
             store = Store([url], token=token)
             try:

@@ -191,6 +191,8 @@ def upgrade_with_open_holds(store: Shop, steps: Steps) -> None:
             upgrade_reusing_values(store)
             wait_for_tags(store, VERSION)
         confirm(held)
+        with store.open_store("manage") as staff:
+            staff.change(HELD_ITEM, title="Renamed with the token that the upgrade added")
         held = hold("after")
         with steps.step(f"roll back to {SHOP_RELEASE}"):
             store.helm.rollback(wait_s=ROLL_S)

@@ -14,7 +14,7 @@ from emporium_e2e.workload import FRONTEND_PORT, LEADING, READY_S, STORE, Shop
 
 
 def token_of(shop: Shop, scope: str) -> str:
-    """The current operator, sell or read token."""
+    """The current operator, manage, sell or read token."""
     secret = shop.kubectl.get("secret", f"{STORE}-secrets")
     return base64.b64decode(secret["data"][f"{scope}-token"]).decode()
 
@@ -51,9 +51,9 @@ def test_a_hold_is_confirmed_with_the_sell_token(
         empty.install("--set=edition=shop", "--set-literal=items=")
     empty.smoke()
     with empty.evidence_of_failure():
-        with empty.open_store() as operator:
-            assert operator.items() == []
-            operator.create_item("ticket", price=4500, stock=3)
+        with connect(empty, token_of(empty, "manage")) as staff:
+            assert staff.items() == []
+            staff.create_item("ticket", price=4500, stock=3)
         sell, read = token_of(empty, "sell"), token_of(empty, "read")
         for token in ("", read):
             expect_rejected(empty, token)
