@@ -98,6 +98,15 @@ class OrderBook:
         batch = self._expired_in(change)
         return placed if batch is None else replace(batch, change=_expiry_of(placed))
 
+    def _history(self, placed: LedgerRecord) -> list[LedgerRecord]:
+        """The records that gave an order each of its states, oldest first."""
+        change = order_change_of(placed)
+        keys = [event_keys.of_transition(change.number, slot=n) for n in LATER_SLOTS[change.state]]
+        later = [found for key in reversed(keys) if (found := self._ledger.find(key))]
+        if not later and self._expired_in(change):
+            later = [self.latest(placed)]
+        return [placed, *later]
+
     def _expired_in(self, change: _RowChange) -> LedgerEvent | None:
         """The batch that has expired the hold which `change` placed."""
         if isinstance(change, OrderChange) and change.state == HELD:
@@ -263,8 +272,21 @@ class OrderBook:
         if after >= ledger.orders:
             return
         start = self._locate(after) if after > 0 else 0
-        for number in ledger.rows.matching_numbers(event_keys.of_customer(customer), after=start):
-            record = ledger.record(number)
+        rows = ledger.rows.matching_numbers(event_keys.of_customer(customer), after=start)
+        yield from self._placed_in(rows, customer)
+
+    def _newest(self, customer: str, before: int, limit: int) -> tuple[tuple[Order, ...], bool]:
+        """Like `page`, for a customer's orders below the number `before` (0: all), newest first."""
+        ledger = self._ledger
+        last = self._locate(before) - 1 if 0 < before <= ledger.orders else ledger.length
+        key = event_keys.of_customer(customer)
+        rows = ledger.rows.matching_numbers(key, newest_first=True, last=last)
+        page, more = first_page(self._placed_in(rows, customer), limit)
+        return tuple(map(self._current, page)), more
+
+    def _placed_in(self, rows: Iterable[int], customer: str) -> Iterator[LedgerRecord]:
+        for number in rows:
+            record = self._ledger.record(number)
             if places_order(record) and order_change_of(record).customer == customer:
                 yield record
 

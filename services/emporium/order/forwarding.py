@@ -12,6 +12,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from emporium.contracts._reports import Report
 from emporium.contracts.failures import OutcomeUnknown, Overloaded, Unavailable
 from emporium.contracts.order_requests import OrdersSince, Purchase, ReadOrder
 from emporium.contracts.shop_requests import ListOrders, PlaceOrder, ReadFeed, SettleOrder
@@ -27,7 +28,9 @@ from emporium.node.pending_requests import (
 BUFFER_MS = 1_000.0  # as long as a leadership transfer may queue (PROTOCOL 2.4)
 BUFFER_LIMIT = 1_024
 
-Forwardable = Purchase | PlaceOrder | SettleOrder | ReadOrder | OrdersSince | ListOrders | ReadFeed
+Forwardable = (
+    Purchase | PlaceOrder | SettleOrder | ReadOrder | OrdersSince | ListOrders | ReadFeed | Report
+)
 
 
 class Forwarding:

@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from emporium.contracts import shop_limits
+from emporium.contracts import _reports, shop_limits
 from emporium.contracts import shop_requests as shop
 from emporium.contracts._extended import later_of, released_type
 from emporium.contracts._ledger_rows import LedgerRows
@@ -119,6 +119,9 @@ class OrderService:
             shop.SettleOrder: self._submit,
             shop.ListOrders: reads.list_orders,
             shop.ReadFeed: reads.read_current,
+            _reports.ReadHistory: reads.read_current,
+            _reports.ListNewest: reads.read_current,
+            _reports.ReadSales: reads._read_sales,  # noqa: SLF001 - not a released name
             shop.AwaitFeed: reads.await_feed,
             ReadOrder: self._lookups.read,
             OrdersSince: self._lookups.read,

@@ -6,28 +6,41 @@ client may have been told of, and then reads its own rows.
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Generator
+from typing import Any, Final
 
+from emporium.contracts._reports import (
+    ListNewest,
+    OrderHistory,
+    ReadHistory,
+    ReadSales,
+    SalesReport,
+)
 from emporium.contracts.catalog_requests import LedgerLength
 from emporium.contracts.limits import LOCAL, level_problem, text_problem
+from emporium.contracts.order_requests import OrderMissing
 from emporium.contracts.shop_requests import AwaitFeed, ListOrders, OrderList, ReadFeed
+from emporium.ledger._sales_tally import SalesTally
 from emporium.ledger.event_feed import read_feed
 from emporium.ledger.order_book import OrderBook
+from emporium.ledger.records import order_change_of
 from emporium.node.node import Context
-from emporium.node.pending_requests import HeldReply, ReadState, Steps, unread
+from emporium.node.pending_requests import HeldReply, Need, ReadState, Steps, WaitForStep, unread
 from emporium.order.lookups import PAGE_ORDERS, OrderLookups
 from emporium.order.recorder import SaleRecorder
 from emporium.order.state_machine import OrderState
 from emporium.replication.effects import READY, Answer, Request
 
 MAX_WAIT_MS: Final = 60_000
+_COUNT_MS: Final = 400.0  # then a sales report says how far the count has got
 
 
 class StateReads:
-    """Handles ListOrders, ReadFeed and AwaitFeed."""
+    """Handles ListOrders, ReadFeed, AwaitFeed and the reports."""
 
     def __init__(self, state: OrderState, lookups: OrderLookups, recorder: SaleRecorder) -> None:
         self._state, self._lookups, self._recorder = state, lookups, recorder
+        self._tally = SalesTally(state.orders)
 
     def list_orders(self, context: Context, request: Request) -> Steps:
         """Reply with a page of orders."""
@@ -41,7 +54,43 @@ class StateReads:
         return HeldReply(self._found(query)) if answer.status == READY else unread(context, answer)
 
     def read_current(self, context: Context, request: Request) -> Steps:
-        """Reply to ListOrders or ReadFeed linearizably."""
+        """Reply to ListOrders, ListNewest, ReadHistory or ReadFeed linearizably."""
+        reply = yield from self._record_all(context, request)
+        return reply or HeldReply(self._found(request.payload))
+
+    def _read_sales(self, context: Context, request: Request) -> Steps:
+        """Reply to ReadSales. The rows since the last report are counted a page per step."""
+        if reply := (yield from self._record_all(context, request)):
+            return reply
+        until = min(context.now + _COUNT_MS, request.deadline)
+        while True:
+            if self._tally.ledger is not self._state.orders:  # replaced by a snapshot
+                self._tally = SalesTally(self._state.orders)
+            self._tally.count_page()
+            if self._tally.complete or context.now >= until:
+                return HeldReply(self._report(request.payload))
+            yield WaitForStep(context.now)
+
+    def _report(self, query: ReadSales) -> SalesReport:
+        tally, sold = self._tally, self._state.totals._sold  # noqa: SLF001 - not a released name
+        notable = tally.notable(query.now)
+        return SalesReport(
+            counted=tally.counted,
+            rows=tally.ledger.length,
+            orders=dict(tally.orders),
+            units=tally.series.units,
+            revenue=tally.series.revenue,
+            series=tally.series.points(query.now // 1000, query.last_s, query.utc_offset_s),
+            notable=notable,
+            items={
+                each: (sold(each), tally.revenue.get(each, 0)) for each in query.items + notable
+            },
+        )
+
+    def _record_all(
+        self, context: Context, request: Request
+    ) -> Generator[Need, Any, HeldReply | None]:
+        """Like `OrderLookups.catch_up`, and waits until the events are recorded."""
         state, lookups = self._state, self._lookups
         if reply := (yield from lookups.catch_up(context, request)):
             return reply
@@ -50,9 +99,7 @@ class StateReads:
         yield from lookups.wait(
             context, lambda: state.watermark >= target or not context.leading, request.deadline
         )
-        if state.watermark < target:
-            return lookups.behind(context)
-        return HeldReply(self._found(request.payload))
+        return lookups.behind(context) if state.watermark < target else None
 
     def await_feed(self, context: Context, request: Request) -> Steps:
         """Reply when this replica has recorded another event, or the wait is over."""
@@ -61,9 +108,17 @@ class StateReads:
         yield from self._lookups.wait(context, lambda: self._state.watermark != query.length, until)
         return HeldReply(LedgerLength(self._state.watermark))
 
-    def _found(self, query: ListOrders | ReadFeed) -> object:
+    def _found(self, query: ListOrders | ListNewest | ReadHistory | ReadFeed) -> object:
         ledger = self._state.orders
         if isinstance(query, ReadFeed):
             return read_feed(ledger, query)
+        book = OrderBook(ledger)
+        if isinstance(query, ReadHistory):
+            if (placed := book.placement(query.number)) is None:
+                return OrderMissing(query.number)
+            records = book._history(placed)  # noqa: SLF001 - not a released name
+            return OrderHistory(tuple((order_change_of(n).state, n.stamp) for n in records))
         limit = query.limit if 0 < query.limit < PAGE_ORDERS else PAGE_ORDERS
-        return OrderList(*OrderBook(ledger).page(query.after, limit, query.customer), ledger.orders)
+        if isinstance(query, ListNewest):
+            return OrderList(*book._newest(query.customer, query.before, limit), ledger.orders)  # noqa: SLF001
+        return OrderList(*book.page(query.after, limit, query.customer), ledger.orders)

@@ -86,6 +86,11 @@ class Totals:
             total.held += held
             self.columns.changed(total.place, "held")
 
+    def _sold(self, item: str) -> int:
+        """The item's units in confirmed orders."""
+        total = self._items.get(item)
+        return 0 if total is None else total.bought - total.held
+
     def by_id(self) -> list[tuple[str, int, int]]:
         """Each item with its units bought and sold back, sorted by id."""
         return sorted((each.item, each.bought, each.sold_back) for each in self._all)

@@ -227,15 +227,15 @@ class Rows:
             yield from self.table.matching(key, 0, stored - 1, newest_first=True)
 
     def matching_numbers(
-        self, key: str, *, after: int = 0, newest_first: bool = False
+        self, key: str, *, after: int = 0, newest_first: bool = False, last: int = 2**62
     ) -> Iterator[int]:
-        """The numbers of the rows above `after` with this secondary key, and perhaps of a few
-        others. They are read on demand; rows appended after the call are not included."""
+        """The numbers of the rows above `after` and up to `last` with this secondary key, and
+        perhaps of a few others. They are read on demand; rows appended later are not included."""
         recent = self._secondary.get(key, [])
-        recent = recent[bisect_right(recent, after) :]
+        recent = recent[bisect_right(recent, after) : bisect_right(recent, last)]
         stored: Iterable[int] = ()
-        if max(after, 0) < self._on_disk:
-            stored = self.table.matching(key, after, self._on_disk, newest_first=newest_first)
+        if max(after, 0) < (last := min(last, self._on_disk)):
+            stored = self.table.matching(key, after, last, newest_first=newest_first)
         return chain(reversed(recent), stored) if newest_first else chain(stored, recent)
 
     def after(
