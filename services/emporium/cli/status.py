@@ -214,8 +214,8 @@ def _show_columns(console: Console, reports: list[ProcessReport], names: tuple[s
     )
     if 0 < level < levels.NEWEST:
         console.line(
-            f"The store is at feature level {level}. Carts, holds, new items and the event feed"
-            " need `emporium upgrade finalize`, which cannot be undone.",
+            f"The store is at feature level {level} of {levels.NEWEST}. The newer features need"
+            " `emporium upgrade finalize`, which cannot be undone.",
             "yellow",
         )
 
