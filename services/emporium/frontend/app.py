@@ -5,6 +5,8 @@ from __future__ import annotations
 from flask import Flask, Response, request
 
 from emporium.frontend.api import (
+    _order_reports,
+    _sales,
     openapi,
     routes_books,
     routes_cluster,
@@ -29,9 +31,8 @@ def create_app(dependencies: FrontendDependencies) -> Flask:
     app = make_app(__name__, dependencies.limits, dependencies.metrics, known)
     for part in (routes_items, routes_orders, routes_cluster, routes_controls, routes_books):
         app.register_blueprint(part.blueprint(dependencies))
-    app.register_blueprint(routes_events.blueprint(dependencies))
-    app.register_blueprint(routes_upgrade.blueprint(dependencies))
-    app.register_blueprint(routes_page.blueprint(dependencies))
+    for part in (routes_events, routes_upgrade, _sales, _order_reports, routes_page):
+        app.register_blueprint(part.blueprint(dependencies))
     add_edition(app, dependencies.edition, "frontend", dependencies)
     app.wsgi_app = forwarded_prefix.PrefixedLinks(app.wsgi_app)  # type: ignore[method-assign]
     description = openapi.document(dependencies.edition)

@@ -73,8 +73,8 @@ def _refusal(line: str) -> list[str]:
 
 
 def ready(page: Any, shows: str = BUY) -> None:
-    """Wait until the page shows the cluster and the items."""
-    page.wait_for_selector("#picture .leader .name")
+    """Wait until the page shows this element, and the Cluster page also a leader."""
+    page.wait_for_selector("#picture .leader .name, #page h1")
     page.wait_for_selector(shows)
 
 
@@ -144,7 +144,8 @@ def violations(page: Any, part: str = "html", *rules: str) -> list[str]:
     """What axe finds wrong for people who can't see, hear or use a mouse: by all rules, or some."""
     script = (resources.files("axe_playwright_python") / "axe.min.js").read_text(encoding="utf-8")
     page.evaluate(script)
-    options = {"runOnly": list(rules)} if rules else {}
+    experimental = {"label-content-name-mismatch": {"enabled": True}}
+    options = {"runOnly": list(rules)} if rules else {"rules": experimental}
     run = "([part, options]) => axe.run(part, options)"
     found = page.evaluate(run, [part, options])["violations"]
     return [f"{each['id']}: {node['html'][:200]}" for each in found for node in each["nodes"]]

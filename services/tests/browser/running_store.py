@@ -79,7 +79,7 @@ class RunningStore:
         return document
 
     def token(self, scope: str) -> str:
-        """The `read`, `sell` or `operator` token."""
+        """The `read`, `sell`, `manage` or `operator` token."""
         return (self.data / f"{scope}-token").read_text().strip()
 
     @contextlib.contextmanager

@@ -7,7 +7,7 @@ import re
 from typing import Any
 
 from tests.browser import browsing
-from tests.browser.browsing import BUY, RETRYING, Browser, ordered, reaches, says
+from tests.browser.browsing import BUY, RETRYING, Browser, ordered, says
 from tests.support.fake_ui import FakeFrontend, problem, serve
 from tests.support.scripted_cluster import now_ms
 from tests.support.waiting import eventually
@@ -48,21 +48,6 @@ def test_no_foreign_response_settles_a_purchase(
             page.locator(BUY).first.press("Enter")
             ordered(page, number, CARD)
     assert len(fake.store.sales) == len(FOREIGN)
-
-
-def test_no_foreign_response_settles_a_restock(
-    browser: Browser, fake: FakeFrontend, address: str
-) -> None:
-    """Every further click retries the same key."""
-    with browser.visit(address) as page:
-        button = page.locator('[name="restock"]').first
-        for response in FOREIGN:
-            replace_responses(page, "items/1", response, 1)
-            button.click()
-            reaches(page, f"{CARD} p", "unconfirmed")
-        button.click()
-        reaches(page, f"{CARD} p", "restocked")
-    assert fake.store.stock["1"] == 998 + 10
 
 
 def test_a_request_that_the_store_forbids_is_retried_only_by_hand(

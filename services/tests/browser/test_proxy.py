@@ -14,8 +14,8 @@ from urllib.parse import urlsplit
 import pytest
 
 from emporium.local import ports
-from tests.browser import browsing
-from tests.browser.browsing import BUY, LIVE, SAID, Browser, ordered, reaches, says
+from tests.browser import browsing, staff
+from tests.browser.browsing import BUY, LIVE, Browser, ordered, says
 from tests.browser.running_store import SMALL, RunningStore
 from tests.support.repository import ROOT
 from tests.support.waiting import eventually
@@ -132,11 +132,14 @@ def test_the_documented_configuration(
         ordered(page, number)
         assert bought.value.headers["location"] == f"/shop/v1/orders/{number}"
         assert page.evaluate(link).startswith("</shop/v1/items?after=1")
-        page.locator('[name="restock"]').first.click()
-        reaches(page, f"{SAID} p", "restocked")
         for view in ("orders", "audit", "scenarios"):
             page.locator(f"#tab-{view}").click()
             page.wait_for_selector(f"#view-{view} :is(li, tbody tr)")
         assert page.evaluate("async () => (await fetch('buy/1')).status") == 404
+        requested += page.evaluate("[...document.links].map(each => each.href)")
+        page.locator(".edit").first.evaluate("link => link.click()")
+        staff.press(page, "Restock")
+        staff.enter(page, restock=10)
+        staff.agree(page)
         requested += page.evaluate("[...document.links].map(each => each.href)")
         assert [url for url in requested if not url.startswith(public)] == []

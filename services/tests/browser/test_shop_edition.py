@@ -1,4 +1,4 @@
-"""The web UI of the `shop` edition: empty at first, with private orders and no fault controls."""
+"""The Cluster page of the `shop` edition: private orders and no fault controls."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from tests.browser.running_store import SMALL, RunningStore
 from tests.browser.shopping import CHECKOUT, HOLD, RECEIPT, card, create, fill_cart, order_is
 
 EMPTY = '#nothing[data-state="empty"]'
+CLUSTER = "?view=cluster"
 
 
 @pytest.fixture
@@ -36,7 +37,7 @@ def sign_in(page: Any, view: str, token: str) -> None:
 def test_a_new_shop_from_empty_to_its_first_order(browser: Browser, store: RunningStore) -> None:
     """Each control appears when it can work, and no request fails on the way."""
     failures: list[str] = []
-    with browser.visit(store.address, shows=EMPTY) as page:
+    with browser.visit(store.address + CLUSTER, shows=EMPTY) as page:
         page.on("response", lambda each: each.status < 400 or failures.append(each.url))
         page.on("console", lambda line: line.type != "error" or failures.append(line.text))
         page.reload()
@@ -65,7 +66,6 @@ def test_a_new_shop_from_empty_to_its_first_order(browser: Browser, store: Runni
         reaches(page, "#view-audit .verdict", "good")
         page.locator("#tab-shop").click()
         page.wait_for_selector(BUY)
-        assert page.locator('[name="restock"]').is_hidden()
 
         page.locator("#sign-out").click()
         assert page.locator(BUY).is_hidden()
@@ -80,17 +80,17 @@ def test_a_new_shop_from_empty_to_its_first_order(browser: Browser, store: Runni
     assert failures == []
 
 
-def test_an_order_waits_for_a_valid_token(browser: Browser, store: RunningStore) -> None:
-    """A mistyped token is rejected at once, and the read token by the first order."""
+def test_ordering_needs_a_valid_token(browser: Browser, store: RunningStore) -> None:
+    """A mistyped token is rejected at once, and so is the read token."""
     create(store, "gala")
-    with browser.visit(store.address, shows=card("gala")) as page:
+    with browser.visit(store.address + CLUSTER, shows=card("gala")) as page:
         sign_in(page, "shop", "a-mistyped-sell-token")
         reaches(page, "#view-shop .signin .said", "token-invalid")
         sign_in(page, "shop", store.token("read"))
-        page.locator(BUY).click()
-        page.wait_for_selector(f".items {browsing.RETRYING}")
-        assert store.orders() == 0
+        reaches(page, "#view-shop .signin .said", "token-weak")
+        assert page.locator(BUY).is_hidden()
         sign_in(page, "shop", store.token("sell"))
+        page.locator(BUY).click()
         ordered(page, 1)
     assert store.orders() == 1
 
@@ -101,7 +101,7 @@ def test_yen_and_a_shared_hall(browser: Browser, tmp_path: Path) -> None:
     with contextlib.closing(RunningStore(tmp_path, *options, counts=SMALL, demo=False)) as store:
         create(store, "hall", stock=0)
         create(store, "pass", price=12000, uses={"hall": 1}, sale_ends_at="2099-05-04T10:00:00Z")
-        with browser.visit(store.address) as page:
+        with browser.visit(store.address + CLUSTER) as page:
             assert page.locator(f"{card('pass')} .price").inner_text() == "¥12,000"
             says(page, f"{card('pass')} .facts", "2099")
             page.locator(f'{card("pass")} [name="buy"]').click()

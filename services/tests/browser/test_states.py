@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from typing import Any
 
-from tests.browser import browsing
+from tests.browser import browsing, staff
 from tests.browser.browsing import (
     BUY,
     LIVE,
@@ -276,18 +276,15 @@ def test_the_map_tells_the_states_apart(browser: Browser, fake: FakeFrontend, ad
 
 
 def test_a_shop_whose_customers_sell(browser: Browser, fake: FakeFrontend, address: str) -> None:
-    """Sold out, restocked by the operator, and sold back: each said beside its button."""
-    fake.sides, fake.needs_token = ["buy", "sell"], True
+    """Sold out, bought after a restock, and sold back: each said beside its button."""
+    fake.sides = ["buy", "sell"]
     with browser.visit(address) as page:
         item = page.locator('.items [data-item="6"]')
         assert item.locator('[name="buy"]').is_disabled()
         says(page, '.items [data-item="6"] .price', "$15")
         item.locator('[name="buy"]').click(force=True)
         assert fake.store.sales == []
-        page.locator(".operator summary").click()
-        page.locator(".operator input").fill(TOKEN)
-        page.keyboard.press("Enter")
-        item.locator('[name="restock"]').click()
+        fake.store.set_item("6", stock=10)
         says(page, '.items [data-item="6"][data-stock="10"] .stock', "10")
         item.locator('[name="buy"]').click()
         ordered(page, 1, '.items [data-item="6"] .said')
@@ -295,23 +292,6 @@ def test_a_shop_whose_customers_sell(browser: Browser, fake: FakeFrontend, addre
         ordered(page, 2, '.items [data-item="6"] .said')
         says(page, '.items [data-item="6"][data-stock="10"] .stock', "10")
     assert [order.side for order in fake.store.sales] == ["buy", "sell"]
-
-
-def test_a_restock_without_an_answer_is_repeated_as_the_same(
-    browser: Browser, fake: FakeFrontend, address: str
-) -> None:
-    """The operator clicks again, and ten pieces have come."""
-    fake.lost_answers = 2
-    with browser.visit(address) as page:
-        item = page.locator('.items [data-item="6"]')
-
-        def restock() -> bool:
-            item.locator('[name="restock"]').click()
-            note = item.locator('.said [data-state]:not([data-state="pending"])')
-            return note.get_attribute("data-state") == "restocked"
-
-        eventually(restock, "ten more")
-        assert fake.store.stock["6"] == 10
 
 
 def test_private_orders_are_shown_to_the_operator(
@@ -323,10 +303,10 @@ def test_private_orders_are_shown_to_the_operator(
     with browser.visit(address) as page:
         page.locator("#tab-orders").click()
         reaches(page, "#view-orders .said", "token-required")
-        page.locator("#tab-shop").click()
-        page.locator(".operator summary").click()
-        page.locator(".operator input").fill(TOKEN)
-        page.keyboard.press("Enter")
+        page.get_by_role("link", name="Items", exact=True).click()
+        staff.sign_in(page, TOKEN)
+        page.wait_for_selector("tbody")
+        page.get_by_role("link", name="Cluster", exact=True).click()
         page.locator("#tab-orders").click()
         says(page, "#view-orders tbody td", "$10")
         page.locator("#tab-audit").click()
@@ -343,7 +323,7 @@ def test_breaking_needs_the_operators_token(
         page.locator("#break .kill").click()
         reaches(page, "#break .said", "token-required")
         page.keyboard.type("wrong\n")
-        reaches(page, "#break .said", "token-invalid")
+        reaches(page, "#break form .said", "token-invalid")
         page.keyboard.type(f"{TOKEN}\n")
         page.wait_for_selector('.dead[data-name="catalog-0"]')
         page.locator('#load [value="16"]').click()

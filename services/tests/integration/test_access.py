@@ -42,6 +42,7 @@ ROUTES = {
         GET /v1/items                       /v1/items /v1/items?q=a /v1/items?topic=t
         GET /v1/items/<item>                /v1/items/a
         GET /v1/purchases/<request_id>      /v1/purchases/a-key-that-is-unused
+        GET /v1/access
         GET /v1/cluster
         GET /v1/cluster/history
         GET /v1/cluster/events
@@ -79,6 +80,9 @@ ROUTES = {
     """,
     "read": f"""
         GET /v1/orders                      /v1/orders /v1/orders?customer={CUSTOMER}
+        GET /v1/orders.csv
+        GET /v1/orders/<number>/history     /v1/orders/1/history
+        GET /v1/sales
         GET /v1/events                      /v1/events /v1/events?wait=1
     """,
     "purchase": """

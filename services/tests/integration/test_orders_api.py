@@ -1,11 +1,13 @@
 """Items, carts and holds over HTTP on real stores. Every body is checked against OpenAPI."""
 
+import csv
 import os
 import re
 import subprocess
 import sys
 import uuid
 from datetime import UTC, datetime
+from functools import partial
 
 import pytest
 import requests
@@ -375,3 +377,63 @@ def test_released_replicas_serve_existing_requests_and_reject_new_ones(tmp_path)
         assert api(200, "GET orders/1") == order
     finally:
         launcher.stop(grace_s=0)
+
+
+def test_sales_are_reported_with_the_items_that_they_use(api):
+    """A report includes every acknowledged write. In a large catalog it picks the best sellers."""
+    api(
+        201,
+        "POST items",
+        {"items": [{"item": unique(), "price": 1, "stock": 1} for _ in range(30)]},
+    )
+    hall, before = api.item(stock=10), api(200, "GET sales")["totals"]
+    ticket = api.item(price=90_000_000, uses={hall: 2})
+    api(201, "POST orders", {"lines": [line(ticket, 3)]})
+    api(201, "POST orders", {"lines": [line(ticket)], "hold_seconds": 600})
+    sales = api(200, f"GET sales?items={ticket}&last=3600&utc_offset=345")
+    rows = [(n["item"]["item"], n["sold"], n["item"]["held"], n["revenue"]) for n in sales["items"]]
+    assert rows == [(ticket, 3, 1, 270_000_000), (hall, 6, 2, 0)]
+    assert sales["totals"]["revenue"] - before["revenue"] == 270_000_000
+    assert sum(sales["series"]["revenue"]) == sales["totals"]["revenue"]
+
+    def is_first():
+        found = api(200, "GET sales")
+        return not found["all_items"] and found["items"][0]["item"]["item"] == ticket
+
+    eventually(is_first, "the ticket is the best seller")
+    api(404, f"GET sales?items={unique()}")
+    includes(api(400, "GET sales?items=a,,b"), field="items")
+
+
+def test_a_customers_orders_are_private_in_every_report(api):
+    """Orders are public in this edition, but their customers are not."""
+    item, customer = api.item(), unique()
+    cart = {"lines": [line(item)], "customer": customer, "hold_seconds": 600}
+    first, second = (api(201, "POST orders", cart)["number"] for _ in range(2))
+    for action in ("confirm", "cancel"):
+        api(200, f"POST orders/{first}/{action}")
+    history = api(200, f"GET orders/{first}/history")["history"]
+    assert [each["state"] for each in history] == ["held", "confirmed", "cancelled"]
+    page = api(200, f"GET ledger?customer={customer}&limit=1")
+    rest = api(200, f"GET ledger?customer={customer}&before={page['next']}")
+    assert [each["number"] for each in page["orders"] + rest["orders"]] == [second, first]
+    assert rest["next"] is None
+    for path in ("sales", "orders.csv", f"orders/{first}/history", f"ledger?customer={customer}"):
+        api(401, f"GET {path}", public=True)
+    assert [api(200, "GET access", public=n)["token"] for n in (True, False)] == [None, "operator"]
+
+
+def test_the_pages_of_the_csv_export_join_into_one_safe_file(api):
+    """A spreadsheet sees neither a formula nor a number in a customer or an item id."""
+    item, customer = api.item(item=f"00{uuid.uuid4().int}", price=150, stock=999), '=A1;@x,"y"'
+    with Client(api.url, token=api.cluster.operator_token(), direct=True) as client:
+        keys = [client.place_order({item: 2}, customer=customer).request_id for _ in range(257)]
+    headers = {"Authorization": f"Bearer {api.cluster.operator_token()}"}
+    get = partial(requests.get, headers=headers, timeout=60)
+    first = get(f"{api.url}/v1/orders.csv", params={"customer": customer})
+    second = get(api.url + first.links["next"]["url"])
+    assert not second.links
+    rows = list(csv.DictReader((first.text + second.text).splitlines()))
+    assert len({row["order"] for row in rows}) == len(rows) == len(keys)
+    includes(rows[-1], customer="'=A1;'@x,\"y\"", item=f"'{item}", price="1.50", amount="3.00")
+    assert keys[0] not in first.text

@@ -2,6 +2,7 @@
 
 from msgspec.structs import asdict, replace
 
+from emporium.contracts import _reports as reports
 from emporium.contracts import shop_requests as shop
 from emporium.contracts.catalog_requests import ItemDetails, Order
 from emporium.contracts.events import EVENTS_LEVEL, Line
@@ -47,6 +48,13 @@ class CannedStore(FakeStore):
                 return shop.ItemsWritten((ItemDetails("1", "A", "", 5, 1, 7),), repeated)
             case shop.ReadFeed():
                 return shop.FeedPage((), 0, "", 0)
+            case reports.ReadHistory():
+                return reports.OrderHistory((("held", STAMP),))
+            case reports.ReadSales(items=items):
+                orders = {"held": 1, "confirmed": 0, "cancelled": 0, "expired": 0}
+                series = reports.Series(0, 1, ((0, 0),))
+                sums = dict.fromkeys(items, (0, 0))
+                return reports.SalesReport(1, 1, orders, 0, 0, series, (), sums)
             case _:
                 return super().respond(role, replica, payload)
 

@@ -15,6 +15,7 @@ import yaml  # type: ignore[import-untyped]
 
 from emporium.contracts.edition import Edition
 from emporium.frontend.api import (
+    _openapi_reports,
     fields,
     json_schemas,
     openapi_books,
@@ -24,7 +25,7 @@ from emporium.frontend.api import (
 )
 from emporium.frontend.api.fields import _Cancellation
 from emporium.frontend.api.openapi_blocks import (
-    OPERATOR,
+    _MANAGER,
     READER,
     SELLER,
     Document,
@@ -92,7 +93,7 @@ def without_controls(full: Document) -> Document:
 
 def _own_document(edition: Edition) -> Document:
     paths = {**_items(), **_orders(), **openapi_cluster.paths(), **openapi_books.paths()}
-    paths |= openapi_events.paths()
+    paths |= openapi_events.paths() | _openapi_reports.paths()
     return {
         "openapi": "3.1.0",
         "info": {
@@ -109,7 +110,8 @@ def _own_document(edition: Edition) -> Document:
             "responses": _problems(),
             "headers": _headers(),
             "securitySchemes": {
-                name: {"type": "http", "scheme": "bearer"} for name in ("operator", "sell", "read")
+                name: {"type": "http", "scheme": "bearer"}
+                for name in ("operator", "manage", "sell", "read")
             },
         },
     }
@@ -129,28 +131,28 @@ def _items() -> Document:
     }
     create = operation(
         "createItems",
-        "Create one item, or several atomically (operator)",
+        "Create one item, or several atomically (manage token)",
         answers(created, *rejected),
         "MaybeIdempotencyKey",
         requestBody=json_request("ItemCreation"),
-        security=OPERATOR,
+        security=_MANAGER,
     )
     change_several = operation(
         "changeItems",
-        "Change several items atomically (operator)",
+        "Change several items atomically (manage token)",
         answers({200: body("The items after the change", "WrittenItems")}, 404, *rejected),
         "MaybeIdempotencyKey",
         requestBody=json_request("ItemChanges"),
-        security=OPERATOR,
+        security=_MANAGER,
     )
     change = operation(
         "changeItem",
-        "Change an item (operator)",
+        "Change an item (manage token)",
         changed,
         "Item",
         "MaybeIdempotencyKey",
         requestBody=json_request("ItemChange"),
-        security=OPERATOR,
+        security=_MANAGER,
     )
     return {
         "/v1/items": {
@@ -346,7 +348,12 @@ def _schemas(sides: Sequence[str]) -> Document:
     present = [{"required": [name]} for name in CART_FIELDS if name != "lines"]
     found["SingleItemCart"]["allOf"] = [{"anyOf": present}]
     found["Purchase"]["properties"]["side"]["enum"] = list(sides)
-    found |= openapi_cluster.schemas() | openapi_books.schemas() | openapi_events.schemas()
+    found |= (
+        openapi_cluster.schemas()
+        | openapi_books.schemas()
+        | openapi_events.schemas()
+        | _openapi_reports.schemas()
+    )
     for name in found.keys() & {
         each.removeprefix("_") for each in vars(fields)
     }:  # the request bodies

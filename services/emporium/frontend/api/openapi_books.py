@@ -20,8 +20,8 @@ from emporium.frontend.api.openapi_blocks import (
 
 def paths() -> Document:
     """The operations."""
-    pages = [declared(fields.BEFORE_ORDER), declared(fields.ORDER_LIMIT)]
-    ledger = answers({200: body("At most `limit` orders", "LedgerPage")}, 401)
+    pages = [declared(fields.BEFORE_ORDER), declared(fields.ORDER_LIMIT), declared(fields.CUSTOMER)]
+    ledger = answers({200: body("At most `limit` orders", "LedgerPage")}, 401, 409)
     audit = answers({200: body("The audit result", "Audit")}, 401)
     listed = {"type": "array", "items": ref("schemas", "Scenario")}
     scenarios = {
@@ -43,7 +43,7 @@ def paths() -> Document:
             "get": operation(
                 *("showLedger", "List orders, newest first", ledger),
                 parameters=pages,
-                description="Requires a token if orders are private.",
+                description="Requires a token if orders are private, or with `customer`.",
                 security=[{}, *READER],
             )
         },

@@ -11,14 +11,18 @@ from emporium.frontend.api.cluster_responses import (
     Replica,
 )
 from emporium.frontend.api.openapi_blocks import (
+    READER,
     Document,
     answers,
     body,
+    declared,
     operation,
     parameter,
     with_headers,
 )
+from emporium.frontend.api.responses import _Access
 from emporium.frontend.ui.page_files import KINDS, PLAIN
+from emporium.frontend.ui.routes_page import _VIEW
 from emporium.ops.deprecated_names import FIELDS, Aliases
 
 
@@ -29,7 +33,7 @@ def paths() -> Document:
 
 def schemas() -> Document:
     """The records that they return."""
-    found = json_schemas.components(Replica, Cluster, Frontend, FaultInForce, History)
+    found = json_schemas.components(Replica, Cluster, Frontend, FaultInForce, History, _Access)
     _add_aliases(found["Cluster"], FIELDS["cluster"])
     _add_aliases(found["Replica"], FIELDS["cluster replica"])
     return found
@@ -55,7 +59,11 @@ def _cluster() -> Document:
     shown = answers({200: body("The cluster as this frontend sees it", "Cluster")})
     watched = answers({200: stream})
     past = answers({200: body("The last ten minutes, shared by all frontends", "History")})
+    named = answers({200: body("The name of the token", "Access")})
     return {
+        "/v1/access": {
+            "get": operation("showAccess", "Check a token", named, security=[{}, *READER])
+        },
         "/v1/cluster": {"get": operation("showCluster", "Get the cluster state", shown)},
         "/v1/cluster/events": {"get": operation("watchCluster", "Stream cluster events", watched)},
         "/v1/cluster/history": {
@@ -81,7 +89,7 @@ def _own() -> Document:
         "/v1/openapi.json": {
             "get": operation("showDocument", "Get the OpenAPI document", answers({200: this}))
         },
-        "/": {"get": operation("showPage", "Get the web UI", html)},
+        "/": {"get": operation("showPage", "Get the web UI", html, parameters=[declared(_VIEW)])},
         "/page/{file}": {
             "get": operation("showPageFile", "Get a web UI asset", file, parameters=[named])
         },

@@ -182,6 +182,12 @@ class Played(Struct):
     number: int
 
 
+class _Access(Struct):
+    """The caller's `token`: read, sell, manage or operator, or null if it has no valid one."""
+
+    token: str | None
+
+
 class Problem(Struct):
     """An error (RFC 9457). `definite` is true if this request certainly had no effect. It says
     nothing about earlier attempts with the same idempotency key."""

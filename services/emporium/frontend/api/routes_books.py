@@ -26,9 +26,9 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     audits = OneAtATime(dependencies.limits.request_timeout_ms / 2)
 
     @blocking
-    async def newest(before: int, limit: int) -> tuple[tuple[Sale, ...], int | None]:
+    async def newest(before: int, limit: int, customer: str) -> tuple[tuple[Sale, ...], int | None]:
         async with single_permit():
-            return await reader.newest(before, limit)
+            return await reader.newest(before, limit, customer)
 
     @routes.before_request
     def protect_private_orders() -> None:
@@ -37,9 +37,11 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
     @routes.get("/v1/ledger")
     def show_ledger() -> Response:
-        query = web.parameters("before", "limit")
+        query = web.parameters("before", "limit", "customer")
         limit, before = fields.ORDER_LIMIT.read(query), fields.BEFORE_ORDER.read(query)
-        found, rest = newest(before, limit)
+        if customer := fields.CUSTOMER.read(query):
+            access.require(dependencies.limits, access.READ)
+        found, rest = newest(before, limit, customer)
         viewer = Viewer.of(dependencies.limits, request.headers.get("Authorization"))
         orders = [viewer.view(sale) for sale in found]
         return web.answer(responses.LedgerPage(orders, rest), 200, NO_STORE)

@@ -1,5 +1,5 @@
 """`/v1/cluster`: the cluster view, as a document and as a stream of events (`live.py`), and
-its history."""
+its history. `/v1/access` names the caller's token."""
 
 from __future__ import annotations
 
@@ -7,8 +7,10 @@ from flask import Blueprint, Response
 
 from emporium.frontend.api import cluster_document
 from emporium.frontend.api.answer_headers import NO_STORE
+from emporium.frontend.api.responses import _Access
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.http import web
+from emporium.http.access import _token_of
 from emporium.http.current import header
 from emporium.http.loop_routes import async_route
 from emporium.http.replies import Reply
@@ -37,6 +39,12 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     def show_history() -> Response:
         web.parameters()
         return web.answer(cluster_document.history(dependencies), 200, NO_STORE)
+
+    @routes.get("/v1/access")
+    def show_access() -> Response:
+        web.parameters()
+        token = _token_of(dependencies.limits, header("Authorization"))
+        return web.answer(_Access(token or None), 200, NO_STORE)
 
     @routes.get("/v1/cluster/events")
     @async_route

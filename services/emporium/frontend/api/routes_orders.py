@@ -281,8 +281,8 @@ async def _check_order(
     sale = await orders.find(number, recent=True) if viewer.keys else None
     if viewer.scope < access.SELL and (sale is None or not viewer.owns(sale)):
         raise errors.OrderKeyRequired(
-            "this route requires the sell or operator token, or the idempotency key of"
-            " an order whose key is not public"
+            "this route requires the sell, manage or operator token, or the idempotency key"
+            " of an order whose key is not public"
         )
     if named and not (sale and request_ids.may_read(dependencies.limits, named, sale.request_id)):
         raise errors.NotFound(f"order {number} does not exist or has another idempotency key")

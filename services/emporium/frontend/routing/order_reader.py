@@ -11,6 +11,7 @@ from math import inf
 from typing import Final
 
 from emporium.contracts._plain_purchases import as_order
+from emporium.contracts._reports import ListNewest
 from emporium.contracts.catalog_requests import Order, Sale
 from emporium.contracts.limits import LAST_NUMBER, LINEARIZABLE, LOCAL
 from emporium.contracts.order_requests import OrderFound, OrderMissing, ReadOrder
@@ -84,9 +85,14 @@ class OrderReader:
                 return Page(sales, more, found.watermark)
         return await self._list(ListOrders(after, limit, level, customer), inf)
 
-    async def newest(self, before: int, limit: int) -> tuple[tuple[Sale, ...], int | None]:
+    async def newest(
+        self, before: int, limit: int, customer: str = ""
+    ) -> tuple[tuple[Sale, ...], int | None]:
         """Up to `limit` orders below the number `before` (0: no bound), newest first, and the
         `before` of the next page."""
+        if customer:
+            page = await self._list(ListNewest(customer, before, limit), inf)
+            return page.orders, page.orders[-1].number if page.more else None
         before = before or (await self.page(LAST_NUMBER, 1, LINEARIZABLE)).watermark + 1
         first = max(1, before - limit)
         while first < before:
@@ -114,8 +120,9 @@ class OrderReader:
             raise errors.NotServing(f"the state of order {sale.number} is unavailable")
         return orders[0]
 
-    async def _list(self, query: ListOrders, timeout_ms: float) -> Page:
-        found = await self.reader.ask_async("order", query, query.read, timeout_ms)
+    async def _list(self, query: ListOrders | ListNewest, timeout_ms: float) -> Page:
+        level = query.read if isinstance(query, ListOrders) else LINEARIZABLE
+        found = await self.reader.ask_async("order", query, level, timeout_ms)
         if not isinstance(found, OrderList):
             raise errors.NotServing("unexpected response from the order replica")
         return Page(found.orders, found.more, found.watermark)

@@ -1,4 +1,4 @@
-"""The files of the page for people: one HTML document, its scripts, styles and pictures.
+"""The files of the page for people: two HTML documents, their scripts, styles and pictures.
 
 They are read once, at the start. Each has a strong entity tag, so that a browser that returns gets
 304 instead of the file. The content security policy allows what this frontend serves and nothing

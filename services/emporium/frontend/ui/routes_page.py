@@ -4,33 +4,45 @@ from __future__ import annotations
 
 import re
 from http import HTTPStatus
+from typing import Literal
 
 from flask import Blueprint, Response, request
 
+from emporium.contracts.edition import SHOP
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.monitor.peers import Peers
 from emporium.frontend.ui import page_files
 from emporium.http import web
+from emporium.http.validation import Parameter
 from emporium.ops import errors
 
 HOST_NAME = re.compile(r"[A-Za-z0-9.-]{1,253}")
+_VIEW = Parameter[str](
+    "view",
+    "query",
+    Literal["sale", "items", "item", "orders", "order", "cluster"],
+    "The page to open; by default `sale` in the shop edition, and otherwise `cluster`",
+)
+_VIEW_STATE = ("id", "q", "after", "before", "last", "chart")  # read by the page's scripts
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     """The routes."""
     routes = Blueprint("page", __name__)
     files = page_files.read_files()
+    first_view = "sale" if dependencies.edition.name == SHOP else "cluster"
 
     @routes.get("/")
     def show_page() -> Response:
-        return answer(page_files.FIRST)
+        view = _VIEW.read(web.parameters(_VIEW.name, *_VIEW_STATE)) or first_view
+        return answer(page_files.FIRST if view == "cluster" else "staff.html")
 
     @routes.get("/page/<rest:file>")
     def show_file(file: str) -> Response:
+        web.parameters()
         return answer(file)
 
     def answer(name: str) -> Response:
-        web.parameters()
         if name not in files:
             raise errors.NotFound(f"the page has no file {name[:64]!r}")
         compress = request.accept_encodings["gzip"] > 0

@@ -27,7 +27,7 @@ from emporium.ops import errors
 from emporium.ops.errors import Overloaded
 from emporium.replication.messages import LevelChecked
 from tests.support import contract
-from tests.support.cart_frontend import cart_frontend
+from tests.support.cart_frontend import CART, cart_frontend
 from tests.support.frontend import OPERATOR, Frontend, make_frontend
 from tests.support.repository import package_modules
 from tests.support.upgrading_frontend import upgrading_frontend
@@ -37,7 +37,7 @@ PURCHASE = {"item": "1", "quantity": 1}
 BEFORE_THE_APP = {414, 431}
 """The worker refuses these: `integration/test_serve.py`."""
 ALONE = {"showCluster", "showHistory", "showDocument", "showPage", "showPageFile"}
-ALONE |= {"dropCopy", "dropCopyByPost", "invalidate", "invalidateByPath"}
+ALONE |= {"showAccess", "dropCopy", "dropCopyByPost", "invalidate", "invalidateByPath"}
 ALONE |= {
     "changeFaults",
     "changeLoad",
@@ -150,13 +150,20 @@ def of_carts_and_items(edition: str) -> None:
     """The responses that depend on the feature level."""
     old, shop = make_frontend(edition=edition), cart_frontend(edition=edition)
     ask(old.client, "listItems", "q=a")
-    ask(old.client, "listOrders", "customer=a")
+    for name in ("listOrders", "showLedger", "exportOrders"):
+        ask(old.client, name, "customer=a")
+    ask(shop.client, "showSales")
+    ask(shop.client, "showSales", "items=unknown")
+    shop.store.sales.append(CART)
+    shop.store.longest_page = 1
+    ask(shop.client, "exportOrders")
     for name, failure in (
         ("createItems", TakeConflict()),
         ("changeItems", TakeConflict()),
         ("changeItems", Rejection("unknown_item", 0)),
         ("confirmOrder", OrderMissing(1)),
         ("cancelOrder", OrderMissing(1)),
+        ("showOrderHistory", OrderMissing(1)),
         ("readEvents", CursorInvalid()),
     ):
         shop.connections.rule = lambda *_, failure=failure: failure

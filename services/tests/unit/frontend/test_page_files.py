@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import gzip
+import posixpath
 import re
 
 import pytest
 
-from emporium.frontend.ui import page_files
-from tests.support.frontend import Frontend
+from tests.support.frontend import Frontend, make_frontend
 
 
-def test_the_page_needs_nothing_from_elsewhere(shop: Frontend) -> None:
+@pytest.mark.parametrize("view", ["cluster", "sale"])
+def test_the_page_needs_nothing_from_elsewhere(shop: Frontend, view: str) -> None:
     """Every script and style is a file of this frontend; the policy allows nothing else."""
-    answer = shop.client.get("/")
+    answer = shop.client.get(f"/?view={view}")
     text = answer.get_data(as_text=True)
     assert answer.content_type == "text/html; charset=utf-8"
     assert not re.search(r"https?://|<style|<script>|<[^>]*\s(?:on\w+|style)=", text)
@@ -23,8 +24,24 @@ def test_the_page_needs_nothing_from_elsewhere(shop: Frontend) -> None:
     files = re.findall(r'(?:src|href)="(page/[^"]+)"', text)
     kinds = {shop.client.get(file).content_type.partition(";")[0] for file in files}
     assert {"text/javascript", "text/css"} <= kinds
-    scripts = {f"page/{name}" for name in page_files.read_files() if name.endswith(".js")}
-    assert scripts <= {*files}  # the browser asks for all of them at once
+    scripts = {file for file in files if file.endswith(".js")}
+    imported = {
+        posixpath.normpath(f"{file}/../{name}")
+        for file in scripts
+        for name in re.findall(r'from "(.+)";', shop.client.get(file).text)
+    }
+    assert len(scripts - imported) == 1
+    assert imported <= scripts  # the browser asks for all of them at once
+
+
+@pytest.mark.parametrize(("edition", "view"), [("shop", "sale"), ("toys", "cluster")])
+def test_the_first_page_depends_on_the_edition(edition: str, view: str) -> None:
+    """An unknown view is an error."""
+    client = make_frontend(edition=edition).client
+    pages = {each: client.get(f"/?view={each}").data for each in ("sale", "cluster")}
+    assert pages["sale"] != pages["cluster"]
+    assert client.get("/").data == pages[view]
+    assert client.get("/?view=other").json["field"] == "view"
 
 
 def test_a_file_of_the_page_comes_once(shop: Frontend) -> None:

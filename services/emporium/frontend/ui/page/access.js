@@ -1,51 +1,69 @@
-// What this visitor can do, given the store's settings and the tokens that were entered in this tab.
+// What this visitor can do, given the store's settings and the token that they signed in with.
 // The topic `access` reports every change.
+//
+// The token is in the storage of each tab, so it ends with the last tab. Tabs pass it to each other.
 
-import { call, storageName } from "./api.js";
+import { call, having, storageName } from "./api.js";
 import { emit, model, on } from "./model.js";
 
 const CART_LEVEL = 3;
-const SCOPES = ["read", "sell", "operator"]; // each includes the scopes before it
-const nameOf = (scope) => storageName(scope === "operator" ? "token" : `${scope}-token`);
+const SCOPES = ["read", "sell", "manage", "operator"]; // each includes the scopes before it
+const SESSION = storageName("session");
+const tabs = new BroadcastChannel(SESSION);
 
-const tokens = {};
+let session = null; // {token, scope}
 try {
-  for (const scope of SCOPES) tokens[scope] = sessionStorage.getItem(nameOf(scope));
+  session = JSON.parse(sessionStorage.getItem(SESSION));
 } catch (error) {
-  // The tokens must be entered again after a reload.
+  // The token must be entered again after a reload.
 }
 
-export function setToken(scope, text) {
-  tokens[scope] = text.trim();
+function keep(next) {
+  session = next;
   try {
-    sessionStorage.setItem(nameOf(scope), tokens[scope]);
+    sessionStorage.setItem(SESSION, JSON.stringify(session));
   } catch (error) {
     // The token lasts as long as the page.
   }
   emit("access");
 }
 
-export const signOut = () => SCOPES.forEach((scope) => setToken(scope, ""));
+function share(next) {
+  keep(next);
+  tabs.postMessage({ session });
+}
 
-/** The scope of the weakest token that includes `scope`. */
-const holder = (scope) => SCOPES.slice(SCOPES.indexOf(scope)).find((each) => tokens[each]);
+tabs.addEventListener("message", ({ data }) => {
+  if (data !== "ask") keep(data.session);
+  else if (session) tabs.postMessage({ session });
+});
+if (!session) tabs.postMessage("ask");
 
-export const isSignedIn = () => Boolean(holder("read"));
-export const hasScope = (scope) => Boolean(holder(scope)) || model.cluster?.controls?.token === false;
+const includes = (scope) => SCOPES.indexOf(session?.scope) >= SCOPES.indexOf(scope);
+
+/** Resolves to the token's scope, or to null if it is not valid. A weaker token replaces none. */
+export async function signIn(token) {
+  const { token: scope } = await call("v1/access", having("token"), { token });
+  if (scope && !includes(scope)) share({ token, scope });
+  return scope;
+}
+
+export const signOut = () => share(null);
+export const signedInAs = () => session?.scope;
+export const hasScope = (scope) => includes(scope) || model.cluster?.controls?.token === false;
 export const mayOrder = () => !model.cluster?.access?.ordering_needs_token || hasScope("sell");
 export const mayReadOrders = () => !model.cluster?.access?.orders_private || hasScope("read");
 
-/** Runs `send(token)` with a token for `scope`, if there is one. A rejected token is discarded. */
+/** Runs `send(token)` with the token, if it has `scope`. A rejected token is discarded. */
 export async function withToken(scope, send) {
-  const used = holder(scope);
-  const token = tokens[used];
+  const token = includes(scope) ? session.token : undefined;
   try {
     return await send(token);
   } catch (error) {
     if (error.problem?.status === 401) {
-      error.message = token ? `The ${used} token is not valid.` : `This requires the ${scope} token.`;
+      error.message = token ? "The token is no longer valid." : `This requires the ${scope} token.`;
       error.state = token ? "token-invalid" : "token-required";
-      if (token && token === tokens[used]) setToken(used, ""); // unless it was replaced meanwhile
+      if (token && token === session?.token) signOut(); // unless it was replaced meanwhile
     }
     throw error;
   }

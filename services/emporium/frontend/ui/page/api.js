@@ -57,7 +57,22 @@ function parse(text) {
   }
 }
 
-/** Sends a request and returns {data, response}. `expected(data, response)` recognizes the store's
+/** A UUID of version 7: the time in ms, then 72 random bits. A cart's key is a credential. */
+export function newKey() {
+  const time = Date.now().toString(16).padStart(12, "0");
+  const random = Array.from(crypto.getRandomValues(new Uint8Array(10)), (byte) =>
+    byte.toString(16).padStart(2, "0"),
+  ).join("");
+  return `${time}7${random.slice(1, 4)}8${random.slice(5)}`;
+}
+
+/** A path with those of the query parameters that have a value. */
+export function withQuery(path, parameters) {
+  const query = String(new URLSearchParams(Object.entries(parameters).filter(([, value]) => value)));
+  return query ? `${path}?${query}` : path;
+}
+
+/** Sends a request and returns {data, response, text}. `expected(data, response)` recognizes the store's
  * successful response to it. Throws RequestError for anything else. */
 export async function request(path, expected, { method = "GET", body, key, token, timeoutMs } = {}) {
   const headers = {};
@@ -68,7 +83,7 @@ export async function request(path, expected, { method = "GET", body, key, token
   const options = { method, headers, body: JSON.stringify(body) };
   const [response, text] = await exchange(path, options, timeoutMs);
   const data = parse(text);
-  if (response.ok && expected(data, response)) return { data, response };
+  if (response.ok && expected(data, response)) return { data, response, text };
   if (String(data.type).startsWith(PROBLEM) && data.status === response.status) {
     throw new RequestError(describe(data), data);
   }

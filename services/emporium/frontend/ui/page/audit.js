@@ -2,18 +2,22 @@
 
 import { callAs, mayReadOrders, settingsKnown } from "./access.js";
 import { having } from "./api.js";
-import { clockTime, count, itemRows, make, report, set } from "./dom.js";
+import { clockTime, count, itemRows, make, report, set, write } from "./dom.js";
 import { model, on } from "./model.js";
 import { addView } from "./panel.js";
 import { signInPrompt } from "./signin.js";
 
 const AUDIT_MS = 30000;
 const PAGE_ITEMS = 100;
-const COLUMNS = ["Item", "Initial", "Added", "Bought", "Sold", "Stock", "Valid"];
+
+/** Only the customers of some editions can sell units back. */
+const sellsBack = () => model.cluster.sides?.includes("sell");
+const columns = () => ["Item", "Initial", "Added", "Ordered", ...(sellsBack() ? ["Sold back"] : []), "Stock", "Valid"];
 
 function rowsOf({ item, first, restocked, bought, sold, stock, good }) {
-  const cells = [first, restocked, bought, sold, stock].map((number) => make("td", {}, count(number)));
-  cells.push(make("td", { class: good ? "" : "bad" }, good ? "✓ yes" : "✕ no"));
+  const numbers = [first, restocked, bought, ...(sellsBack() ? [sold] : []), stock];
+  const cells = numbers.map((number) => make("td", {}, count(number)));
+  cells.push(make("td", { class: good ? "" : "bad" }, good ? "yes" : "no"));
   return itemRows(item, (id) => [make("th", { scope: "row" }, id), ...cells]);
 }
 
@@ -71,6 +75,8 @@ export function startAudit() {
       const audit = await callAs("read", path, having("items", "replicas", "good"), { timeoutMs });
       next = audit.next;
       more.hidden = !next;
+      write(rule, `On every replica, stock must equal initial + added − ordered${sellsBack() ? " + sold back" : ""}.`);
+      heads.replaceChildren(...columns().map((name) => make("th", { scope: "col" }, name)));
       rows.replaceChildren(...audit.items.flatMap(rowsOf));
       copies.replaceChildren(...digests(audit.replicas));
       const [kind, text] = VERDICTS[audit.good];
@@ -88,12 +94,12 @@ export function startAudit() {
     verify(next);
   };
   const more = make("button", { type: "button", name: "more", class: "quiet", hidden: "", click: turn }, "Next page");
-  const text = "On every replica, stock must equal initial + added − bought + sold back.";
-  const heads = COLUMNS.map((name) => make("th", { scope: "col" }, name));
-  const table = make("table", {}, make("thead", {}, make("tr", {}, ...heads)), rows);
+  const rule = make("p", { class: "soft" });
+  const heads = make("tr");
+  const table = make("table", {}, make("thead", {}, heads), rows);
   const head = make("div", { class: "fields" }, verdict, button);
-  const results = make("div", {}, head, make("p", { class: "soft" }, text), copies, table, more);
-  const prompt = "The audit is private. Enter the read, sell or operator token to run it.";
+  const results = make("div", {}, head, rule, copies, table, more);
+  const prompt = "The audit is private. Sign in with any token to run it.";
   on("access", () => { results.hidden = !mayReadOrders(); });
   const view = make("div", {}, signInPrompt("read", prompt, mayReadOrders, verify), results);
   addView("audit", "Audit", view, verify);

@@ -188,5 +188,5 @@ export function showBox(box, process, place, scale) {
   const epoch = process.epoch ? `, epoch ${process.epoch}` : "";
   const lag = process.lag ? `, ${plural(process.lag, "entry", "entries")} behind` : "";
   const label = `${nameOf(process)}: ${word || "running"}${epoch}${lag}${trouble && `, ${trouble}`}`;
-  set(box.root, "aria-label", label);
+  set(box.root, "aria-description", label);
 }

@@ -1,17 +1,16 @@
 // An item in the shop. It changes in place, and the outcome of a purchase appears beside its button.
 
-import { cartsEnabled, hasScope, mayOrder } from "./access.js";
+import { cartsEnabled, mayOrder } from "./access.js";
 import { linesOf } from "./attempts.js";
 import { MAX_LINES, addToCart, cart, isLocked, lineOf } from "./cart.js";
 import { takeOnce } from "./clicks.js";
 import { customerField } from "./customer.js";
-import { announce, arrange, count, make, report, set, write } from "./dom.js";
+import { announce, arrange, count, dateTime, make, report, set, write } from "./dom.js";
 import { model } from "./model.js";
 import { money } from "./money.js";
 import { showOutcome } from "./outcomes.js";
 import { show } from "./panel.js";
 import { acknowledge, buy, needsAttention, purchases } from "./purchases.js";
-import { RESTOCK, restock } from "./restock.js";
 
 const RECENT_MS = 60000; // an order may have completed unseen just before a reload
 const loadedAt = Date.now();
@@ -72,13 +71,6 @@ function add(card) {
   else showNote(card, `A cart holds at most ${MAX_LINES} different items.`, "full");
 }
 
-async function addStock(card) {
-  showNote(card, "Restocking…", "pending");
-  const { state, text, updated } = await restock(card.item.item);
-  showCard(card, updated);
-  showNote(card, text, state);
-}
-
 export function makeCard(item) {
   const card = { item, outcomes: new Map(), root: make("li", { "data-item": item.item }) };
   const button = (name, click, kind) => {
@@ -88,7 +80,7 @@ export function makeCard(item) {
   button("buy", () => card.available && card.customer.check() && ask(card, "buy"));
   button("add", () => card.available && add(card), "quiet");
   button("sell", () => ask(card, "sell"), "quiet");
-  button("restock", addStock, "quiet small");
+  card.edit = make("a", { class: "edit", href: `?view=item&id=${encodeURIComponent(item.item)}` }, "Edit");
   button("cart", () => show("cart", true), "link");
   card.title = make("h3");
   card.about = make("span");
@@ -99,7 +91,7 @@ export function makeCard(item) {
   card.note = make("p");
   card.said = make("div", { class: "said", role: "status", tabindex: -1 });
   card.question = make("div", { class: "question" });
-  const offer = make("div", { class: "offer" }, card.price, card.stock, card.restock);
+  const offer = make("div", { class: "offer" }, card.price, card.stock, card.edit);
   const buttons = make("div", { class: "buttons" }, card.sell, card.add, card.buy);
   const deal = make("div", { class: "deal" }, offer, buttons);
   const facts = make("p", { class: "soft facts" }, card.about, card.held);
@@ -124,9 +116,8 @@ function stockText({ stock, held, on_sale: onSale }) {
 
 /** Only the store decides whether the sale is open, because the browser's clock may differ. */
 function conditions({ uses, sale_starts_at: start, sale_ends_at: end }) {
-  const time = (at) => new Date(at).toLocaleString("en", { dateStyle: "medium", timeStyle: "short" });
   const used = Object.entries(uses ?? {}).map(([item, units]) => `${count(units)} × #${item}`);
-  const period = [start && `from ${time(start)}`, end && `until ${time(end)}`].filter(Boolean);
+  const period = [start && `from ${dateTime(start)}`, end && `until ${dateTime(end)}`].filter(Boolean);
   return [used.length && `uses ${used.join(", ")}`, period.length && `on sale ${period.join(" ")}`];
 }
 
@@ -141,8 +132,7 @@ function showButtons(card) {
   label(card.buy, `Buy${many}`, mayOrder());
   label(card.add, `Add${many} to cart`, cartsEnabled());
   label(card.sell, `Sell${many}`, mayOrder() && onSale !== false && model.cluster?.sides?.includes("sell"));
-  label(card.restock, `+${RESTOCK}`, hasScope("operator"));
-  set(card.restock, "aria-label", `Restock ${RESTOCK}: ${title}`);
+  set(card.edit, "aria-label", `Edit: ${title}`);
   label(card.cart, `${count(lineOf(item)?.quantity ?? 0)} in your cart`, lineOf(item));
   for (const button of [card.buy, card.add]) set(button, "aria-disabled", !card.available && "true");
 }

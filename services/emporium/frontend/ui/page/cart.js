@@ -4,9 +4,9 @@
 // A checkout is a purchase whose `cartId` is the cart's id. The cart is locked while that purchase is
 // open, and gets a new id when it ends. One cart therefore has only one idempotency key at a time.
 
-import { storageName } from "./api.js";
+import { newKey, storageName } from "./api.js";
 import { emit, on } from "./model.js";
-import { buy, newKey, purchases } from "./purchases.js";
+import { buy, purchases } from "./purchases.js";
 
 export const MAX_LINES = 100;
 export const MAX_QUANTITY = 1000000;

@@ -7,17 +7,29 @@ const WARNING =
   "The orders are permanent, and items may sell out.";
 let confirmed = false;
 
-/** Resolves to whether the visitor chose the button `yes`. */
-export async function askFirst(question, warning, no, yes) {
-  const dialog = make("dialog", { "aria-label": question });
-  const button = (text, value, kind) =>
-    make("button", { type: "button", class: kind, click: () => dialog.close(value) }, text);
-  const buttons = [button(no, "no", "quiet"), button(yes, "yes")];
-  dialog.append(make("h2", {}, question), make("p", {}, warning));
-  dialog.append(make("div", { class: "buttons" }, ...buttons));
+/** Resolves to whether the visitor chose the button `yes`, which has the class `kind`. `content` is
+ * a text or a list of elements, whose fields must then be valid. */
+export async function askFirst(question, content, no, yes, kind) {
+  const submit = (event) => {
+    event.preventDefault();
+    dialog.close("yes");
+  };
+  const buttons = [
+    make("button", { type: "button", class: "quiet", click: () => dialog.close() }, no),
+    make("button", { type: "submit", class: kind }, yes),
+  ];
+  const body = make("div", { id: "consequences" }, ...(Array.isArray(content) ? content : [make("p", {}, content)]));
+  const form = make("form", { submit }, make("h2", {}, question), body, make("div", { class: "buttons" }, ...buttons));
+  const dialog = make("dialog", { "aria-label": question, "aria-describedby": body.id }, form);
+  // The second half of a double click, or a held key, must not answer the question.
+  dialog.addEventListener("click", (event) => event.detail > 1 && event.preventDefault());
+  dialog.addEventListener("keydown", (event) => event.repeat && event.key === "Enter" && event.preventDefault());
   document.body.append(dialog);
   dialog.showModal();
+  const leave = () => dialog.close();
+  addEventListener("popstate", leave);
   await new Promise((closed) => dialog.addEventListener("close", closed));
+  removeEventListener("popstate", leave);
   dialog.remove();
   return dialog.returnValue === "yes";
 }

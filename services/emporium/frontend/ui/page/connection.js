@@ -2,11 +2,10 @@
 //
 // It is read with `fetch`, not with EventSource: a planned end is followed by a new stream at once,
 // a refused or silent one by polling. When a frontend falls silent the page says so within two seconds
-// and moves to another frontend that answers. The purchases go with it (luggage.js).
+// and moves to another frontend that answers. Unfinished work goes with it (moving.js).
 
 import { BASE, call, having } from "./api.js";
 import { pause } from "./dom.js";
-import { luggage } from "./luggage.js";
 import {
   emit, expectHistory, model, on, takeCluster, takeEvent, takeHistory, takeStep,
 } from "./model.js";
@@ -19,6 +18,7 @@ const HISTORY = ["change", "second", "gap"];
 
 let current = null; // aborts the open stream
 let lastEvent = null;
+let needsHistory = true;
 let lastSecond = -Infinity;
 
 function setLink(state, more = {}) {
@@ -51,7 +51,7 @@ function readEvent(text) {
 let asking = false;
 /** Asks for the whole history until it is there. */
 async function getHistory() {
-  if (asking) return;
+  if (asking || !needsHistory) return;
   asking = true;
   while (asking) {
     try {
@@ -131,7 +131,8 @@ const visible = () =>
   });
 
 /** Follows the store as long as the page is open. A hidden tab has no stream. */
-export async function follow() {
+export async function follow({ history = true } = {}) {
+  needsHistory = history;
   let polls = 5000;
   for (;;) {
     await visible();
@@ -167,7 +168,7 @@ function others() {
 const isAlive = () => readCluster().then(() => true, (error) => Boolean(error.problem));
 
 let moving = false;
-async function move() {
+async function move(luggage) {
   moving = true;
   // A late stream proves nothing: the frontend, or this browser, may just be busy.
   const candidates = others().length && !(await isAlive()) ? others() : [];
@@ -178,7 +179,7 @@ async function move() {
     const answers = await fetch(`${origin}/v1/cluster`, question).then(() => true, () => false);
     if (model.link.state !== "lost") break; // this frontend is back
     if (answers) {
-      const leave = () => location.replace(`${origin}/#${luggage()}`);
+      const leave = () => location.replace(`${origin}/${location.search}#${luggage()}`);
       on("placed", leave); // the visitor can still click until the other page arrives
       leave();
       return; // `moving` stays: the browser loads the other frontend's page
@@ -189,13 +190,13 @@ async function move() {
   moving = false;
 }
 
-/** Looks five times a second whether the store has fallen silent. */
-export function watch() {
+/** Looks five times a second whether the store has fallen silent. `luggage()` is the fragment to move with. */
+export function watch(luggage) {
   const silence = performance.now() - model.link.news;
   if (document.hidden) model.link.news = performance.now();
   else if (silence > SILENT_MS && model.link.state !== "polling") setLink("lost");
   else if (silence > SILENT_MS + POLLED_MS) setLink("lost");
-  if (model.link.state === "lost" && silence > MOVE_MS && !moving) move();
+  if (model.link.state === "lost" && silence > MOVE_MS && !moving) move(luggage);
 }
 
 document.addEventListener("visibilitychange", () => document.hidden && current?.abort());

@@ -44,6 +44,24 @@ export function arrange(parent, nodes) {
   });
 }
 
+/** Makes the children of `parent` look like `nodes`, which must have no listeners. Elements that
+ * are already there are changed in place, so they keep the focus and the selection. */
+export function patch(parent, ...nodes) {
+  nodes.forEach((node, place) => {
+    const old = parent.childNodes[place];
+    if (!old) parent.append(node);
+    else if (old.nodeName !== node.nodeName) old.replaceWith(node);
+    else if (old.isEqualNode(node)) return;
+    else if (!old.attributes) old.data = node.data;
+    else {
+      for (const name of old.getAttributeNames()) if (!node.hasAttribute(name)) old.removeAttribute(name);
+      for (const { name, value } of node.attributes) set(old, name, value);
+      patch(old, ...node.childNodes);
+    }
+  });
+  while (parent.childNodes.length > nodes.length) parent.lastChild.remove();
+}
+
 const SHORT_ID = 8;
 
 /** The table rows for one item; `cellsWith(id)` makes the cells. A long id is shown in a row of its
@@ -93,6 +111,21 @@ export function duration(ms) {
 export function clockTime(at, exact = false) {
   const text = new Date(at).toLocaleTimeString("en-GB");
   return exact ? `${text}.${String(Math.floor(at) % 1000).padStart(3, "0")}` : text;
+}
+
+const DATE_TIME = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "short" });
+const DATE_SECONDS = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "medium" });
+
+/** A date and time of the viewer's zone, with seconds if wanted. */
+export const dateTime = (at, exact = false) => (exact ? DATE_SECONDS : DATE_TIME).format(new Date(at));
+
+export const capitalized = (text) => text[0].toUpperCase() + text.slice(1);
+
+/** Saves a file that consists of these texts or blobs. */
+export function download(parts, type, name) {
+  const address = URL.createObjectURL(new Blob(parts, { type }));
+  make("a", { href: address, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(address), 10000);
 }
 
 /** Makes a function that runs `show` with the next picture of the screen, once for many calls. */

@@ -1,6 +1,6 @@
 // The notice for a store that cannot sell, or that sells despite a broken link or a slow disk.
 
-import { arrange, byId, make, plural, set, write } from "./dom.js";
+import { arrange, byId, capitalized, make, plural, set, write } from "./dom.js";
 import { model, on } from "./model.js";
 
 const FAILOVER_MS = 1500; // a normal failover ends sooner, and should not move the page
@@ -9,7 +9,7 @@ const LISTED = 3; // further problems are collapsed
 let stoppedAt = null;
 let announced = "";
 
-const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}.`;
+const sentence = (text) => `${capitalized(text)}.`;
 
 function list(parent, problems) {
   const rows = problems.map((_, place) => parent.children[place] || make("li"));

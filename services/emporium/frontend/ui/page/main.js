@@ -1,6 +1,7 @@
-// Starts the parts of the page. Each is a module; what they share is in model.js.
+// Starts the parts of the Cluster page. Each is a module; what they share is in model.js.
 
 import { startAudit } from "./audit.js";
+import { startBar } from "./bar.js";
 import { startBreaking } from "./break.js";
 import { loadCart } from "./cart.js";
 import { startCharts } from "./charts.js";
@@ -8,9 +9,10 @@ import { startCheckout } from "./checkout.js";
 import { follow, watch } from "./connection.js";
 import { startHealth } from "./health.js";
 import { followHolds } from "./holds.js";
-import { unpack } from "./luggage.js";
+import { luggage, unpack } from "./luggage.js";
 import { startMap } from "./map.js";
 import { startMine } from "./mine.js";
+import { arrive } from "./moving.js";
 import { startNarrowLayout } from "./narrow.js";
 import { startOrders } from "./orders.js";
 import { startPanel } from "./panel.js";
@@ -21,6 +23,7 @@ import { startStrip } from "./strip.js";
 import { startTimeline } from "./timeline.js";
 
 startNarrowLayout();
+startBar();
 startStrip();
 startHealth();
 startMap();
@@ -36,8 +39,8 @@ startScenarios();
 startPanel();
 loadPurchases();
 loadCart();
-unpack();
+arrive(unpack);
 resume();
 followHolds();
-setInterval(watch, 200);
+setInterval(watch, 200, luggage);
 follow();

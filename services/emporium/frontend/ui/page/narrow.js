@@ -11,7 +11,7 @@ export function startNarrowLayout() {
       byId("panel").after(byId("figures"), byId("map"));
     } else {
       byId("map").prepend(byId("health"));
-      byId("tools").before(byId("figures"));
+      byId("strip").append(byId("figures"));
       byId("panel").before(byId("map"));
     }
   };

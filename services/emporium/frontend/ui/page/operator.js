@@ -1,9 +1,11 @@
-// Requests that change the store's processes, prices or load: with the operator's token, which
-// stays in this tab, or without one under `--faults`.
+// Requests that change the store's processes or load: with the operator's token, or without one
+// under `--faults`.
 
-import { callAs, setToken } from "./access.js";
+import { callAs } from "./access.js";
 import { report } from "./dom.js";
 import { tokenForm } from "./signin.js";
+
+const LABEL = "Operator token (“emporium up” prints the path of the token file)";
 
 /** Like `call`, with the operator's token. */
 export const operate = (...parts) => callAs("operator", ...parts);
@@ -19,7 +21,7 @@ export async function asOperator(place, said, act) {
     const text = status === 401 ? error.message : detail || `Not confirmed: ${error.message}.`;
     report(said, error.state || "error", text);
     if (status !== 401 || place.querySelector("form.token")) return;
-    const form = operatorForm(() => {
+    const form = tokenForm("operator", LABEL, () => {
       form.remove();
       asOperator(place, said, act);
     });
@@ -27,10 +29,3 @@ export async function asOperator(place, said, act) {
     form.querySelector("input").focus();
   }
 }
-
-/** A form for the token. It calls `done` once there is one. */
-export const operatorForm = (done) =>
-  tokenForm("Operator token (“emporium up” prints the path of the token file)", (token) => {
-    setToken("operator", token);
-    done();
-  });

@@ -2,7 +2,7 @@
 
 import { callAs, mayReadOrders, settingsKnown } from "./access.js";
 import { call, having } from "./api.js";
-import { arrange, clockTime, count, make, pause, report } from "./dom.js";
+import { arrange, capitalized, count, dateTime, make, pause, report } from "./dom.js";
 import { on } from "./model.js";
 import { money, totalOf } from "./money.js";
 import { addView, isShown } from "./panel.js";
@@ -29,7 +29,7 @@ function furtherLines(lines) {
 
 function makeRow(order) {
   const { number, customer, committed_at: at, lines = [order] } = order; // earlier releases omit `lines`
-  const facts = [clockTime(Date.parse(at), true), customer].filter(Boolean).join(" · ");
+  const facts = [dateTime(at, true), customer].filter(Boolean).join(" · ");
   const items = [lineList(lines.slice(0, FIRST_LINES)), ...furtherLines(lines.slice(FIRST_LINES))];
   const cells = [
     [number],
@@ -99,7 +99,7 @@ export async function startOrders() {
     } catch (error) {
       if (own !== last) return;
       if (before === 0) showRows([]); // nothing was found
-      report(said, error.state || "error", error.message[0].toUpperCase() + error.message.slice(1));
+      report(said, error.state || "error", capitalized(error.message));
     }
     older.hidden = !next;
     newest.hidden = before === null;
@@ -128,7 +128,7 @@ export async function startOrders() {
   const head = make("thead", {}, make("tr", {}, ...heads));
   const form = make("form", { class: "fields", submit }, label, field, button);
   const buttons = make("div", { class: "buttons" }, newest, older);
-  const prompt = "Orders are private. Enter the read, sell or operator token to list them.";
+  const prompt = "Orders are private. Sign in with any token to list them.";
   const signIn = signInPrompt("read", prompt, mayReadOrders, () => turn(null));
   on("access", () => mayReadOrders() || turn(null)); // after a sign-out, no order stays on display
   const view = make("div", {}, signIn, form, said, make("table", {}, head, rows), buttons);

@@ -10,7 +10,7 @@
 // its outcome. `blocked` is the reason why the store will not accept the request as it is.
 
 import { mayOrder, settingsKnown } from "./access.js";
-import { storageName } from "./api.js";
+import { newKey, storageName } from "./api.js";
 import { lookUp, send } from "./attempts.js";
 import { pause } from "./dom.js";
 import { emit } from "./model.js";
@@ -22,15 +22,6 @@ const KEPT = 50;
 
 const known = new Map(); // by key; also what the browser refuses to store
 const pursued = new Set();
-
-/** A UUID of version 7: the time in ms, then 72 random bits. A cart's key is a credential. */
-export function newKey() {
-  const time = Date.now().toString(16).padStart(12, "0");
-  const random = Array.from(crypto.getRandomValues(new Uint8Array(10)), (byte) =>
-    byte.toString(16).padStart(2, "0"),
-  ).join("");
-  return `${time}7${random.slice(1, 4)}8${random.slice(5)}`;
-}
 
 /** All purchases, open ones first, then the newest. */
 export const purchases = () =>

@@ -1,14 +1,13 @@
 // Reads the catalog one bounded page at a time, optionally filtered by a search.
 
 import { cartsEnabled } from "./access.js";
-import { call, having, isProblem } from "./api.js";
+import { call, having, isProblem, withQuery } from "./api.js";
 
 const PAGE_ITEMS = 20;
 
-function list(parameters) {
-  const query = new URLSearchParams(Object.entries(parameters).filter(([, value]) => value));
-  return call(`v1/items?${query}`, having("items", "next", "commit_index"));
-}
+const list = (parameters) => call(withQuery("v1/items", parameters), having("items", "next", "commit_index"));
+
+export const readItem = (item) => call(`v1/items/${encodeURIComponent(item)}`, (data) => data.item === item);
 
 /** Up to `limit` matches after the item `after`. Until its upgrade is finalized a store cannot
  * search, so the browser applies the same rule to a page of all items. */
@@ -48,7 +47,7 @@ export async function rereadItems(query, page, abandoned) {
   const items = [];
   for (const { item } of page.items) {
     if (abandoned()) break;
-    items.push(await call(`v1/items/${encodeURIComponent(item)}`, (data) => data.item === item));
+    items.push(await readItem(item));
   }
   return { ...page, items };
 }

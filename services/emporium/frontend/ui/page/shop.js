@@ -1,10 +1,9 @@
 // The Shop view: one page of the catalog or of a search, kept up to date.
 
-import { hasScope, isSignedIn, mayOrder, signOut } from "./access.js";
+import { mayOrder } from "./access.js";
 import { makeCard, showCard, showOutcomes } from "./card.js";
 import { announce, arrange, byId, make, pause, plural, report } from "./dom.js";
-import { model, on } from "./model.js";
-import { operatorForm } from "./operator.js";
+import { on } from "./model.js";
 import { resumedNotices } from "./outcomes.js";
 import { addView, isShown } from "./panel.js";
 import { findItems, rereadItems } from "./search.js";
@@ -28,8 +27,6 @@ const previous = pager("previous", "Previous page");
 const more = pager("more", "Next page");
 const progress = make("p", { class: "said", id: "progress", role: "status" }, "Loading items…");
 const nothing = make("p", { class: "said", id: "nothing", role: "status" });
-const operator = make("details", { hidden: "" });
-const leave = pager("sign-out", "Sign out");
 const view = make("div", { class: "shop" });
 
 const quantity = () => Math.min(1000, Math.max(1, Math.floor(Number(pieces.value)) || 1));
@@ -38,7 +35,7 @@ const quantity = () => Math.min(1000, Math.max(1, Math.floor(Number(pieces.value
 function emptiness({ text, after }) {
   if (after) return ["end", "There are no more results."];
   if (text) return ["no-match", `Nothing found for “${text}”.`];
-  return ["empty", "This store has no items yet. To add some, run “emporium import FILE”."];
+  return ["empty", "This store has no items yet. Add some on the Items page."];
 }
 
 function showCards() {
@@ -114,33 +111,21 @@ function showPurchases(changed) {
   if (changed && changed.state !== "open") refresh();
 }
 
-function showAccess() {
-  operator.hidden = !model.cluster?.controls || hasScope("operator");
-  leave.hidden = !isSignedIn();
-  showCards();
-}
-
 export async function startShop() {
   fields.append(make("label", { for: "find" }, "Search"), find, make("label", { for: "pieces" }, "Qty"), pieces);
-  operator.append(make("summary", {}, "Sign in as operator to restock"), operatorForm(() => view.focus()));
   view.append(
     resumedNotices(() => view.focus()),
     signInPrompt("sell", "Enter the sell token to order from this store.", mayOrder),
     ...[fields, progress, nothing, list, make("div", { class: "buttons pages" }, previous, more)],
-    make("div", { class: "operator" }, operator, leave),
   );
   addView("shop", "Shop", view, refresh);
   find.addEventListener("input", search);
   pieces.addEventListener("input", showCards);
   previous.addEventListener("click", () => turnPage(query.earlier));
   more.addEventListener("click", () => turnPage([...query.earlier, query.after, shown.page.next]));
-  leave.addEventListener("click", () => {
-    view.focus();
-    signOut();
-  });
   on("purchases", showPurchases);
   on("cart", showCards);
-  on("access", showAccess);
+  on("access", showCards);
   for (;;) {
     await pause(PERIOD_MS);
     if (!reading && isShown("shop") && byId("panel").offsetParent) await refresh();

@@ -1,46 +1,54 @@
 // Forms that ask for a token.
 
-import { setToken } from "./access.js";
-import { call, having } from "./api.js";
+import { hasScope, signIn } from "./access.js";
+import { askFirst } from "./confirm.js";
 import { make, report } from "./dom.js";
 import { on } from "./model.js";
 
+const UNENCRYPTED =
+  `This page uses plain HTTP, so anyone on the network between you and ${location.hostname} ` +
+  "can read the token. Use HTTPS or a forwarded local port instead.";
 let forms = 0;
 
-/** A form that passes the entered token to `accept`. */
-export function tokenForm(label, accept) {
+/** Browsers consider HTTPS and the local machine secure. */
+const maySend = () =>
+  isSecureContext || askFirst("Send the token unencrypted?", UNENCRYPTED, "Cancel", "Send anyway", "danger");
+
+/** A form that signs in, and calls `done` if the token has `scope`. */
+export function tokenForm(scope, label, done) {
   forms += 1;
   const id = `token-${forms}`;
   const field = make("input", { type: "password", id, autocomplete: "off", required: "", pattern: "[ -~]+" });
-  const submit = (event) => {
+  const said = make("p", { class: "said", role: "status" });
+  const submit = async (event) => {
     event.preventDefault();
     const token = field.value.trim();
     field.value = "";
-    accept(token);
+    if (!(await maySend())) return;
+    report(said, "pending", "Checking the token…");
+    try {
+      const found = await signIn(token);
+      if (!found) report(said, "token-invalid", "This token is not valid.");
+      else if (!hasScope(scope)) report(said, "token-weak", `This is the ${found} token. Enter the ${scope} token.`);
+      else {
+        report(said, null, "");
+        done?.();
+      }
+    } catch (error) {
+      report(said, "error", `Could not check the token: ${error.message}.`);
+    }
   };
   const button = make("button", { type: "submit" }, "Sign in");
-  return make("form", { class: "token", submit }, make("label", { for: id }, label), field, button);
+  return make("form", { class: "token", submit }, make("label", { for: id }, label), field, button, said);
 }
-
-/** Every token can list orders, so a mistyped token is noticed before an order depends on it. */
-const isRejected = (token) =>
-  call("v1/orders?limit=1&read=local", having("orders"), { token }).then(
-    () => false,
-    (error) => error.problem?.status === 401,
-  );
 
 /** Asks for the token of `scope` while `allowed()` is false. Calls `done` after the sign-in. */
 export function signInPrompt(scope, label, allowed, done) {
-  const said = make("p", { class: "said", role: "status" });
-  const form = tokenForm(label, async (token) => {
-    report(said, "pending", "Checking the token…");
-    if (await isRejected(token)) return report(said, "token-invalid", "This token is not valid.");
-    report(said, null, "");
-    setToken(scope, token);
+  const form = tokenForm(scope, label, () => {
     root.closest('[role="tabpanel"]').focus();
-    return done?.();
+    done?.();
   });
-  const root = make("div", { class: "signin", hidden: "" }, form, said);
+  const root = make("div", { class: "signin", hidden: "" }, form);
   on("access", () => { root.hidden = allowed(); });
   return root;
 }

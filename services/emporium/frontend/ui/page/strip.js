@@ -1,5 +1,6 @@
 // The strip: what an audience reads first. While nobody can buy, a red stop-watch runs.
 
+import { frontend } from "./bar.js";
 import { announce, byId, clockTime, count, draw, duration, set, write } from "./dom.js";
 import { epochClass, leaderWord, model, on, storeNow } from "./model.js";
 
@@ -67,7 +68,6 @@ function showSales() {
 }
 
 export function showStrip(cluster) {
-  write(byId("edition"), cluster.edition);
   showSales();
   const slowest = cluster.sales?.p99_ms;
   show("slowest", slowest === null || slowest === undefined ? "–" : duration(slowest));
@@ -76,19 +76,11 @@ export function showStrip(cluster) {
   showPromises(cluster);
 }
 
-const frontend = () => {
-  const id = model.cluster?.seen_by?.id;
-  return id === undefined ? "This frontend" : `frontend-${id}`;
-};
-
-/** The connection, and how old everything is without it. */
-export function showLink() {
+/** How old everything is without a connection. */
+function showLink() {
   const { state, news, next } = model.link;
   const lost = state === "lost";
   const seconds = ((performance.now() - news) / 1000).toFixed(1);
-  const texts = { connecting: "Connecting", live: `Live from ${frontend()}`, lost: "Disconnected" };
-  write(byId("link"), texts[state] || `Polling ${frontend()}`);
-  set(byId("link"), "data-state", state);
   document.body.classList.toggle("old", lost);
   byId("old").hidden = !lost;
   if (!lost) return;
@@ -97,39 +89,9 @@ export function showLink() {
   write(byId("old"), `${frontend()} has not responded for ${seconds} s.${age} ${then}`);
 }
 
-const THEMES = ["auto", "light", "dark"];
-function showTheme(theme) {
-  document.documentElement.dataset.theme = theme;
-  write(byId("theme"), `Theme: ${theme}`);
-}
-
-/** The choice of light or dark: projectors need another one than the teacher's screen. */
-function startTheme() {
-  let theme = "auto";
-  try {
-    theme = localStorage.getItem("emporium.theme") || theme;
-  } catch (error) {
-    // Without storage it follows the system.
-  }
-  showTheme(theme);
-  byId("theme").addEventListener("click", () => {
-    theme = THEMES[(THEMES.indexOf(theme) + 1) % THEMES.length];
-    showTheme(theme);
-    try {
-      localStorage.setItem("emporium.theme", theme);
-    } catch (error) {
-      // It lasts as long as the page.
-    }
-  });
-}
-
 export function startStrip() {
-  startTheme();
   on("cluster", showStrip);
-  on("link", ({ state }) => {
-    if (state === "lost") announce(`${frontend()} is not responding.`);
-    showLink();
-  });
+  on("link", showLink);
   on("gap", ({ from, to }) => announce(`Purchases resumed after ${duration(to - from)} of downtime.`));
   setInterval(() => {
     showLink();

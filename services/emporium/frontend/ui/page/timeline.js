@@ -1,7 +1,7 @@
 // The timeline: a lane for each process, with the time that it led, its silence and its faults, and red
 // bars where nobody could buy. The frontends keep the history, so every viewer sees the same.
 
-import { arrange, byId, choices, clockTime, draw, duration, make, plural, set, soon, write } from "./dom.js";
+import { arrange, byId, choices, clockTime, download, draw, duration, make, plural, set, soon, write } from "./dom.js";
 import { epochClass, leaderWord, model, nameOf, on, storeNow } from "./model.js";
 
 const MINUTE = 60000;
@@ -194,12 +194,6 @@ export function showTimeline() {
   showList();
 }
 
-function download(content, type, name) {
-  const address = URL.createObjectURL(new Blob([content], { type }));
-  make("a", { href: address, download: name }).click();
-  setTimeout(() => URL.revokeObjectURL(address), 10000);
-}
-
 const STYLED = [
   ...["fill", "stroke", "stroke-width", "stroke-dasharray", "opacity"],
   ...["font-size", "font-family", "font-weight"],
@@ -219,13 +213,13 @@ function savePicture() {
   set(copy, "height", height);
   const paper = getComputedStyle(byId("timeline")).backgroundColor;
   copy.prepend(draw("rect", { width, height, fill: paper }));
-  download(new XMLSerializer().serializeToString(copy), "image/svg+xml", "emporium-timeline.svg");
+  download([new XMLSerializer().serializeToString(copy)], "image/svg+xml", "emporium-timeline.svg");
 }
 
 function saveHistory() {
   const { from, changes, seconds, gaps } = model;
   const history = { from, to: storeNow(), changes, seconds, gaps };
-  download(JSON.stringify(history, null, 1), "application/json", "emporium-timeline.json");
+  download([JSON.stringify(history, null, 1)], "application/json", "emporium-timeline.json");
 }
 
 let press = () => {};

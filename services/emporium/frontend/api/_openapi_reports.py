@@ -1,0 +1,55 @@
+"""The reports in the OpenAPI document: sales, the CSV export and an order's history."""
+
+from __future__ import annotations
+
+from emporium.frontend.api import _order_reports, _sales, json_schemas, responses
+from emporium.frontend.api._order_reports import _OrderHistory
+from emporium.frontend.api.openapi_blocks import (
+    READER,
+    Document,
+    answers,
+    body,
+    declared,
+    operation,
+    with_headers,
+)
+
+
+def paths() -> Document:
+    """The operations."""
+    sales = operation(
+        "showSales",
+        "Get revenue, sales over time and sales by item (read token)",
+        answers({200: body("The sales", "Sales")}, 401, 404, 409),
+        parameters=[declared(each) for each in (_sales.ITEMS, _sales.LAST, _sales.UTC_OFFSET)],
+        security=READER,
+    )
+    rows = {
+        "description": f"A row for each order line: {', '.join(_order_reports.COLUMNS)}",
+        "content": {"text/csv": {"schema": {"type": "string"}}},
+    }
+    export = operation(
+        "exportOrders",
+        "List orders as CSV (read token)",
+        answers({200: rows | with_headers("Link")}, 401, 409),
+        *("After", "Customer"),
+        description="Only the first page has a header row. Follow `Link` and join the pages.",
+        security=READER,
+    )
+    history = operation(
+        "showOrderHistory",
+        "Get the times at which an order changed its state (read token)",
+        answers({200: body("The history", "OrderHistory")}, 401, 404, 409),
+        "Number",
+        security=READER,
+    )
+    return {
+        "/v1/sales": {"get": sales},
+        _order_reports.CSV_ROUTE: {"get": export},
+        "/v1/orders/{number}/history": {"get": history},
+    }
+
+
+def schemas() -> Document:
+    """Their response bodies."""
+    return json_schemas.components(_sales.Sales, responses.Item, _OrderHistory)

@@ -1,0 +1,178 @@
+"""`/v1/sales`: revenue, sales over time, and each item's sales beside its stock.
+
+Class names and docstrings are published in the OpenAPI document.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Annotated, Final
+
+from flask import Blueprint
+from msgspec import Meta, Struct
+
+from emporium.contracts._attribute_kinds import time_text
+from emporium.contracts._extended import item_values
+from emporium.contracts._reports import ReadSales, SalesReport
+from emporium.contracts.catalog_requests import ItemFound, ItemList, ItemView
+from emporium.contracts.limits import ITEM_ID
+from emporium.frontend.api import responses
+from emporium.frontend.api.answer_headers import NO_STORE
+from emporium.frontend.api.representations import item_of
+from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.routing.permits import single_permit
+from emporium.frontend.routing.reading import _LEADER_FIRST, Reader
+from emporium.http import access, web
+from emporium.http.loop_routes import async_route
+from emporium.http.replies import Reply, json_reply
+from emporium.http.validation import Parameter, string
+from emporium.ops import errors
+
+MAX_ITEMS: Final = 25
+MIN_ITEMS: Final = 10  # of a large catalog; its first items make up for missing best sellers
+ITEMS: Final = Parameter[str](
+    "items",
+    "query",
+    Annotated[
+        str,
+        string(
+            f"^{ITEM_ID.pattern}(,{ITEM_ID.pattern}){{0,{MAX_ITEMS - 1}}}$",
+            f"must be 1 to {MAX_ITEMS} item ids, separated by commas",
+        ),
+    ],
+    f"The items to report. By default all items if there are at most {MAX_ITEMS}, otherwise the"
+    " best sellers and the next item to open",
+)
+LAST: Final = Parameter[int](
+    "last",
+    "query",
+    Annotated[int, Meta(ge=1, le=366 * 86_400)],
+    "The seconds before now that `series` covers; by default from the first sale to the last",
+)
+UTC_OFFSET: Final = Parameter[int](
+    "utc_offset",
+    "query",
+    Annotated[int, Meta(ge=-1_440, le=1_440)],
+    "Aligns the intervals of `series` with the clock that is this many minutes ahead of UTC",
+    0,
+)
+
+
+class SalesTotals(Struct):
+    """The `revenue` in cents and the `units` of the confirmed orders, without used units, and the
+    number of orders in each state."""
+
+    revenue: int
+    units: int
+    held: int
+    confirmed: int
+    cancelled: int
+    expired: int
+
+
+class SalesSeries(Struct):
+    """The change in `units` and `revenue` during each interval of `step_seconds` from `start`. A
+    cancellation counts when it happens, so values can be negative."""
+
+    start: responses.Timestamp
+    step_seconds: int
+    units: list[int]
+    revenue: list[int]
+
+
+class ItemSales(Struct):
+    """An item, with its units in confirmed orders, including those that other items used."""
+
+    item: responses.Item
+    sold: int
+    revenue: int | None
+
+
+class Sales(Struct):
+    """`totals`, `series` and each `revenue` are null while the store counts its orders. `progress`
+    then tells how far it has got, from 0 to 1; repeat the request to continue. `items` includes the
+    items that they use. `all_items` is true if it is the whole catalog."""
+
+    progress: float
+    totals: SalesTotals | None
+    series: SalesSeries | None
+    items: list[ItemSales]
+    all_items: bool
+
+
+def blueprint(dependencies: FrontendDependencies) -> Blueprint:
+    """The route."""
+    routes = Blueprint("sales", __name__)
+    reader = dependencies.reader
+
+    @routes.get("/v1/sales")
+    @async_route
+    async def show_sales() -> Reply:
+        access.require(dependencies.limits, access.READ)
+        query = web.parameters(ITEMS.name, LAST.name, UTC_OFFSET.name)
+        named, period = ITEMS.read(query), (LAST.read(query), 60 * UTC_OFFSET.read(query))
+
+        async def report_on(items: Iterable[str]) -> SalesReport:
+            asked = ReadSales(dependencies.clock.stamp_ms(), *period, tuple(items))
+            found = await reader.ask_async("order", asked, _LEADER_FIRST)
+            if not isinstance(found, SalesReport):
+                raise errors.NotServing("unexpected response from the order replica")
+            return found
+
+        async with single_permit():
+            first, whole = ({}, False) if named else await _first_items(reader)
+            names = named.split(",") if named else list(first)
+            if not named and not whole:
+                names = list(dict.fromkeys([*(notable := (await report_on(())).notable), *names]))
+                del names[max(MIN_ITEMS, len(notable)) :]
+            views = await _with_used(reader, names, first)
+            report = await report_on(views)
+        return json_reply(_document(report, views.values(), all_items=whole), 200, NO_STORE)
+
+    return routes
+
+
+async def _first_items(reader: Reader) -> tuple[dict[str, ItemView], bool]:
+    """The start of the catalog, and whether that is all of it."""
+    answer = (await reader.topic_async("", limit=MAX_ITEMS)).answer
+    if answer is None or not isinstance(answer.value, ItemList):
+        raise errors.NotServing("the catalog returned no result")
+    return {view.item: view for view in answer.value.items}, not answer.next
+
+
+async def _with_used(
+    reader: Reader, names: list[str], known: dict[str, ItemView]
+) -> dict[str, ItemView]:
+    """The items, and then those that they use. Raises NotFound."""
+    views: dict[str, ItemView] = {}
+    pending = names[::-1]
+    while pending:
+        if (name := pending.pop()) in views:
+            continue
+        if (view := known.get(name)) is None:
+            answer = (await reader.item_async(name)).answer
+            if answer is None or not isinstance(answer.value, ItemFound):
+                raise errors.NotFound(f"there is no item {name}")
+            view = answer.value.view
+        views[name] = view
+        pending[:0] = [used for used, _ in item_values(view)["uses"]]
+    return views
+
+
+def _document(report: SalesReport, views: Iterable[ItemView], *, all_items: bool) -> Sales:
+    complete = report.counted == report.rows
+    items = []
+    for view in views:
+        sold, revenue = report.items[view.item]
+        items.append(ItemSales(item_of(view), sold, revenue if complete else None))
+    if not complete:
+        return Sales(report.counted / report.rows, None, None, items, all_items)
+    series = report.series
+    units, amounts = map(list, zip(*series.points, strict=True))
+    return Sales(
+        progress=1.0,
+        totals=SalesTotals(report.revenue, report.units, **report.orders),
+        series=SalesSeries(time_text(series.start_s * 1000), series.step_s, units, amounts),
+        items=items,
+        all_items=all_items,
+    )

@@ -1,0 +1,134 @@
+// Sends the staff's changes, one at a time. Each is stored with its idempotency key before it is
+// sent, and repeated until the store decides it, also after a reload or at another frontend.
+//
+// A change: {scope, method, path, body, doing, done, key, at}. `doing` and `done` are for the notice.
+// A confirmation or cancellation also has the `orderKey` that names its order.
+
+import { callAs, hasScope } from "../access.js";
+import { isProblem, newKey, storageName, withQuery } from "../api.js";
+import { byId, capitalized, make, pause, report, write } from "../dom.js";
+import { arrive, pack } from "../moving.js";
+import { linkTo } from "./navigation.js";
+
+const STORED = storageName("change");
+const RETRY_MS = 500;
+const GIVE_UP_MS = 10 * 60 * 1000; // a change must not surprise anyone long afterwards
+
+let pending = null;
+
+function keep(change) {
+  pending = change;
+  try {
+    sessionStorage.setItem(STORED, JSON.stringify(change));
+  } catch (error) {
+    // It is retried as long as the page is open.
+  }
+}
+
+function notify(state, text, ...more) {
+  const notice = byId("notice");
+  report(notice.querySelector("p"), state, text);
+  notice.querySelector("p").append(...more);
+  write(notice.querySelector("button"), pending ? "Stop retrying" : "Dismiss");
+}
+
+export const clearNotice = () => pending || notify(null, "");
+
+/** Whether another change may begin. Otherwise the notice about the pending one takes the focus. */
+export function isIdle() {
+  if (pending) byId("notice").focus();
+  return !pending;
+}
+
+function giveUp() {
+  const { doing } = pending;
+  keep(null);
+  notify("unknown", `${doing}: the outcome is unknown. Check whether it took effect before you repeat it.`);
+}
+
+/** Whether a problem settles the change. Others concern one attempt, and an earlier one may have
+ * succeeded. A confirmation or cancellation is settled by the order's state instead of its key. */
+function isFinal(error, { key, orderKey }, isFirst) {
+  const { status, request_id: named } = error.problem ?? {};
+  if (!(status < 500) || status === 401 || status === 429) return false;
+  if (status === 403) return isFirst;
+  if (named) return named === key;
+  return Boolean(orderKey) || status === 400 || status === 413 || isProblem(error, "feature-not-enabled");
+}
+
+function send({ scope, method, path, body, key, orderKey }) {
+  const isOwn = (data, { headers }) => (data.request_id ?? headers.get("Idempotency-Key")) === (orderKey ?? key);
+  return callAs(scope, withQuery(path, { request_id: orderKey }), isOwn, { method, body, key });
+}
+
+/** Cancelling an order that has been replaced succeeds, but releases nothing. */
+function showSuccess({ done, path }, { replaced_by: successor }) {
+  if (!successor || !path.endsWith("/cancel")) return notify("done", done);
+  const link = linkTo("order", { id: successor }, `order ${successor}`);
+  return notify("rejected", "Nothing was cancelled, because this order has been replaced by ", link, ".");
+}
+
+async function pursue(change, isFirst) {
+  const settle = (outcome) => {
+    keep(null);
+    document.dispatchEvent(new Event("changed"));
+    return outcome;
+  };
+  notify("pending", `${change.doing}…`);
+  for (let first = isFirst; pending === change; first = false) {
+    if (Date.now() - change.at > GIVE_UP_MS) giveUp();
+    else if (!hasScope(change.scope)) notify("retrying", `${change.doing}… Sign in to continue.`);
+    else {
+      try {
+        const data = await send(change);
+        if (pending !== change) break;
+        const outcome = settle({ data });
+        showSuccess(change, data);
+        return outcome;
+      } catch (error) {
+        if (pending !== change) break;
+        if (isFinal(error, change, first)) {
+          const outcome = settle({ problem: error.problem });
+          notify("rejected", `${change.doing} failed. ${capitalized(error.message)}.`);
+          return outcome;
+        }
+        notify("retrying", `${change.doing}… ${capitalized(error.message)}. Retrying; it cannot be applied twice.`);
+      }
+    }
+    await pause(RETRY_MS);
+  }
+  return {};
+}
+
+/** Resolves to {data} or {problem}, or to {} if the outcome stays unknown. */
+export function submit(change) {
+  if (!isIdle()) return Promise.resolve({});
+  keep({ ...change, key: newKey(), at: Date.now() });
+  return pursue(pending, true);
+}
+
+/** Opens the page of what a change has created. The notice stays. */
+export function keepingNotice(navigate) {
+  const message = byId("notice").querySelector("p");
+  const [state, text] = [message.dataset.state, message.textContent];
+  navigate();
+  notify(state, text);
+}
+
+export const luggage = () => pack({ change: pending });
+
+export function startChanges() {
+  const click = () => {
+    if (pending) return giveUp();
+    byId("page").focus({ preventScroll: true });
+    return clearNotice();
+  };
+  byId("notice").append(make("p", { role: "status" }), make("button", { type: "button", class: "quiet", click }));
+  try {
+    pending = JSON.parse(sessionStorage.getItem(STORED));
+  } catch (error) {
+    // Without storage there is nothing to resume.
+  }
+  arrive(({ change }, proven) => proven && change && keep(change));
+  if (pending) pursue(pending, false);
+}

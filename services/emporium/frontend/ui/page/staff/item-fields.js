@@ -1,0 +1,154 @@
+// The fields of the item form. Each is {label, root, input, text, setText, format, parse, describe}:
+// `text` is what the field holds, `format` makes that from the API's value, `parse` is the inverse,
+// and `describe` shows a value to people. `parse` runs only on a field that is valid.
+
+import { count, dateTime, make, patch } from "../dom.js";
+import { model } from "../model.js";
+import { money, parseMoney, plainMoney } from "../money.js";
+import { findItems } from "../search.js";
+import { button, field, integerInput } from "./parts.js";
+
+const MAX_PRICE = 100000000;
+const MAX_STOCK = 1000000000;
+const MAX_USES = 8;
+const TYPING_MS = 200;
+const ID = { pattern: "[A-Za-z0-9][A-Za-z0-9._\\-]*", maxlength: 64, autocapitalize: "off", spellcheck: "false" };
+
+/** `problem(text)` says what is wrong with a text, if anything. */
+function simple(label, input, hint, { problem = () => "", ...conversions } = {}) {
+  const check = () => input.setCustomValidity(input.value && problem(input.value));
+  input.addEventListener("input", check);
+  return {
+    label,
+    input,
+    root: field(label, input, hint),
+    text: () => input.value,
+    setText: (text) => {
+      input.value = text;
+      check();
+    },
+    format: (value) => String(value ?? ""),
+    parse: (text) => text,
+    describe: (value) => value || "none",
+    ...conversions,
+  };
+}
+
+function price() {
+  const { currency } = model.cluster;
+  const input = make("input", { name: "price", required: "", inputmode: "decimal" });
+  const rule = `Enter an amount from 0 to ${plainMoney(MAX_PRICE)}, such as ${plainMoney(12500)}, without thousands separators.`;
+  const problem = (text) => ((parseMoney(text) ?? Infinity) > MAX_PRICE ? rule : "");
+  const conversions = { problem, format: plainMoney, parse: parseMoney, describe: (cents) => money(cents) };
+  return { ...simple(currency ? `Price (${currency})` : "Price", input, "", conversions), label: "Price" };
+}
+
+const number = (label, attributes, hint) =>
+  simple(label, integerInput({ max: MAX_STOCK, ...attributes }), hint, {
+    parse: (text) => (text ? Number(text) : null),
+    describe: (value) => (value ? count(value) : "none"),
+  });
+
+/** A time as `datetime-local` holds it: in the viewer's zone, with seconds only if it has any. */
+function localTime(at) {
+  const date = new Date(at);
+  return new Date(date - date.getTimezoneOffset() * 60000).toISOString().slice(0, date.getSeconds() ? 19 : 16);
+}
+
+function time(label, name, hint) {
+  const input = make("input", { type: "datetime-local", name, min: "1970-01-02T00:00", max: "9999-12-30T00:00" });
+  const made = simple(label, input, hint, {
+    problem: (text) => (Date.parse(text) && localTime(text) !== text ? "This time is skipped when the clocks go forward." : ""),
+    format: (at) => (at ? localTime(at) : ""),
+    parse: (text) => (text ? new Date(text).toISOString() : null),
+    describe: (at) => (at ? dateTime(at) : "none"),
+  });
+  const setText = (text) => {
+    input.step = text.length > 16 ? 1 : 60;
+    made.setText(text);
+  };
+  return { ...made, setText };
+}
+
+function onSale() {
+  const input = make("input", { type: "checkbox", name: "on_sale", checked: "" });
+  return {
+    ...simple("On sale", input, "Clear this for a shared capacity that is not sold on its own."),
+    text: () => String(input.checked),
+    setText: (text) => { input.checked = text === "true"; },
+    format: (value) => String(value !== false),
+    parse: (text) => text === "true",
+    describe: (value) => (value === false ? "no" : "yes"),
+  };
+}
+
+function uses() {
+  const [rows, suggestions] = [make("div", { class: "stack" }), make("datalist", { id: "suggestions" })];
+  const pairs = () => [...rows.children].map((row) => [...row.querySelectorAll("input")]);
+  let made = 0;
+  let typing = 0;
+  const suggest = async (text) => {
+    const { items } = await findItems({ text }, () => true).catch(() => ({ items: [] }));
+    patch(suggestions, ...items.filter((each) => !each.uses).map(({ item, title }) => make("option", { value: item }, title)));
+  };
+  const update = () => {
+    add.hidden = rows.children.length >= MAX_USES;
+    const ids = pairs().map(([id]) => id);
+    const isRepeated = (id, place) => id.value && ids.findIndex(({ value }) => value === id.value) < place;
+    ids.forEach((id, place) => id.setCustomValidity(isRepeated(id, place) ? "This item is already listed." : ""));
+  };
+  const addRow = ([item, units] = ["", 1]) => {
+    made += 1;
+    const id = make("input", { ...ID, id: `used-${made}`, required: "", list: suggestions.id, value: item });
+    const amount = integerInput({ id: `units-${made}`, required: "", min: 1, max: 1000000, value: units });
+    const remove = () => {
+      row.remove();
+      update();
+      add.focus();
+    };
+    const row = make("div", { class: "use" }, field("Used item's id", id), field("Units", amount), button("Remove", remove));
+    id.addEventListener("input", () => {
+      update();
+      clearTimeout(typing);
+      typing = setTimeout(suggest, TYPING_MS, id.value);
+    });
+    rows.append(row);
+    update();
+    return id;
+  };
+  const add = button("Add a used item", () => {
+    addRow().focus();
+    suggest("");
+  });
+  const textOf = (entries) => JSON.stringify(entries.toSorted());
+  return {
+    label: "Uses",
+    root: make("div", { class: "stack uses" }, rows, suggestions, add),
+    get input() { return pairs()[0]?.[0] ?? add; },
+    text: () => textOf(pairs().map(([id, amount]) => [id.value, Number(amount.value)])),
+    setText: (text) => {
+      rows.replaceChildren();
+      JSON.parse(text).forEach((pair) => addRow(pair));
+      update();
+    },
+    format: (value) => textOf(Object.entries(value ?? {})),
+    parse: (text) => (text === "[]" ? null : Object.fromEntries(JSON.parse(text))),
+    describe: (value) => Object.entries(value ?? {}).map(([item, units]) => `${count(units)} × ${item}`).join(", ") || "nothing",
+  };
+}
+
+/** The fields by their names in the API. Only a new item has `item` and `stock`. */
+export const makeFields = (isNew) => ({
+  ...(isNew && {
+    item: simple("Id", make("input", { ...ID, name: "item", required: "" }), "Letters, digits and . _ - only. It cannot be changed later."),
+    stock: number("Stock", { name: "stock", min: 0, required: "" }),
+  }),
+  title: simple("Title", make("input", { name: "title", required: !isNew && "" }), isNew ? "Optional; the id by default." : ""),
+  topic: simple("Topic", make("input", { name: "topic" }), "An optional category."),
+  price: price(),
+  limit_per_customer: number("Limit per customer", { name: "limit_per_customer", min: 1 }, "Empty for no limit."),
+  on_sale: onSale(),
+  sale_starts_at: time("Sale starts", "sale_starts_at", "Empty to start at once."),
+  sale_ends_at: time("Sale ends", "sale_ends_at", "Empty for no end."),
+  uses: uses(),
+});

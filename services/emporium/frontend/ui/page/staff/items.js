@@ -1,0 +1,72 @@
+// The Items page: one page of the catalog or of a search, with live stock.
+
+import { hasScope } from "../access.js";
+import { isProblem } from "../api.js";
+import { make, patch, write } from "../dom.js";
+import { findItems, readItem } from "../search.js";
+import { closeSale, openSale } from "./item-actions.js";
+import { LIVE_MS, keepLoaded, readSales } from "./loading.js";
+import { go, linkTo, urlOf } from "./navigation.js";
+import { button, empty, heading, pageHead, paragraph, searchForm } from "./parts.js";
+import { analysed, stockTable } from "./stock.js";
+
+/** The entries of these items, in their order. A store whose upgrade is not finalized has no sales. */
+export async function readEntries(ids) {
+  if (!ids.length) return [];
+  try {
+    return analysed((await readSales({ items: ids.join() })).items).slice(0, ids.length);
+  } catch (error) {
+    if (!isProblem(error, "feature-not-enabled")) throw error;
+  }
+  const entries = [];
+  for (const id of ids) entries.push({ item: await readItem(id) });
+  return analysed(entries);
+}
+
+function nothing(text) {
+  if (text) return empty(`Nothing found for “${text}”`, paragraph("Every word must occur in the id, title or topic."));
+  return empty("No items yet", paragraph("Add items here, or load a spreadsheet with “emporium import FILE”."));
+}
+
+export function itemsPage({ q = "", after }, signal) {
+  const manages = hasScope("manage");
+  const selected = new Set();
+  const [list, pages, chosen] = [make("div", {}, make("p", { class: "empty" }, "Loading items…")), make("footer"), make("span", { role: "status" })];
+  let page = null;
+  let entries = [];
+
+  const checkbox = ({ item, title }) => make("input", { type: "checkbox", value: item, "aria-label": `Select ${title}` });
+  const show = () => {
+    patch(list, entries.length ? stockTable(entries, manages ? checkbox : null) : nothing(q));
+    for (const box of list.querySelectorAll("input")) box.checked = selected.has(box.value);
+    write(chosen, `${selected.size} selected`);
+    bulk.hidden = !manages || !entries.length;
+    for (const each of bulk.querySelectorAll("button")) each.setAttribute("aria-disabled", !selected.size);
+  };
+  const withSelected = (act) => async () => {
+    const items = entries.map(({ item }) => item).filter(({ item }) => selected.has(item));
+    if (items.length && (await act(items)).data) selected.clear();
+    show();
+  };
+  const bulk = make("div", { class: "buttons bulk", hidden: "" }, chosen, button("Open sale", withSelected(openSale)), button("Close sale", withSelected(closeSale)));
+  list.addEventListener("change", ({ target }) => {
+    selected[target.checked ? "add" : "delete"](target.value);
+    show();
+  });
+
+  const { said } = keepLoaded(signal, async () => {
+    if (!page || (!q && !page.next)) page = await findItems({ text: q, after }, () => signal.aborted);
+    if (!entries.length) {
+      entries = analysed(page.items.map((item) => ({ item }))); // shown while their sales are counted
+      show();
+    }
+    const link = (cursor, text) => linkTo("items", { q, after: cursor }, text, { class: "button quiet" });
+    patch(pages, ...[after && link(null, "First page"), page.next && link(page.next, "Next page")].filter(Boolean));
+    entries = await readEntries(page.items.map(({ item }) => item));
+    show();
+  }, LIVE_MS);
+
+  const search = searchForm("Title, topic or id", q, 200, (text) => go(urlOf("items", { q: text })));
+  const add = manages ? linkTo("item", {}, "Add item", { class: "button" }) : "";
+  return [pageHead(null, [heading("Items")], add), said, make("div", { class: "card" }, make("header", {}, search, bulk), list, pages)];
+}

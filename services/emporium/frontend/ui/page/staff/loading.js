@@ -1,0 +1,43 @@
+// Loads a view's data, and keeps it current.
+
+import { callAs } from "../access.js";
+import { having, withQuery } from "../api.js";
+import { capitalized, make, report } from "../dom.js";
+
+export const LIVE_MS = 2000;
+
+export const readSales = (parameters) => callAs("read", withQuery("v1/sales", parameters), having("items", "progress"));
+
+/** Runs `load` at once, after every change and then every `periodMs`, but not in a hidden tab. It
+ * runs again at once if it resolves to true. Failures appear in `said`, and transient ones are
+ * retried. Returns {said, refresh}. */
+export function keepLoaded(signal, load, periodMs = Infinity) {
+  const said = make("p", { class: "problem", role: "status" });
+  let timer = 0;
+  let busy = false;
+  let outdated = false;
+  async function refresh() {
+    clearTimeout(timer);
+    outdated = busy;
+    if (busy || signal.aborted) return;
+    busy = true;
+    let waitMs = periodMs;
+    try {
+      if (await load()) waitMs = 0;
+      report(said, null, "");
+    } catch (error) {
+      const lasting = error.problem?.status < 500 && error.problem.status !== 429;
+      const text = lasting ? `${capitalized(error.message)}.` : `Could not update this page: ${error.message}. Retrying…`;
+      report(said, lasting ? "rejected" : "retrying", text);
+      if (!lasting) waitMs = LIVE_MS;
+    }
+    busy = false;
+    if (outdated) refresh();
+    else if (waitMs < Infinity) timer = setTimeout(() => document.hidden || refresh(), waitMs);
+  }
+  const resume = () => document.hidden || (periodMs === Infinity && !said.dataset.state) || refresh();
+  document.addEventListener("visibilitychange", resume, { signal });
+  document.addEventListener("changed", refresh, { signal });
+  queueMicrotask(refresh);
+  return { said, refresh };
+}

@@ -1,0 +1,41 @@
+// A view and its state are in the URL's query, so links, reloads and the Back button all work.
+
+import { withQuery } from "../api.js";
+import { make } from "../dom.js";
+
+let shown = location.search;
+let show = null;
+
+export const parameters = () => Object.fromEntries([...new URLSearchParams(location.search)].filter(([, value]) => value));
+export const urlOf = (view, state = {}) => withQuery("", { view, ...state });
+export const linkTo = (view, state, text, attributes = {}) => make("a", { href: urlOf(view, state), ...attributes }, text);
+
+export function go(url, replace = false) {
+  history[replace || url === location.search ? "replaceState" : "pushState"](null, "", url);
+  shown = location.search;
+  scrollTo(0, 0);
+  show();
+}
+
+/** Records a change that the view has made itself. */
+export function remember(state) {
+  history.replaceState(null, "", urlOf("sale", { ...parameters(), ...state }));
+  shown = location.search;
+}
+
+/** Calls `listener` whenever another view is due. The Cluster page is a document of its own. */
+export function onNavigation(listener) {
+  show = listener;
+  addEventListener("popstate", () => {
+    if (location.search === shown) return; // only the fragment has changed
+    shown = location.search;
+    show();
+  });
+  addEventListener("click", (event) => {
+    const url = event.target.closest("a")?.getAttribute("href");
+    const modified = event.ctrlKey || event.metaKey || event.shiftKey || event.altKey;
+    if (modified || !url?.startsWith("?view=") || url === urlOf("cluster")) return;
+    event.preventDefault();
+    go(url);
+  });
+}

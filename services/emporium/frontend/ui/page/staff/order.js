@@ -1,0 +1,73 @@
+// The page of one order: its lines, its customer and its history.
+
+import { callAs, hasScope } from "../access.js";
+import { having, isProblem } from "../api.js";
+import { capitalized, count, dateTime, make, patch } from "../dom.js";
+import { money } from "../money.js";
+import { readItem } from "../search.js";
+import { keepingNotice } from "./changes.js";
+import { LIVE_MS, keepLoaded } from "./loading.js";
+import { go, linkTo, urlOf } from "./navigation.js";
+import { cancelOrder, confirmOrder, reduceOrder, unitsOf } from "./order-actions.js";
+import { customerLink, orderBadge, readOrder } from "./orders.js";
+import { button, card, heading, pageHead, paragraph, table } from "./parts.js";
+import { itemLink } from "./stock.js";
+
+const TITLED_LINES = 20; // further lines show their ids
+const COLUMNS = [["Item", "main"], ["Quantity", "number"], ["Price", "number"], ["Amount", "number"]];
+
+/** Until its upgrade is finalized, a store does not tell when a state changed. */
+const readHistory = ({ number, committed_at: at }) =>
+  callAs("read", `v1/orders/${number}/history`, having("history")).then(
+    ({ history }) => history,
+    (error) => (isProblem(error, "feature-not-enabled") ? [{ state: "placed", at }] : Promise.reject(error)),
+  );
+
+function historyList(order, history) {
+  const other = (text, number) => (number ? [text, linkTo("order", { id: number }, `order ${number}`)] : []);
+  const steps = history.map(({ state, at }, place) => {
+    const successor = place === history.length - 1 ? other(", replaced by ", order.replaced_by) : [];
+    const what = paragraph(capitalized(state), ...(place ? [] : other(", replacing ", order.replaces)), ...successor);
+    return make("li", { "data-state": state }, what, make("time", { datetime: at }, dateTime(at, true)));
+  });
+  const due = order.state === "held" ? [make("li", { class: "due" }, paragraph("Expires unless confirmed"), make("time", {}, dateTime(order.expires_at, true)))] : [];
+  return make("ol", { class: "history" }, ...steps, ...due);
+}
+
+export function orderPage({ id = "" }, signal) {
+  const [title, state, details] = [heading(`Order ${id}`), make("p"), make("div", { class: "columns" })];
+  const titles = new Map();
+  const titleOf = (item) => titles.get(item) ?? item;
+  let order = null;
+
+  const act = (action) => async () => {
+    const { data } = await action(order, titleOf);
+    if (!data || signal.aborted) return;
+    title.focus(); // the button disappears
+    if (data.number !== order.number) keepingNotice(() => go(urlOf("order", { id: data.number })));
+  };
+  const buttons = [button("Reduce", act(reduceOrder)), button("Cancel order", act(cancelOrder)), button("Confirm", act(confirmOrder), null)];
+  const offer = (...offered) => buttons.forEach((each, place) => { each.hidden = !offered[place]; });
+  offer();
+
+  const { said } = keepLoaded(signal, async () => {
+    const current = await readOrder(id);
+    if (order && current.state === order.state && current.replaced_by === order.replaced_by) return;
+    const untitled = current.lines.slice(0, TITLED_LINES).filter(({ item }) => !titles.has(item));
+    const [history, ...items] = await Promise.all([readHistory(current), ...untitled.map(({ item }) => readItem(item))]);
+    for (const each of items) titles.set(each.item, each.title);
+    order = current;
+    const live = hasScope("sell") && order.side === "buy" && ["held", "confirmed"].includes(order.state);
+    offer(live && unitsOf(order.lines) > 1, live, live && order.state === "held");
+    const rows = order.lines.map(({ item, quantity, price }) => [itemLink({ item, title: titleOf(item) }), count(quantity), money(price), money(quantity * price)]);
+    const total = make("p", { class: "total" }, make("span", {}, "Total"), make("span", {}, money(order.total)));
+    const customer = make("p", { class: "padded" }, order.customer ? customerLink(order.customer) : "This order names no customer.");
+    patch(state, orderBadge(order));
+    patch(
+      details,
+      card("Lines", make("div", {}, table(COLUMNS, rows), total)),
+      make("div", { class: "stack" }, card("Customer", customer), card("History", historyList(order, history))),
+    );
+  }, LIVE_MS);
+  return [pageHead(linkTo("orders", {}, "← Orders", { class: "back" }), [title, state], ...buttons), said, details];
+}

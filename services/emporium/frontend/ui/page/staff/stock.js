@@ -1,0 +1,82 @@
+// What an item's fields and sales mean for buyers, and the table that shows it.
+//
+// An entry is an element of `items` in /v1/sales. `sold` and `revenue` may be missing.
+
+import { count, dateTime, draw, make } from "../dom.js";
+import { model, storeNow } from "../model.js";
+import { money } from "../money.js";
+import { linkTo } from "./navigation.js";
+import { badge, table } from "./parts.js";
+
+/** The time that sale windows and holds are compared with, in ms since 1970. */
+export function clusterNow() {
+  const leader = model.cluster.replicas.find(({ role, leading }) => role === "catalog" && leading);
+  return storeNow() - 1000 * (leader?.clock_offset_seconds ?? 0);
+}
+
+export const isBefore = (item) => Date.parse(item.sale_starts_at) > clusterNow();
+export const isAfter = (item) => Date.parse(item.sale_ends_at) <= clusterNow();
+export const isOpen = (item) => item.on_sale !== false && !isBefore(item) && !isAfter(item);
+
+function statusOf({ item, remaining, users }) {
+  if (item.on_sale === false) return users.length ? ["shared", "Shared capacity"] : ["closed", "Closed"];
+  if (isAfter(item)) return ["closed", "Ended", dateTime(item.sale_ends_at)];
+  if (isBefore(item)) return ["scheduled", "Scheduled", `opens ${dateTime(item.sale_starts_at)}`];
+  if (!remaining) return ["sold-out", "Sold out"];
+  return ["open", "On sale", item.sale_ends_at && `until ${dateTime(item.sale_ends_at)}`];
+}
+
+/** Adds to each entry its `status`, the `users` among the others, how many can be bought now
+ * (`remaining`), and the used item that allows fewer than its own stock (`limitedBy`). */
+export function analysed(entries) {
+  const items = entries.map(({ item }) => item);
+  return entries.map((entry) => {
+    const { item } = entry;
+    const found = { ...entry, remaining: item.stock, users: items.filter(({ uses }) => Object.hasOwn(uses ?? {}, item.item)) };
+    for (const [id, units] of Object.entries(item.uses ?? {})) {
+      const used = items.find((each) => each.item === id);
+      const allowed = Math.floor(used?.stock / units);
+      if (allowed < found.remaining) Object.assign(found, { remaining: allowed, limitedBy: used });
+    }
+    return { ...found, status: statusOf(found) };
+  });
+}
+
+export const orDash = (value, format = count) => (value === null || value === undefined ? "–" : format(value));
+export const itemLink = ({ item, title }) => linkTo("item", { id: item }, title);
+const note = (text) => (text ? make("small", {}, text) : "");
+
+/** A bar of the units that are sold and held. The figures beside it say the same. */
+export function meter({ item: { held = 0 }, sold = 0, remaining }) {
+  const percent = (units) => `${(100 * units) / (sold + held + remaining || 1)}%`;
+  return draw(
+    "svg",
+    { class: "meter", "aria-hidden": "true" },
+    draw("rect", { class: "held", width: percent(sold + held), height: "100%" }),
+    draw("rect", { class: "sold", width: percent(sold), height: "100%" }),
+  );
+}
+
+const COLUMNS = [
+  ["Item", "main"], ["Status", "status"], ["Price", "number"], ["Sold", "number"], ["Held", "number"],
+  ["Remaining", "number"], ["Revenue", "number"],
+];
+
+/** `select(item)` makes the checkbox of a row. */
+export function stockTable(entries, select) {
+  const cells = (entry) => {
+    const { item, sold, revenue, remaining, limitedBy, status } = entry;
+    const topic = item.topic !== model.cluster.edition && item.topic; // the default says nothing
+    const facts = [item.title !== item.item && item.item, topic].filter(Boolean).join(" · ");
+    return [
+      make("div", { class: "named" }, select?.(item) ?? "", make("div", {}, itemLink(item), note(facts))),
+      [badge(status[0], status[1]), note(status[2])],
+      money(item.price),
+      [orDash(sold), meter(entry)],
+      orDash(item.held),
+      [count(remaining), note(limitedBy && `limited by ${limitedBy.item}`)],
+      orDash(revenue, money),
+    ];
+  };
+  return table(COLUMNS, entries.map(cells));
+}
