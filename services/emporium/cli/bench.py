@@ -89,6 +89,13 @@ def register(commands: Commands) -> None:
         help="in the rush, sell N ticket types that share one hall (default: 1, a single item)",
     )
     parser.add_argument(
+        "--dashboards",
+        type=whole_number(0, 500),
+        default=0,
+        metavar="N",
+        help="in the rush, also make the requests of N open Sale pages (default: 0)",
+    )
+    parser.add_argument(
         "--json",
         metavar="FILE",
         default="",
@@ -172,8 +179,12 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
         found |= _run_on_request(arguments, console, progress)
         if _RUSH in parts:
             size = _rush.QUICK if arguments.quick else _rush.FULL
-            types = getattr(arguments, "ticket_types", 1)
-            found[_RUSH] = [_rush.run(dataclasses.replace(size, types=types), progress)]
+            size = dataclasses.replace(
+                size,
+                types=getattr(arguments, "ticket_types", 1),
+                dashboards=getattr(arguments, "dashboards", 0),
+            )
+            found[_RUSH] = [_rush.run(size, progress)]
     if arguments.json:
         _write(Path(arguments.json), found, quick=arguments.quick)
     for result in found.get(_RUSH, ()):

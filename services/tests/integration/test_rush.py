@@ -22,13 +22,13 @@ def test_a_small_rush_sells_every_ticket_through_a_leader_kill(monkeypatch, tmp_
     monkeypatch.setattr(_rush, "QUICK", size)
     path = tmp_path / "bench.json"
     options = ["bench", "rush", "--quick", "--json", str(path), "--plots", str(tmp_path)]
-    options += ["--ticket-types", "3"]
+    options += ["--ticket-types", "3", "--dashboards", "2"]
     console = Console(io.StringIO(), colour=False)
     assert bench.run_bench(build_parser().parse_args(options), console) == 0
     (result,) = json.loads(path.read_text("utf-8"))["rush"]
     assert result["checks"] and all(each["passed"] for each in result["checks"])
     figures = result["figures"]
     assert set(figures) == set(_rush.FIGURES) and None not in figures.values()
-    assert figures["abandoned"] and figures["searches"]
+    assert figures["abandoned"] and figures["searches"] and figures["dashboard_updates"]
     assert result["answers"][-1][1] == size.buyers
     assert (tmp_path / "rush.svg").exists()

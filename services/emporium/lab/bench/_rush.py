@@ -57,10 +57,11 @@ FIGURES: Final = {  # JSON field: label, unit, decimal places
     "killed_s": ("time of the leader kill", "s", 2),
     "downtime_ms": ("write downtime at the kill", "ms", 0),
     "write_503s": ("503s to buyers", "responses", 0),
-    "read_503s": ("503s to searches and item reads", "responses", 0),
+    "read_503s": ("503s to searches, item reads and dashboards", "responses", 0),
     "broken": ("buyers' broken connections and timeouts", "requests", 0),
     "searches": ("searches served", "requests", 0),
     "reads": ("item reads served", "requests", 0),
+    "dashboard_updates": ("dashboard updates served", "requests", 0),
     "abandoned": ("abandoned checkouts", "holds", 0),
     "too_late": ("holds that expired before their confirmation", "holds", 0),
     "over_limit": ("rejections for the customer limit", "orders", 0),
@@ -93,7 +94,7 @@ class Result:
 
 def run(size: Size, progress: Progress) -> Result:
     """Run and check a rush. Raises LocalError if it cannot be measured."""
-    needed = size.connections + size.browsers + descriptors.RESERVED
+    needed = size.connections + size.browsers + 2 * size.dashboards + descriptors.RESERVED
     if (limit := descriptors.raise_limit()) < needed:
         raise LocalError(
             f"the rush needs {needed} open files, but the limit is {limit}",
@@ -219,10 +220,11 @@ def _figures(crowd: Crowd, kill: tuple[float, float] | None) -> dict[str, float 
         "killed_s": kill[0] if kill else None,
         "downtime_ms": 1000 * _downtime_s(crowd, *kill) if kill else None,
         "write_503s": counts["write 503"],
-        "read_503s": counts["search 503"] + counts["read 503"],
+        "read_503s": counts["search 503"] + counts["read 503"] + counts["dashboard 503"],
         "broken": counts["write 0"],
         "searches": counts["search 200"],
         "reads": counts["read 200"],
+        "dashboard_updates": counts["dashboard 200"],
         "abandoned": sum(count for (pays, _), count in holds.items() if not pays),
         "too_late": holds[True, EXPIRED],
         "over_limit": sum(each.reason == CUSTOMER_LIMIT for each in purchases),

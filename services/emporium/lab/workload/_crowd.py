@@ -11,6 +11,7 @@ from __future__ import annotations
 import heapq
 import math
 import random
+import socket
 import time
 from collections import Counter, deque
 from collections.abc import Callable, Sequence
@@ -39,13 +40,15 @@ GREEDY: Final = 0.05  # the fraction of buyers who order again after paying
 CHECKOUT_SHARE: Final = (0.1, 0.4)  # the range of checkout times, as fractions of the hold
 TIMEOUT_S, RETRY_S, POLL_S, THINK_S = 30.0, 0.1, 0.1, 0.25
 STALL_S: Final = 60.0  # without an answer to a new buyer or a sale, the run is abandoned
+DASHBOARD_S: Final = 2.0  # as in the web UI
 LATE_CONNECTIONS: Final = 64  # these poll for checkouts once no new buyer is left
 
 
 @dataclass(frozen=True, slots=True)
 class Size:
     """The size of a rush. `browsers` search and read the `items` other items. With several
-    `types` of ticket, each of them uses TICKET, which is then the hall."""
+    `types` of ticket, each of them uses TICKET, which is then the hall. Staff watch on
+    `dashboards` Sale pages."""
 
     buyers: int
     connections: int
@@ -54,6 +57,7 @@ class Size:
     browsers: int
     hold_s: int = 5
     types: int = 1
+    dashboards: int = 0
 
     @property
     def offered(self) -> list[str]:
@@ -143,8 +147,13 @@ class Crowd:
             event_loop.run([connect_all()])
             browsing = map(self._browse, others[: self.size.browsers])
             buying = [self._serve(n, each) for n, each in enumerate(others[self.size.browsers :])]
+            staff = [
+                self._dashboard(addresses[n % len(addresses)]) for n in range(self.size.dashboards)
+            ]
             self._began = time.monotonic()
-            event_loop.run([self._supervise(tick), self._watch(watcher), *browsing, *buying])
+            event_loop.run(
+                [self._supervise(tick), self._watch(watcher), *browsing, *staff, *buying]
+            )
 
     def _supervise(self, tick: Callable[[], None]) -> Steps[None]:
         while not self._over:
@@ -248,3 +257,30 @@ class Crowd:
                 response = yield from connection.exchange(get(self._random.choice(paths)))
                 self.counts[f"{kind} {response.status}"] += 1
                 yield from sleep(response.retry_after_s or self._random.uniform(0, 2 * THINK_S))
+
+    def _dashboard(self, address: str) -> Steps[None]:
+        """Make the requests of a Sale page: poll the sales, and follow the cluster's events."""
+        host, _, port = address.rpartition(":")
+        events = f"GET /v1/cluster/events HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n"
+        with closing(_Connection(address, TIMEOUT_S)) as connection:
+            yield from sleep(self._random.uniform(0, DASHBOARD_S))
+            while not self._over:
+                with socket.create_connection((host, int(port)), TIMEOUT_S) as stream:
+                    stream.sendall(events.encode())
+                    stream.settimeout(0)
+                    while not self._over and _drained(stream):
+                        response = yield from connection.exchange(
+                            ("GET", "/v1/sales", b"", self._headers)
+                        )
+                        self.counts[f"dashboard {response.status}"] += 1
+                        yield from sleep(DASHBOARD_S)
+
+
+def _drained(stream: socket.socket) -> bool:
+    """Discard what has arrived. Returns whether the stream is still open."""
+    try:
+        while stream.recv(65_536):
+            pass
+    except OSError as error:
+        return isinstance(error, BlockingIOError)
+    return False
