@@ -12,6 +12,7 @@ from typing import Any
 
 from PIL import Image
 
+from tests.browser import sale_pictures
 from tests.browser.browsing import (
     BUY,
     Browser,
@@ -32,7 +33,7 @@ LONGEST_FRAME_S = 0.4
 """On a busy machine the film is a time lapse."""
 BEFORE_S, DEAD_S, AFTER_S = 1.5, 4.0, 3.0
 VIEWS = {
-    "strip": "#strip",
+    "strip": "body > header",
     "map": "#map",
     "timeline": "#timeline",
     "charts": "#charts",
@@ -135,6 +136,7 @@ def main() -> None:
             page.locator(BUY).nth(1).click()
             ordered(page)
             show_views(page)
+        sale_pictures.make_pictures(browser, FOLDER, quality=QUALITY + 10, method=6)
 
 
 if __name__ == "__main__":
