@@ -166,8 +166,9 @@ def issue_tickets(store: Client, number: int, key: str) -> Order | None:
     if order.state == "expired" and not order.replaced_by:
         replace(store, order, order.lines)
         order = store.order(number)
-    while order.replaced_by:
-        order = store.order(order.replaced_by)
+    if order.replaced_by:  # the successor is a hold if staff have reduced the order before payment
+        successor = store.order(order.replaced_by)
+        return issue_tickets(store, successor.number, successor.request_id)
     return order if order.state == "confirmed" else None
 
 
