@@ -151,6 +151,20 @@ def serve_customers(page: Any) -> None:
     inspect(page, "order")
 
 
+def reduce_before_payment(page: Any, backend: TicketShop) -> None:
+    """The customer pays in full for a hold that staff have reduced meanwhile."""
+    session = backend.checkout("c-55d0", "c2", student=2)
+    follow(page, "Orders")
+    follow(page, "Order #4")
+    press(page, "Reduce")
+    enter(page, **{"keep-0": 1})
+    agree(page)
+    reaches(page, ".badge", "held")
+    backend.deliver_until_accepted(backend.event_of(backend.pay(session)))
+    assert backend.refunds(session) == [9900]
+    reaches(page, ".badge", "confirmed")
+
+
 @pytest.mark.timeout(400)
 def test_the_conference(browser: Browser, store: RunningStore, backend: TicketShop) -> None:
     """One sign-in with the manage token suffices, and only documented routes are used."""
@@ -192,6 +206,7 @@ def test_the_conference(browser: Browser, store: RunningStore, backend: TicketSh
         inspect(page, "items")
         assert backend.checkout("c-55d0", "c1", early=1) == "not_on_sale"
 
+        reduce_before_payment(page, backend)
         follow(page, "Cluster")
         page.locator("#tab-audit").press("Enter")
         reaches(page, "#view-audit .verdict", "good")

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import uuid
 from collections.abc import Iterator
 from typing import Any
+from urllib.parse import quote
 
 import pytest
 
@@ -19,6 +21,13 @@ from tests.support.fake_ui import FakeFrontend
 from tests.support.frontend import TOKEN
 
 MARKUP = '<img src=x onerror=alert(1)> & "#?'
+SUBMIT_IN_AN_HOUR = """() => {
+  const now = Date.now;
+  Date.now = () => now() + 3600000;
+  const dialog = document.querySelector("dialog");
+  dialog.returnValue = "yes";
+  dialog.dispatchEvent(new Event("close")); // at once, before the store corrects the clock
+}"""
 
 
 @pytest.fixture(scope="module")
@@ -56,7 +65,7 @@ def order(store: RunningStore, item: str, quantity: int = 1, **fields: object) -
 
 
 def test_one_sign_in_serves_every_tab(browser: Browser, store: RunningStore) -> None:
-    """The read token gets no controls, and a sign-out clears every tab."""
+    """The read token gets no controls, and a sign-out also clears a tab that was elsewhere."""
     item = new_item(store)
     with signed_in(browser, store, f"view=item&id={item}", "read") as page:
         figures_are(page, Remaining="10")
@@ -65,8 +74,14 @@ def test_one_sign_in_serves_every_tab(browser: Browser, store: RunningStore) -> 
         other.goto(f"{store.address}?view=order&id={order(store, item)['number']}")
         other.wait_for_selector(".history")
         assert other.locator("main button:visible").count() == 0
+        away = page.context.new_page()
+        away.goto(store.address)
+        away.wait_for_selector(".tiles dd")
+        away.goto(f"{store.address}v1/access")
         press(other, "Sign out")
         page.wait_for_selector(GATE, state="attached")
+        away.go_back()
+        away.wait_for_selector(GATE, state="attached")
         page.reload()
         page.wait_for_selector(GATE)
 
@@ -190,6 +205,7 @@ def test_an_order_that_changes_during_the_question_is_kept(
         successor = order(store, item, replaces=number)["number"]
         page.locator(CONFIRM).click()
         says(page, f'{NOTICE}[data-state="rejected"] a', str(successor))
+        page.wait_for_selector("h1:focus")
     assert store.get(f"v1/orders/{successor}")["state"] == "confirmed"
 
 
@@ -207,6 +223,28 @@ def test_a_reduced_hold_is_still_a_hold(browser: Browser, store: RunningStore) -
         agree(page)
     successor = store.get(f"v1/orders/{held['number'] + 1}")
     assert (successor["state"], successor["total"]) == ("held", 2500)
+
+
+def test_an_expired_hold_is_not_revived(browser: Browser, store: RunningStore) -> None:
+    """It expires while the question is open."""
+    number = order(store, new_item(store), 2, hold_seconds=600)["number"]
+    with signed_in(browser, store, f"view=order&id={number}") as page:
+        press(page, "Reduce")
+        enter(page, **{"keep-0": 1})
+        sent: list[str] = []
+        page.on("request", lambda each: each.method == "POST" and sent.append(each.url))
+        page.evaluate(SUBMIT_IN_AN_HOUR)
+        reaches(page, NOTICE, "rejected")
+        assert sent == []
+
+
+def test_purchases_from_an_earlier_release_arrive(browser: Browser, store: RunningStore) -> None:
+    """Its page moves to `/`, which is no longer the page that keeps purchases."""
+    line = {"item": "filler-1", "quantity": 1, "price": 1250, "side": "buy", "at": 0}
+    moved = quote(json.dumps({"open": [{"key": "a" * 32, **line}]}))
+    with browser.visit(f"{store.address}#moved={moved}", shows="#picture") as page:
+        page.locator("#tab-mine").click()
+        says(page, "#view-mine li", "filler-1")
 
 
 def test_the_sale_opens_when_the_countdown_ends(browser: Browser, store: RunningStore) -> None:

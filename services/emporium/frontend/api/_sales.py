@@ -120,14 +120,16 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             return found
 
         async with single_permit():
-            first, whole = ({}, False) if named else await _first_items(reader)
+            first, whole = await _first_items(reader)  # first, so that the permit is a list's
             names = named.split(",") if named else list(first)
             if not named and not whole:
                 names = list(dict.fromkeys([*(notable := (await report_on(())).notable), *names]))
                 del names[max(MIN_ITEMS, len(notable)) :]
             views = await _with_used(reader, names, first)
             report = await report_on(views)
-        return json_reply(_document(report, views.values(), all_items=whole), 200, NO_STORE)
+        return json_reply(
+            _document(report, views.values(), all_items=whole and not named), 200, NO_STORE
+        )
 
     return routes
 

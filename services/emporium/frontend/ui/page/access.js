@@ -9,17 +9,24 @@ import { emit, model, on } from "./model.js";
 const CART_LEVEL = 3;
 const SCOPES = ["read", "sell", "manage", "operator"]; // each includes the scopes before it
 const SESSION = storageName("session");
+const SIGN_OUTS = storageName("sign-outs");
 const tabs = new BroadcastChannel(SESSION);
 
-let session = null; // {token, scope}
-try {
-  session = JSON.parse(sessionStorage.getItem(SESSION));
-} catch (error) {
-  // The token must be entered again after a reload.
+let session = null; // {token, scope, signOuts}
+
+/** A count that all tabs share, so that a tab which has missed a sign-out learns of it. */
+function signOuts(added = 0) {
+  try {
+    const total = Number(localStorage.getItem(SIGN_OUTS)) + added;
+    if (added) localStorage.setItem(SIGN_OUTS, total);
+    return total;
+  } catch (error) {
+    return 0;
+  }
 }
 
 function keep(next) {
-  session = next;
+  session = next?.signOuts >= signOuts() ? next : null;
   try {
     sessionStorage.setItem(SESSION, JSON.stringify(session));
   } catch (error) {
@@ -27,6 +34,13 @@ function keep(next) {
   }
   emit("access");
 }
+
+try {
+  keep(JSON.parse(sessionStorage.getItem(SESSION)));
+} catch (error) {
+  // The token must be entered again after a reload.
+}
+addEventListener("pageshow", ({ persisted }) => persisted && keep(session));
 
 function share(next) {
   keep(next);
@@ -44,11 +58,15 @@ const includes = (scope) => SCOPES.indexOf(session?.scope) >= SCOPES.indexOf(sco
 /** Resolves to the token's scope, or to null if it is not valid. A weaker token replaces none. */
 export async function signIn(token) {
   const { token: scope } = await call("v1/access", having("token"), { token });
-  if (scope && !includes(scope)) share({ token, scope });
+  if (scope && !includes(scope)) share({ token, scope, signOuts: signOuts() });
   return scope;
 }
 
-export const signOut = () => share(null);
+export function signOut() {
+  signOuts(1);
+  share(null);
+}
+
 export const signedInAs = () => session?.scope;
 export const hasScope = (scope) => includes(scope) || model.cluster?.controls?.token === false;
 export const mayOrder = () => !model.cluster?.access?.ordering_needs_token || hasScope("sell");

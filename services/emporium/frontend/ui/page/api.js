@@ -100,6 +100,9 @@ export const having = (...fields) => (data) => fields.every((field) => data[fiel
 /** Whether the store responded with a problem of this type. */
 export const isProblem = ({ problem }, type) => problem?.type === PROBLEM + type;
 
+/** Whether the same request may succeed later. */
+export const isTransient = ({ problem }) => !problem || problem.status >= 500 || problem.status === 429;
+
 const REJECTIONS = [
   "not-found", "out-of-stock", "conflict", "price-changed", "not-on-sale", "customer-required",
   "customer-limit", "hold-limit",

@@ -26,10 +26,7 @@ export async function askFirst(question, content, no, yes, kind) {
   dialog.addEventListener("keydown", (event) => event.repeat && event.key === "Enter" && event.preventDefault());
   document.body.append(dialog);
   dialog.showModal();
-  const leave = () => dialog.close();
-  addEventListener("popstate", leave);
   await new Promise((closed) => dialog.addEventListener("close", closed));
-  removeEventListener("popstate", leave);
   dialog.remove();
   return dialog.returnValue === "yes";
 }

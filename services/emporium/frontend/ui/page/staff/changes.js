@@ -5,10 +5,10 @@
 // A confirmation or cancellation also has the `orderKey` that names its order.
 
 import { callAs, hasScope } from "../access.js";
-import { isProblem, newKey, storageName, withQuery } from "../api.js";
-import { byId, capitalized, make, pause, report, write } from "../dom.js";
+import { isProblem, isTransient, newKey, storageName, withQuery } from "../api.js";
+import { byId, capitalized, make, pause, report, set, write } from "../dom.js";
 import { arrive, pack } from "../moving.js";
-import { linkTo } from "./navigation.js";
+import { linkTo, urlOf } from "./navigation.js";
 
 const STORED = storageName("change");
 const RETRY_MS = 500;
@@ -18,6 +18,7 @@ let pending = null;
 
 function keep(change) {
   pending = change;
+  set(document.querySelector("#bar nav a:last-child"), "target", change && "_blank"); // Cluster would end the retries
   try {
     sessionStorage.setItem(STORED, JSON.stringify(change));
   } catch (error) {
@@ -25,7 +26,7 @@ function keep(change) {
   }
 }
 
-function notify(state, text, ...more) {
+export function notify(state, text, ...more) {
   const notice = byId("notice");
   report(notice.querySelector("p"), state, text);
   notice.querySelector("p").append(...more);
@@ -50,7 +51,7 @@ function giveUp() {
  * succeeded. A confirmation or cancellation is settled by the order's state instead of its key. */
 function isFinal(error, { key, orderKey }, isFirst) {
   const { status, request_id: named } = error.problem ?? {};
-  if (!(status < 500) || status === 401 || status === 429) return false;
+  if (isTransient(error) || status === 401) return false;
   if (status === 403) return isFirst;
   if (named) return named === key;
   return Boolean(orderKey) || status === 400 || status === 413 || isProblem(error, "feature-not-enabled");
@@ -125,10 +126,14 @@ export function startChanges() {
   };
   byId("notice").append(make("p", { role: "status" }), make("button", { type: "button", class: "quiet", click }));
   try {
-    pending = JSON.parse(sessionStorage.getItem(STORED));
+    keep(JSON.parse(sessionStorage.getItem(STORED)));
   } catch (error) {
     // Without storage there is nothing to resume.
   }
-  arrive(({ change }, proven) => proven && change && keep(change));
+  const { hash } = location;
+  arrive(({ change, open }, proven) => {
+    if (open) location.replace(urlOf("cluster") + hash); // earlier releases send purchases to "/"
+    else if (proven && change) keep(change);
+  });
   if (pending) pursue(pending, false);
 }

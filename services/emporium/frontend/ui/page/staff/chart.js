@@ -49,9 +49,10 @@ export function salesChart(series, measure) {
     return [line, draw("text", { class: "value", x: -8, y: at, dy: 4 }, text)];
   });
   const [format, every] = [timeFormat(stepS, values.length), Math.ceil(values.length / TIME_LABELS)];
+  const daylightMs = stepS < 86400 ? 0 : 3600000; // days keep today's UTC offset, so one may start at 23:00
   const times = places
     .filter((place) => place % every === 0 && place < values.length - every / 2)
-    .map((place) => draw("text", { x: x(place), y: "100%", dy: 18 }, format.format(startOf(place))));
+    .map((place) => draw("text", { x: x(place), y: "100%", dy: 18 }, format.format(startOf(place) + daylightMs)));
   const bars = changed.map((place) => {
     const [top, bottom] = [y(Math.max(values[place], 0)), y(Math.min(values[place], 0))];
     const box = { x: x(place + 0.1), width: x(0.8), y: `${top}%`, height: `${bottom - top}%`, rx: 2 };

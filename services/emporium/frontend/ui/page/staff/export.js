@@ -1,7 +1,7 @@
 // Downloads orders as one CSV file, page by page. The store formats and escapes the cells.
 
 import { callAs, withToken } from "../access.js";
-import { having, request, withQuery } from "../api.js";
+import { having, isTransient, request, withQuery } from "../api.js";
 import { download, make, pause, report, write } from "../dom.js";
 import { button } from "./parts.js";
 
@@ -36,7 +36,7 @@ export function exportControls(customer, signal) {
         bar.value = after / total;
         report(said, "pending", READING);
       } catch (error) {
-        if (error.problem?.status < 500) return ["rejected", `The download failed: ${error.message}.`];
+        if (!isTransient(error)) return ["rejected", `The download failed: ${error.message}.`];
         report(said, "retrying", `Retrying: ${error.message}.`);
         await pause(RETRY_MS);
       }

@@ -4,7 +4,7 @@ import { askFirst } from "../confirm.js";
 import { count, dateTime, make, plural, write } from "../dom.js";
 import { money } from "../money.js";
 import { isIdle, submit } from "./changes.js";
-import { field, integerInput, paragraph } from "./parts.js";
+import { field, integerInput, paragraph, warning } from "./parts.js";
 import { isAfter, isBefore } from "./stock.js";
 
 const MAX_RESTOCK = 1000000;
@@ -27,14 +27,16 @@ export async function openSale(items) {
     return `${item.title} for ${money(item.price)}${start}${end}`;
   };
   const content = [paragraph("Customers can order at once:"), list(items.map(about))];
-  if (!isIdle() || !(await askFirst(`Open the sale of ${nameOf(items)}?`, content, "Cancel", "Open sale"))) return {};
   const edit = (item) => ({
     item: item.item,
     on_sale: true,
     ...(isBefore(item) && { sale_starts_at: null }),
     ...(isAfter(item) && { sale_ends_at: null }),
   });
-  return changeItems(items.map(edit), `Opening the sale of ${nameOf(items)}`, `Opened the sale of ${nameOf(items)}.`);
+  const edits = items.map(edit); // as announced, although time passes during the question
+  if (items.some(({ price }) => !price)) content.push(warning("A free item is included. A shared capacity need not be on sale for its tickets to sell."));
+  if (!isIdle() || !(await askFirst(`Open the sale of ${nameOf(items)}?`, content, "Cancel", "Open sale"))) return {};
+  return changeItems(edits, `Opening the sale of ${nameOf(items)}`, `Opened the sale of ${nameOf(items)}.`);
 }
 
 export async function closeSale(items) {
@@ -61,7 +63,7 @@ export async function restock(item) {
   };
   amount.addEventListener("input", preview);
   preview();
-  const content = [field("Units to add", amount, "A negative number removes units."), result];
+  const content = [field("Units to add", amount, `Up to ${count(MAX_RESTOCK)} at a time. A negative number removes units.`), result];
   if (!isIdle() || !(await askFirst(`Restock ${name}`, content, "Cancel", "Restock"))) return;
   const units = Number(amount.value);
   const done = units > 0 ? `Added ${plural(units, "unit")} to ${name}.` : `Removed ${plural(-units, "unit")} from ${name}.`;

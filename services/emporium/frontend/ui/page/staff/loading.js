@@ -1,7 +1,7 @@
 // Loads a view's data, and keeps it current.
 
 import { callAs } from "../access.js";
-import { having, withQuery } from "../api.js";
+import { having, isTransient, withQuery } from "../api.js";
 import { capitalized, make, report } from "../dom.js";
 
 export const LIVE_MS = 2000;
@@ -26,7 +26,7 @@ export function keepLoaded(signal, load, periodMs = Infinity) {
       if (await load()) waitMs = 0;
       report(said, null, "");
     } catch (error) {
-      const lasting = error.problem?.status < 500 && error.problem.status !== 429;
+      const lasting = !isTransient(error);
       const text = lasting ? `${capitalized(error.message)}.` : `Could not update this page: ${error.message}. Retrying…`;
       report(said, lasting ? "rejected" : "retrying", text);
       if (!lasting) waitMs = LIVE_MS;

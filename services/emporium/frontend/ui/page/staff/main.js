@@ -32,6 +32,8 @@ function show() {
   const main = byId("page");
   const focused = main.contains(document.activeElement) && document.activeElement.id;
   const isFirst = !main.querySelector("h1");
+  document.querySelector("dialog")?.close();
+  if (!isFirst) clearNotice();
   shown.abort();
   shown = new AbortController();
   main.replaceChildren(...(hasScope("read") ? PAGES[view](state, shown.signal) : signInPage()));
@@ -49,10 +51,7 @@ on("access", () => {
   access = now;
   show();
 });
-onNavigation(() => {
-  clearNotice();
-  show();
-});
+onNavigation(show);
 startBar();
 startChanges();
 setInterval(watch, 200, luggage);

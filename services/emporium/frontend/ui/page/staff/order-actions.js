@@ -4,14 +4,13 @@
 import { askFirst } from "../confirm.js";
 import { count, make, plural, write } from "../dom.js";
 import { money, totalOf } from "../money.js";
-import { isIdle, submit } from "./changes.js";
-import { field, integerInput, paragraph } from "./parts.js";
+import { isIdle, notify, submit } from "./changes.js";
+import { field, integerInput, paragraph, warning } from "./parts.js";
 import { clusterNow } from "./stock.js";
 
 const MAX_HOLD_SECONDS = 604800;
 
 export const unitsOf = (lines) => lines.reduce((sum, { quantity }) => sum + quantity, 0);
-const warning = (text) => make("p", { class: "warning" }, text);
 
 function settle({ number, request_id: orderKey }, action, body, doing, done) {
   const texts = { doing: `${doing} order ${number}`, done: `${done} order ${number}.` };
@@ -57,12 +56,16 @@ export async function reduceOrder(order, titleOf) {
     paragraph(`A new ${state === "held" ? "hold" : "order"} with the same prices replaces this one. This cannot be undone.`),
     make("div", { class: "stack", input: preview }, ...fields),
     result,
-    warning("This refunds no money. Refund the difference through your backend or payment provider."),
+    warning(`This refunds no money. ${state === "held" ? "If the customer pays in full, refund" : "Refund"} the difference through your backend or payment provider.`),
   ];
   if (!isIdle() || !(await askFirst(`Reduce order ${number}?`, content, "Keep order", "Reduce order", "danger"))) return {};
   const body = { lines: kept().map(({ item, quantity }) => ({ item, quantity })), replaces: number, replaces_request_id: order.request_id };
   const leftS = Math.ceil((Date.parse(order.expires_at) - clusterNow()) / 1000);
-  if (state === "held") body.hold_seconds = Math.min(Math.max(leftS, 1), MAX_HOLD_SECONDS);
+  if (leftS <= 0) {
+    notify("rejected", `Order ${number} was not reduced, because its hold has ended.`);
+    return {};
+  }
+  if (state === "held") body.hold_seconds = Math.min(leftS, MAX_HOLD_SECONDS);
   const done = `Reduced order ${number} by ${money(order.total - totalOf(kept()))}.`;
   return submit({ scope: "sell", method: "POST", path: "v1/orders", body, doing: `Reducing order ${number}`, done });
 }

@@ -42,12 +42,15 @@ export function orderPage({ id = "" }, signal) {
 
   const act = (action) => async () => {
     const { data } = await action(order, titleOf);
-    if (!data || signal.aborted) return;
-    title.focus(); // the button disappears
-    if (data.number !== order.number) keepingNotice(() => go(urlOf("order", { id: data.number })));
+    if (document.activeElement === document.body) title.focus(); // the button vanished behind the dialog
+    if (data && !signal.aborted && data.number !== order.number) keepingNotice(() => go(urlOf("order", { id: data.number })));
   };
   const buttons = [button("Reduce", act(reduceOrder)), button("Cancel order", act(cancelOrder)), button("Confirm", act(confirmOrder), null)];
-  const offer = (...offered) => buttons.forEach((each, place) => { each.hidden = !offered[place]; });
+  const offer = (...offered) =>
+    buttons.forEach((each, place) => {
+      if (!offered[place] && each === document.activeElement) title.focus();
+      each.hidden = !offered[place];
+    });
   offer();
 
   const { said } = keepLoaded(signal, async () => {

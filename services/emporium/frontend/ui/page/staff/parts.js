@@ -28,6 +28,7 @@ export const tile = (label, value, note = "") =>
 export const empty = (title, ...more) => make("div", { class: "empty" }, make("h2", {}, title), ...more);
 
 export const paragraph = (...parts) => make("p", {}, ...parts);
+export const warning = (text) => make("p", { class: "warning" }, text);
 
 /** A table whose rows become cards on a phone. Each column is [name, class], and each row lists its
  * cells' contents. The cell of the class `main` names its row. */

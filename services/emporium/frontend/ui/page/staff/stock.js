@@ -19,7 +19,7 @@ export const isAfter = (item) => Date.parse(item.sale_ends_at) <= clusterNow();
 export const isOpen = (item) => item.on_sale !== false && !isBefore(item) && !isAfter(item);
 
 function statusOf({ item, remaining, users }) {
-  if (item.on_sale === false) return users.length ? ["shared", "Shared capacity"] : ["closed", "Closed"];
+  if (item.on_sale === false) return users.length ? ["shared", "Shared capacity"] : ["closed", "Not on sale"];
   if (isAfter(item)) return ["closed", "Ended", dateTime(item.sale_ends_at)];
   if (isBefore(item)) return ["scheduled", "Scheduled", `opens ${dateTime(item.sale_starts_at)}`];
   if (!remaining) return ["sold-out", "Sold out"];
