@@ -61,11 +61,11 @@ def _token_of(limits: Limits, authorization: str | None) -> str:
             ("read", limits.read_token),
             ("sell", limits.sell_token),
             ("operator", limits.operator_token),
-            ("manage", limits.manage_token),
+            ("manage", limits._manage_token),  # noqa: SLF001 - not a released name
             ("read", limits.new_read_token),
             ("sell", limits.new_sell_token),
             ("operator", limits.new_operator_token),
-            ("manage", limits.new_manage_token),
+            ("manage", limits._new_manage_token),  # noqa: SLF001 - not a released name
         ):
             if expected and hmac.compare_digest(given, expected.encode()):
                 return name

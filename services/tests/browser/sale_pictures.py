@@ -38,7 +38,7 @@ def sell(shop: Client) -> int:
                 item == "early"
             ):
                 (shop.confirm if luck > 0.04 else shop.cancel)(held.number, held.request_id)
-        time.sleep(max(0, began + second + 1 - time.monotonic()))
+        time.sleep(max(0, began + second + 1 - time.monotonic()))  # noqa: TID251 - sets the pace
     paid = shop.place_order({"regular": 2, "student": 1}, customer="c-7f3a", hold_seconds=2400)
     shop.confirm(paid.number, paid.request_id)
     return paid.number

@@ -268,7 +268,7 @@ class Crowd:
                 with socket.create_connection((host, int(port)), TIMEOUT_S) as stream:
                     stream.sendall(events.encode())
                     stream.settimeout(0)
-                    while not self._over and _drained(stream):
+                    while _drained(stream) and not self._over:
                         response = yield from connection.exchange(
                             ("GET", "/v1/sales", b"", self._headers)
                         )
