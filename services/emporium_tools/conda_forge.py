@@ -59,6 +59,7 @@ PACKAGES: Final = {
         Package("helm-docs", "1.14.2", ("helm-docs",)),
         Package("actionlint", "1.7.12", ("actionlint",)),
         Package("syft", "1.44.0", ("syft",)),
+        Package("seaweedfs", "4.18", ("weed",)),
     )
     for binary in package.binaries
 }
