@@ -13,7 +13,8 @@
 #   monitoring.prometheusRule.slowDiskSeconds, monitoring.prometheusRule.fullRefusals,
 #   monitoring.prometheusRule.freeVolume, monitoring.prometheusRule.runbooks, zoneSpread,
 #   networkPolicy.dnsPorts, secrets.sellTokenGeneration, secrets.readTokenGeneration,
-#   secrets.tokenRotation, secrets.manageTokenGeneration, order.needsToken, priceDecimals]
+#   secrets.tokenRotation, secrets.manageTokenGeneration, order.needsToken, priceDecimals,
+#   archive, restore]
 # properties:
 #   global: {type: object, description: Set by Helm for subcharts; unused}
 # definitions:
@@ -345,6 +346,7 @@ serviceAccount:
     order: ""
     client: ""
     backup: ""
+    archive: ""
     setup: ""
 # -- Annotations for every StatefulSet
 annotations: {}
@@ -595,6 +597,41 @@ backup:
   resources:
     requests: {cpu: 100m, memory: 256Mi, ephemeral-storage: 64Mi}
     limits: {memory: 256Mi, ephemeral-storage: 256Mi}
+
+archive:
+  # -- Continuously archive the ledger to `s3://BUCKET[/PREFIX]`; empty disables the archive.
+  # Requires feature level 3. See docs/BACKUP.md
+  url: ""
+  # -- Bucket region, also for `restore.from`
+  region: ""
+  # -- S3 endpoint URL, also for `restore.from`; empty uses AWS
+  endpoint: ""
+  # -- Secret with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, also for `restore.from`. Empty
+  # uses the cloud role of the `archive` ServiceAccount, and that of `catalog` for a restore
+  existingSecret: ""
+  # @schema {minimum: 1, maximum: 3650}
+  # -- How far back a point-in-time restore can go
+  retentionDays: 7
+  # @schema {minimum: 1, maximum: 8760}
+  # -- Time between base backups
+  baseIntervalHours: 24
+  # @schema {minimum: 1, maximum: 9}
+  # -- Number of archivers. With two, archiving continues when a node fails
+  replicas: 2
+  # @schema {$ref: '#/definitions/resources'}
+  resources:
+    requests: {cpu: 50m, memory: 128Mi, ephemeral-storage: 64Mi}
+    limits: {memory: 256Mi, ephemeral-storage: 256Mi}
+
+restore:
+  # -- Restore a new store from the archive at `s3://BUCKET[/PREFIX]`, which may equal
+  # `archive.url`. It has no effect on an existing store, so it can stay set
+  from: ""
+  # -- Restore the state at this time, such as `2026-03-01T12:00:00Z`; empty restores everything.
+  # Required if the archive is still being written
+  until: ""
+  # -- ID of the history to restore, if the archive has several
+  history: ""
 
 networkPolicy:
   # -- Allow only the connections that the store needs
