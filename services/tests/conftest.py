@@ -46,8 +46,8 @@ if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN:
 
 @pytest.fixture(autouse=True)
 def _no_settings_from_outside(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A developer's own EMPORIUM_ variables never reach a test."""
-    for name in [name for name in os.environ if name.startswith("EMPORIUM_")]:
+    """A developer's own EMPORIUM_ and AWS_ variables never reach a test."""
+    for name in [name for name in os.environ if name.startswith(("EMPORIUM_", "AWS_"))]:
         monkeypatch.delenv(name)
 
 

@@ -8,7 +8,8 @@ exceeds the stock proves a lost restock of at least the difference.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import chain
 
 from msgspec.structs import replace
 
@@ -36,9 +37,13 @@ from emporium.replication.rows import PAGE_ROWS, Rows
 
 def records(ledger: Ledger, after: int, last: int) -> Iterator[LedgerRecord]:
     """The records in the rows above `after`, up to `last`."""
+    return chain.from_iterable(_pages(ledger, after, last))
+
+
+def _pages(ledger: Ledger, after: int, last: int) -> Iterator[tuple[LedgerRecord, ...]]:
     while page := ledger.after(after, last, PAGE_ROWS):
         after += len(page)
-        yield from page
+        yield page
 
 
 def catalog_from_baseline(ledger: Ledger, *, sells_within_stock: bool) -> CatalogState | None:
@@ -57,9 +62,15 @@ def catalog_from_baseline(ledger: Ledger, *, sells_within_stock: bool) -> Catalo
     return catalog
 
 
-def catch_up(catalog: CatalogState, source: Ledger, level: int) -> dict[str, int]:
+def catch_up(
+    catalog: CatalogState,
+    source: Ledger,
+    level: int,
+    applied: Callable[[tuple[LedgerRecord, ...]], None] = lambda _: None,
+) -> dict[str, int]:
     """Apply the rows of `source` that follow the catalog's own, and raise its feature level to at
     least `level`. Returns the units by item that had to be restocked to cover the sales.
+    `applied` gets each page of records.
 
     Raises BrokenLedger, BrokenInventory or KeyError if the rows are not of this catalog.
     """
@@ -67,8 +78,10 @@ def catch_up(catalog: CatalogState, source: Ledger, level: int) -> dict[str, int
     if source.length > known:
         catalog.rows.table = _RowsAsTable(source.rows)  # appending would keep every row in memory
         catalog.ledger.resume(source.length, source.chain)
-        for record in records(source, known, source.length):
-            applier.apply(record)
+        for page in _pages(source, known, source.length):
+            for record in page:
+                applier.apply(record)
+            applied(page)
     catalog.level = max(catalog.level, level)
     if catalog.has_events and catalog.ledger.find(event_keys.BASELINE_END) is None:
         applier.complete_baseline()

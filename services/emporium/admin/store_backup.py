@@ -93,6 +93,7 @@ class StoreBackup:
     settings: dict[str, str] = field(default_factory=dict)  # that `up` remembers
     order_counts: dict[str, int] = field(default_factory=dict)  # by role; default: one per row
     _price_decimals: int = DEFAULT_DECIMALS
+    _table: Path | None = None  # the catalog's rows, if they are in a table already
 
     def orders(self, role: str) -> int:
         """The number of orders in one group's part."""
@@ -164,7 +165,7 @@ def _take_backup(folder: StoreFolder, store: dict[str, Any], damaged: set[str]) 
         modes=modes.recorded(store),
         row_texts=lambda role: states[role].row_texts(),
         preset={name: str(store.get(name, "")) for name in PRESET},
-        settings=_settings(folder),
+        settings=_portable_settings(folder),
         order_counts={role: states[role].sales.orders for role in ROLES},
         _price_decimals=decimals_in(store),
     )
@@ -173,6 +174,11 @@ def _take_backup(folder: StoreFolder, store: dict[str, Any], damaged: set[str]) 
 def _settings(folder: StoreFolder) -> dict[str, str]:
     recorded = read_json(folder.settings_file) or {}
     return {name: value for name, value in recorded.items() if name != "format"}
+
+
+def _portable_settings(folder: StoreFolder) -> dict[str, str]:
+    """Without the archive's target, to which a copy that is restored for a drill must not write."""
+    return {name: value for name, value in _settings(folder).items() if name != "ARCHIVE"}
 
 
 def _apart(order: Backup, catalog: Backup) -> LocalError:
@@ -328,7 +334,7 @@ def _orders_up_to(row: str) -> int:
     return orders if isinstance(orders, int) else int(number)
 
 
-def _edition(path: Path, name: object, preset: dict[str, str]) -> str:
+def _edition(path: Path | str, name: object, preset: dict[str, str]) -> str:
     try:
         return find_edition(str(name), preset.get("like", ""), preset.get("dialect") or COURSE).name
     except EditionError as error:
@@ -454,6 +460,8 @@ def _replace_groups(folder: StoreFolder, backup: StoreBackup, progress: Progress
     """Stage both groups, then replace them. The marker keeps a mix of old and new from starting."""
     with contextlib.ExitStack() as stack:
         commits, tables = {}, dict[tuple[int, str], Path]()
+        if table := backup._table:  # noqa: SLF001
+            tables[backup.catalog.ledger_length, backup.catalog.ledger_chain] = table
         for role in ROLES:
             folders = [folder.replica(f"{role}-{n}") for n in range(backup.replicas[role])]
             part = decode_backup(encode_backup(backup.part(role)))  # checks the fields' types

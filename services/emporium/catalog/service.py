@@ -16,6 +16,7 @@ from functools import partial
 from typing import Any
 
 from emporium.catalog import _overflow, audit_queries
+from emporium.catalog._archive_feed import ArchiveFeed
 from emporium.catalog.cache_keys import merged
 from emporium.catalog.expirer import Expirer
 from emporium.catalog.fingerprints import KeyedRequest
@@ -26,6 +27,7 @@ from emporium.catalog.restocker import Restocker, RestockPlan
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
+from emporium.contracts._archive import ReadRows, StoreInfo
 from emporium.contracts._extended import released_type
 from emporium.contracts._housekeeping import LimitRejections
 from emporium.contracts._ledger_rows import ROWS_LEVEL, RowTaken
@@ -101,11 +103,13 @@ class CatalogService:
         restock: RestockPlan | None = None,
         max_batched: int = OPEN_LIMIT,
         brief_refusal_ms: int = _overflow.BRIEF_MS,
+        archived: StoreInfo | None = None,
     ) -> None:
         """`sides`: what the edition's customers may do. `refusal_bytes`: the memory for refusals
         that last 24 hours; further ones last at least `brief_refusal_ms`. `restock`: the automatic
         one; None: only operators restock.
-        `max_batched`: orders in flight beyond it are rejected, however few entries they take."""
+        `max_batched`: orders in flight beyond it are rejected, however few entries they take.
+        `archived` describes a store that has an archive."""
         self._max_batched = min(max_batched, OPEN_LIMIT)
         self.state = state
         self._sides = sides
@@ -145,6 +149,9 @@ class CatalogService:
             AskCheckpoints: self._checkpoints,
             ExportItems: self._export,
         }
+        self._archive = None if archived is None else ArchiveFeed(state, archived)
+        if self._archive is not None:
+            self._handlers[ReadRows] = self._archive.serve
         self._push_handlers: dict[type, Callable[[Context, Pushed, Any], None]] = {
             FollowLedger: self._follow,
             RequestTake: self._requested_take,
@@ -185,6 +192,8 @@ class CatalogService:
         if self._restocker is not None:
             self._restocker.tick(context)
         self._expirer.tick(context)
+        if self._archive is not None:
+            self._archive.tick(context)
         if self._orders_seen != self.state._orders_seen:  # noqa: SLF001 - not a released name
             self._orders_seen = self.state._orders_seen  # noqa: SLF001
             self._shares.selling(context)
@@ -221,6 +230,7 @@ class CatalogService:
             "last_sale_timestamp_seconds": last.stamp / 1000 if last else 0.0,
             "refusals": len(refusals) + len(self.state._overflow.brief),  # noqa: SLF001
             "refusals_full_ratio": round(refusals.cost_bytes / self._refusal_bytes, 4),
+            **(self._archive.status() if self._archive else {}),
         }
 
     def wake_at(self) -> float:

@@ -11,9 +11,11 @@ from emporium.catalog._overflow import BRIEF_MS
 from emporium.catalog.restocker import RestockPlan
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState, data_set
+from emporium.contracts._archive import StoreInfo
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.audit_requests import CopyDigest
 from emporium.contracts.edition import Edition
+from emporium.node import _archive_route
 from emporium.node.app import create_app, dependencies_of
 from emporium.node.replica import build_replica
 from emporium.ops.config.settings import AS_THE_EDITION, CatalogSettings
@@ -34,6 +36,7 @@ def build(
         restock=restock_plan(settings, edition),
         max_batched=settings.pending_proposals,
         brief_refusal_ms=BRIEF_MS + settings.request_timeout_ms,
+        archived=_store_info(settings) if settings.archive else None,
     )
 
     def data() -> str:
@@ -41,7 +44,16 @@ def build(
         return data_set(initial, sells_within_stock=edition.sells_within_stock, level=levels.NEWEST)
 
     replica = build_replica(settings, edition, CatalogState, service, data)
-    return create_app(dependencies_of(settings, replica), edition, CopyDigest())
+    dependencies = dependencies_of(settings, replica)
+    app = create_app(dependencies, edition, CopyDigest())
+    if settings.archive:
+        app.register_blueprint(_archive_route.blueprint(dependencies))
+    return app
+
+
+def _store_info(own: CatalogSettings) -> StoreInfo:
+    replicas = {role: len(own.public(role)) for role in own.modes}
+    return StoreInfo(own.edition, own.dialect, own.price_decimals, replicas, own.modes)
 
 
 def restock_plan(settings: CatalogSettings, edition: Edition) -> RestockPlan | None:

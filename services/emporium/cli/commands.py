@@ -18,6 +18,7 @@ GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
     },
     "Manage data and replicas": {
         "data": ("backup", "restore", "verify", "export"),
+        "_archive": ("archive",),
         "group": ("switchover", "group"),
         "pods": ("pods",),
         "upgrade": ("upgrade",),

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import argparse
+import os
+import shlex
 import sys
 from pathlib import Path
 
 from emporium.admin import store_backup
+from emporium.admin._archive_restore import add_options
 from emporium.admin.findings import Finding
 from emporium.admin.orders_files import compare_files, compare_orders_files
 from emporium.admin.standalone import (
@@ -25,6 +28,7 @@ from emporium.admin.verify import (
     members_of,
     read_groups,
 )
+from emporium.cli import _archive
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, folder_of, store_in
 from emporium.contracts._price_decimals import decimals_in
@@ -33,9 +37,10 @@ from emporium.contracts.roles import GROUPS
 from emporium.editions import EditionError, find_edition
 from emporium.lab.report.results import Report, ScenarioResult
 from emporium.local.errors import CommandLineError, LocalError
-from emporium.local.folder import StoreFolder
+from emporium.local.folder import StoreFolder, read_json
 from emporium.local.modes import add_mode
 from emporium.ops._paths import exists
+from emporium.ops.config._archive_target import is_url
 from emporium.ops.terminal import plural
 
 
@@ -58,9 +63,16 @@ def register(commands: Commands) -> None:
     add_data(backup)
     backup.add_argument("file", metavar="FILE", help="backup file to create or replace")
     backup.set_defaults(run=backup_store)
-    restore = commands.add_parser("restore", help="restore a stopped store from a backup")
+    restore = commands.add_parser(
+        "restore", help="restore a stopped store from a backup or archive"
+    )
     add_data(restore)
-    restore.add_argument("file", metavar="FILE", help="file written by `emporium backup`")
+    restore.add_argument(
+        "file",
+        metavar="FILE",
+        help="file written by `emporium backup`, or an archive's s3:// URL or directory",
+    )
+    add_options(restore)
     add_mode(restore, "the mode in the backup")
     restore.add_argument(
         "--yes",
@@ -229,7 +241,28 @@ def _confirm(console: Console, text: str) -> None:
 def restore_store(arguments: argparse.Namespace, console: Console) -> int:
     """Put a backup in place; `up` starts the store from it."""
     folder = folder_of(arguments)
-    backup = store_backup.read_store_backup(Path(arguments.file), console.progress)
+    source = str(arguments.file)
+    if is_url(source) or (source and os.path.isdir(source)):  # noqa: PTH112 - it never raises
+        with _archive.backup_from(arguments, folder, console) as backup:
+            _place(folder, backup, arguments, console)
+        if "ARCHIVE" not in (read_json(folder.settings_file) or {}):
+            console.line(f"Add `--archive {shlex.quote(source)}` to go on archiving.")
+    elif getattr(arguments, "until", 0) or getattr(arguments, "history", ""):
+        raise CommandLineError(
+            f"--until and --history need an archive, but {source} is no s3:// URL or directory"
+        )
+    else:
+        backup = store_backup.read_store_backup(Path(source), console.progress)
+        _place(folder, backup, arguments, console)
+    return 0
+
+
+def _place(
+    folder: StoreFolder,
+    backup: store_backup.StoreBackup,
+    arguments: argparse.Namespace,
+    console: Console,
+) -> None:
     store_backup.check_stopped(folder)
     dropped = store_backup.dropped_by(folder, backup)
     if dropped and not arguments.yes:
@@ -240,4 +273,3 @@ def restore_store(arguments: argparse.Namespace, console: Console) -> int:
         f"Restored the backup of {backup.made} ({plural(backup.orders('catalog'), 'sale')}) to"
         f" {folder.root}. Run {folder.command('up')} to start the store."
     )
-    return 0

@@ -11,7 +11,8 @@ from typing import Any
 import msgspec
 
 from emporium.cli.console import Console
-from emporium.contracts._replica_gauges import ReplicaGauges
+from emporium.contracts._archive import LATE_S
+from emporium.contracts._replica_gauges import ReplicaGauges, archive_fields
 from emporium.contracts.leaders import NO_REPLICA
 from emporium.contracts.roles import GROUPS
 from emporium.contracts.store_health import FrontendHealth
@@ -19,6 +20,7 @@ from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.modes import DEFAULT_MODE
 from emporium.local.readiness import fetches, status_of
+from emporium.ops.terminal import plural
 from emporium.replication import levels
 
 HEAD = (
@@ -61,6 +63,7 @@ class ProcessReport:
     disk_free_bytes: int | None = None  # on the file system of its data directory
     disk_size_bytes: int | None = None
     clock_offset_seconds: float | None = None  # wall clock minus cluster time, at a leader
+    _archive: dict[str, Any] | None = None  # see `archive_fields`
 
 
 def read_reports(launcher: Launcher) -> list[ProcessReport]:
@@ -137,6 +140,7 @@ def _report(
         ledger_mismatch=_flag(status, "ledger_mismatch"),
         diverged=_flag(status, "diverged"),
         feature_level=_number(status, "feature_level"),
+        _archive=archive_fields(status),
     )
 
 
@@ -181,6 +185,8 @@ def show(console: Console, reports: list[ProcessReport]) -> None:
     if names := ", ".join(f"{each.role}-{each.id}" for each in reports if _low_on_space(each)):
         console.line(f"Low disk space: {names}. A replica stops when its disk is full.", "yellow")
     for each in reports:
+        if each.leading and (archive := each._archive):  # noqa: SLF001
+            _show_archive(console, archive)
         offset = each.clock_offset_seconds or 0
         if each.role == "catalog" and abs(offset) > _MAX_CLOCK_OFFSET_S:
             console.line(
@@ -188,6 +194,12 @@ def show(console: Console, reports: list[ProcessReport]) -> None:
                 ' wall clocks. See "Clock steps" in docs/OPERATIONS.md.',
                 "yellow",
             )
+
+
+def _show_archive(console: Console, archive: dict[str, Any]) -> None:
+    lag_s, problem = archive["archive_lag_seconds"], archive["archive_problem"]
+    text = f"Archive lag: {lag_s:,.1f} s, {plural(archive['archive_lag_rows'], 'ledger row')}"
+    console.line(f"{text}; {problem}." if problem else f"{text}.", "yellow" * (lag_s > LATE_S))
 
 
 def _low_on_space(report: ProcessReport) -> bool:

@@ -9,7 +9,7 @@ import time
 from dataclasses import asdict
 
 from emporium.admin.replay import has_sales
-from emporium.cli import remote_status, status, status_health
+from emporium.cli import _archive, remote_status, status, status_health
 from emporium.cli.console import Console
 from emporium.cli.item_files import add_item_options
 from emporium.cli.options import Commands, add_data, folder_of
@@ -194,9 +194,11 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
             for line in record_settings(folder, dict(requested.plan.settings)):
                 console.line(line)
             _start(launcher, console, requested)
-            Supervisor(
-                launcher, console, restart=arguments.restart, on_states=control.update
-            ).watch()
+            with _archive.while_up(launcher, requested.design, console):
+                console.line(f"Ctrl-C or {folder.command('down')} stops the store.")
+                Supervisor(
+                    launcher, console, restart=arguments.restart, on_states=control.update
+                ).watch()
         except KeyboardInterrupt:
             ending = DATA_STAYS
             console.line()
@@ -236,7 +238,6 @@ def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> N
     console.line()
     for line in first_steps(launcher) if is_shop else ():
         console.line(line)
-    console.line(f"Ctrl-C or {launcher.folder.command('down')} stops the store.")
 
 
 def _stop(launcher: Launcher, console: Console, ending: str = DATA_STAYS) -> None:
@@ -259,6 +260,8 @@ def show_status(arguments: argparse.Namespace, console: Console) -> int:
             # Released programs expect an array of processes, so every row carries the verdict.
             verdict = {"store_health": asdict(health)}
             rows = [with_aliases("process report", asdict(report) | verdict) for report in reports]
+            for row in rows:
+                row.update(row.pop("_archive") or {})
             console.line(json.dumps(rows, indent=None if arguments.watch else 1))
         else:
             status.show(console, reports)

@@ -7,11 +7,13 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Final
 
 from emporium.cli.setting_options import checked, option_of
 from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder, read_json, write_json
+from emporium.ops.config._archive_target import TARGET, is_url
 from emporium.ops.config.setting_kinds import FLAG, PREFIX
 from emporium.ops.config.settings import SETTINGS
 
@@ -23,6 +25,9 @@ _OPTIONS: Final = (
     "currency",
     "allowed_hosts",
     "deprecated_metrics",
+    "archive",
+    "archive_retention_days",
+    "archive_base_interval_hours",
 )
 _FIXED: Final = ("price_decimals",)  # store.json has these, because the data depends on them
 
@@ -65,7 +70,17 @@ def chosen_settings(
                 chosen[setting.name] = checked(setting, text)
             except argparse.ArgumentTypeError as error:
                 raise CommandLineError(f"{source}: {error}") from None
+    if "ARCHIVE" in chosen:
+        chosen["ARCHIVE"] = _archive_target(chosen["ARCHIVE"], folder)
     return chosen
+
+
+def _archive_target(text: str, folder: StoreFolder) -> str:
+    """The target in a form that holds in any working directory. Raises CommandLineError."""
+    target = TARGET.parse(text)
+    if not is_url(target) and Path(target).resolve().is_relative_to(folder.root.resolve()):
+        raise CommandLineError(f"--archive {text} must be outside the data directory {folder.root}")
+    return target
 
 
 def record_settings(folder: StoreFolder, settings: Mapping[str, str]) -> list[str]:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Mapping
+from typing import Any, Final
 
 from emporium.replication.wire import Int64, Record
 
@@ -18,3 +19,16 @@ class ReplicaGauges(Record, frozen=True):
     disk_free_bytes: Int64
     disk_size_bytes: Int64
     clock_offset_seconds: float
+
+
+class ArchiveGauges(ReplicaGauges, frozen=True):
+    """Replaces ReplicaGauges at the catalog's leader, if the store has an archive."""
+
+    archive_lag_seconds: float
+    archive_lag_rows: Int64
+    archive_problem: str
+
+
+def archive_fields(status: Mapping[str, Any]) -> dict[str, Any] | None:
+    """The archive's part of a replica's status, if it has one."""
+    return {name: value for name, value in status.items() if name.startswith("archive_")} or None

@@ -6,7 +6,12 @@ import shutil
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from emporium.contracts._replica_gauges import GAUGES_VERSION, ReplicaGauges
+from emporium.contracts._replica_gauges import (
+    GAUGES_VERSION,
+    ArchiveGauges,
+    ReplicaGauges,
+    archive_fields,
+)
 from emporium.net.streams import Stream
 
 
@@ -24,7 +29,8 @@ def disk_space(directory: str) -> dict[str, int]:
 
 def report(status: Mapping[str, Any], streams: Iterable[Stream]) -> None:
     """Send the gauges of `status` to the frontends that know the record."""
-    gauges = ReplicaGauges(*(status.get(name, 0) for name in ReplicaGauges.__struct_fields__))
+    record = ArchiveGauges if archive_fields(status) else ReplicaGauges
+    gauges = record(*(status.get(name, 0) for name in record.__struct_fields__))
     for stream in streams:
         if stream.peer.role == "frontend" and stream.version >= GAUGES_VERSION:
             stream.send(gauges)

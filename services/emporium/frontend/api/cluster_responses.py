@@ -66,6 +66,14 @@ class Replica(Struct):
         Annotated[float, Meta(description="Wall clock minus cluster time; 0 except on a leader")]
         | UnsetType
     ) = UNSET
+    _archive_lag_seconds: (
+        Annotated[float, Meta(description="On the catalog's leader, if the store has an archive")]
+        | UnsetType
+    ) = field(default=UNSET, name="archive_lag_seconds")
+    _archive_lag_rows: int | UnsetType = field(default=UNSET, name="archive_lag_rows")
+    _archive_problem: (
+        Annotated[str, Meta(description="Why the archive is not growing, or empty")] | UnsetType
+    ) = field(default=UNSET, name="archive_problem")
 
 
 class Frontend(Struct):

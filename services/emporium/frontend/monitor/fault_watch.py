@@ -95,9 +95,10 @@ class FaultWatch:
         gauges, received = self._gauges.get((role, replica), (None, 0.0))
         if gauges is None or self._clock.now_ms() - received > _GAUGES_VALID_MS:
             return {}
+        fields = asdict(gauges)
         if not gauges.disk_size_bytes:
-            return {"clock_offset_seconds": gauges.clock_offset_seconds}
-        return asdict(gauges)
+            del fields["disk_free_bytes"], fields["disk_size_bytes"]
+        return fields
 
     def of(self, role: str, replica: int) -> list[dict[str, object]]:
         """The faults of one process."""

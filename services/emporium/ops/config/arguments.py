@@ -5,6 +5,23 @@ from __future__ import annotations
 import argparse
 import re
 from collections.abc import Callable
+from typing import TypeVar
+
+from emporium.ops.config.setting_kinds import Kind
+
+_T = TypeVar("_T")
+
+
+def _of_kind(kind: Kind[_T]) -> Callable[[str], _T]:
+    """A type for argparse: a value of a setting."""
+
+    def parse(text: str) -> _T:
+        try:
+            return kind.parse(text)
+        except (ValueError, KeyError, OSError):
+            raise argparse.ArgumentTypeError(f"{text!r} must be {kind.allowed}") from None
+
+    return parse
 
 
 def whole_number(least: int, most: int) -> Callable[[str], int]:

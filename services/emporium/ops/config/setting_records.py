@@ -12,6 +12,7 @@ from typing import Any, Final, TypeVar, cast
 from emporium.contracts._price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS
 from emporium.contracts.edition import SHOP
 from emporium.contracts.revision import with_store_delay
+from emporium.ops.config._archive_target import TARGET
 from emporium.ops.config._token_files import MAX_TOKENS
 from emporium.ops.config.setting_kinds import (
     ADDRESSES,
@@ -448,6 +449,12 @@ class CatalogSettings(ReplicaSettings):
     restock_level: int = _setting(
         whole(1, 1_000_000), "100", "stock of an item after automatic restocking"
     )
+    archive: str = _setting(
+        TARGET,
+        "",
+        "s3://BUCKET/PREFIX or directory to which an archiver continuously copies the ledger",
+        optional=True,
+    )
 
     def core(self, data: str = "") -> CoreSettings:
         """The settings of the core."""
@@ -498,6 +505,16 @@ class FrontendSettings(LeaseHolderSettings):
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClientSettings(CommonSettings):
     """A program that makes load, breaks the store and checks it."""
+
+    archive_retention_days: int = _setting(
+        whole(1, 3_650),
+        "7",
+        "days to keep archive objects after a base backup supersedes them",
+        optional=True,
+    )
+    archive_base_interval_hours: int = _setting(
+        whole(1, 8_760), "24", "hours between the archive's base backups", optional=True
+    )
 
 
 Settings = CatalogSettings | OrderSettings | CacheSettings | FrontendSettings | ClientSettings

@@ -41,6 +41,8 @@ GAUGES: Final[dict[str, str]] = {
     "active_faults": "Injected faults on this process's outgoing links and disk",
     "clock_ahead": "1 if the local clock is more than 10 s ahead of the majority's",
     "clock_offset_seconds": "Wall clock of a majority minus cluster time; 0 except on the leader",
+    "archive_lag_seconds": "Age of the oldest unarchived row, or time without a working archiver",
+    "archive_lag_rows": "Ledger rows that the archive is not known to have",
     "disk_free_bytes": "Space available on the file system of the data directory",
     "disk_size_bytes": "Size of the file system of the data directory",
     "impaired": "1 while this replica avoids leadership because of its disk or links",

@@ -1,5 +1,6 @@
-// The notice for a store that cannot sell, or that sells despite a broken link or a slow disk.
+// The notice for a store that cannot sell, or that sells despite a broken link, a slow disk or a late archive.
 
+import { archiveOf } from "./archive.js";
 import { arrange, byId, capitalized, make, plural, set, write } from "./dom.js";
 import { model, on } from "./model.js";
 
@@ -31,9 +32,15 @@ function titleOf({ selling, reason, problems }) {
   return problems.length ? "The store can sell, but is degraded." : "";
 }
 
+function withArchive(cluster) {
+  const { health } = cluster;
+  const text = archiveOf(cluster)?.warning;
+  return text ? { ...health, problems: [...health.problems, { kind: "archive", text }] } : health;
+}
+
 function showHealth() {
   const notice = byId("health");
-  const health = model.cluster?.health; // older releases do not report it
+  const health = model.cluster?.health && withArchive(model.cluster); // older releases do not report it
   if (!health || model.link.state === "lost") {
     notice.hidden = true;
     stoppedAt = null;

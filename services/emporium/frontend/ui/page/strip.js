@@ -1,5 +1,6 @@
 // The strip: what an audience reads first. While nobody can buy, a red stop-watch runs.
 
+import { archiveOf } from "./archive.js";
 import { frontend } from "./bar.js";
 import { announce, byId, clockTime, count, draw, duration, set, write } from "./dom.js";
 import { epochClass, leaderWord, model, on, storeNow } from "./model.js";
@@ -48,6 +49,13 @@ function showPromises({ checks }) {
   figure.classList.toggle("unsure", !at || late);
 }
 
+function showArchive(cluster) {
+  const archive = archiveOf(cluster);
+  if (archive) byId("archive").hidden = false; // it stays during a failover, so that the page does not move
+  byId("archive").classList.toggle("bad", Boolean(archive?.warning));
+  show("archive", archive?.lag ?? "–");
+}
+
 /** The purchases of the last second, or how long nobody can buy. */
 function showSales() {
   const sales = model.cluster?.sales;
@@ -74,6 +82,7 @@ export function showStrip(cluster) {
   showLeader("order");
   showLeader("catalog");
   showPromises(cluster);
+  showArchive(cluster);
 }
 
 /** How old everything is without a connection. */

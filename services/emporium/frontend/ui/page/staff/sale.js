@@ -1,6 +1,7 @@
 // The Sale page: whether the store can sell, the countdown, revenue, and what is left.
 
 import { hasScope } from "../access.js";
+import { archiveOf } from "../archive.js";
 import { frontend } from "../bar.js";
 import { capitalized, choices, count, dateTime, make, patch, plural, report, write } from "../dom.js";
 import { model } from "../model.js";
@@ -25,8 +26,9 @@ function verdict(entries) {
   const { health, replicas } = model.cluster;
   if (model.link.state === "lost") return ["stopped", `No response from ${frontend()}. The figures below are stale.`];
   if (health?.selling === false) return ["stopped", `The store cannot sell: ${health.reason}.`];
-  const degraded = health?.problems.length || replicas.some(({ healthy }) => !healthy);
-  const can = `The store can sell${degraded ? ", but the cluster is degraded" : ""}.`;
+  const late = archiveOf(model.cluster)?.warning;
+  const degraded = late || health?.problems.length || replicas.some(({ healthy }) => !healthy);
+  const can = `The store can sell${degraded ? `, but ${late || "the cluster is degraded"}` : ""}.`;
   const having = (state) => entries.filter(({ status }) => status[0] === state).length;
   if (!entries) return [degraded ? "degraded" : "selling", can];
   const open = having("open");

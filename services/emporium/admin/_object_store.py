@@ -1,0 +1,208 @@
+"""Where an archive's objects are kept: below a prefix in S3, or in a directory."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import tempfile
+import threading
+from collections.abc import Iterable, Iterator
+from itertools import islice
+from pathlib import Path
+from typing import Any, Final, Protocol
+
+from emporium.local.errors import CommandLineError, LocalError
+from emporium.ops.config._archive_target import S3, TARGET
+from emporium.ops.files import sync_file, sync_folder
+
+CONNECTIONS: Final = 16
+_MAX_DELETED: Final = 1_000  # by one request
+
+
+class StorageError(LocalError):
+    """A request failed, and may still have taken effect. `code` names no bucket or account."""
+
+    def __init__(self, where: str, code: str, detail: object = "") -> None:
+        super().__init__(f"{where}: {detail or code}")
+        self.code = code
+
+
+class _Expected(StorageError):
+    """An error response that is one of the results of its request."""
+
+
+class Objects(Protocol):
+    """Objects appear whole or not at all. Every method raises StorageError, and is thread-safe."""
+
+    url: str
+
+    def get(self, key: str) -> bytes | None:
+        """None if the object does not exist."""
+
+    def create(self, key: str, data: bytes) -> bool:
+        """Write an object unless it exists. Of concurrent calls, at most one returns True."""
+
+    def put(self, key: str, data: bytes) -> None:
+        """Write or replace an object."""
+
+    def names(self, prefix: str, after: str = "") -> Iterator[str]:
+        """The objects and prefixes directly below `prefix` that sort after `after`, in order."""
+
+    def delete(self, keys: Iterable[str]) -> None:
+        """Delete those of the objects that exist."""
+
+
+@contextlib.contextmanager
+def open_target(target: str, *, patient: bool = False) -> Iterator[Objects]:
+    """Nothing is contacted yet. A caller that does not retry should be `patient`. Raises
+    CommandLineError."""
+    url = ""
+    with contextlib.suppress(ValueError):
+        url = TARGET.parse(target)
+    if not url:
+        raise CommandLineError(f"{target!r} must be {TARGET.allowed}")
+    if url.startswith(S3):
+        with contextlib.closing(_Bucket(url, patient=patient)) as bucket:
+            yield bucket
+    else:
+        yield _Directory(url)
+
+
+class _Directory:
+    """Only the owner can read its files. The file system must support hard links."""
+
+    def __init__(self, url: str) -> None:
+        self.url = url
+
+    @contextlib.contextmanager
+    def _path(self, key: str) -> Iterator[Path]:
+        path = Path(self.url, key)
+        try:
+            yield path
+        except OSError as error:
+            raise StorageError(str(path), error.strerror or type(error).__name__) from None
+
+    @contextlib.contextmanager
+    def _staged(self, path: Path, data: bytes) -> Iterator[Path]:
+        for missing in [each for each in reversed(path.parents) if not each.exists()]:
+            missing.mkdir(mode=0o700, exist_ok=True)
+            sync_folder(missing.parent)
+        handle, name = tempfile.mkstemp(prefix=".", dir=path.parent)
+        try:
+            with os.fdopen(handle, "wb") as file:
+                file.write(data)
+            sync_file(Path(name))
+            yield Path(name)
+        finally:
+            Path(name).unlink(missing_ok=True)
+        sync_folder(path.parent)
+
+    def get(self, key: str) -> bytes | None:
+        with self._path(key) as path, contextlib.suppress(FileNotFoundError):
+            return path.read_bytes()
+        return None
+
+    def create(self, key: str, data: bytes) -> bool:
+        with self._path(key) as path, self._staged(path, data) as staged:
+            try:
+                path.hardlink_to(staged)
+            except FileExistsError:
+                return False
+            return True
+
+    def put(self, key: str, data: bytes) -> None:
+        with self._path(key) as path, self._staged(path, data) as staged:
+            staged.replace(path)
+
+    def names(self, prefix: str, after: str = "") -> Iterator[str]:
+        with (
+            self._path(prefix) as path,
+            contextlib.suppress(FileNotFoundError),
+            os.scandir(path) as entries,
+        ):
+            return iter(sorted(each.name for each in entries if each.name > after))
+        return iter(())
+
+    def delete(self, keys: Iterable[str]) -> None:
+        for key in keys:
+            with self._path(key) as path:
+                path.unlink(missing_ok=True)
+                with contextlib.suppress(OSError):  # it is not empty
+                    path.parent.rmdir()
+
+
+class _Bucket:
+    """Credentials, region and endpoint come from boto3's standard sources."""
+
+    def __init__(self, url: str, *, patient: bool) -> None:
+        self.url, self._patient = url, patient
+        self._bucket, _, self._prefix = f"{url.removeprefix(S3)}/".partition("/")
+        self._client: Any = None
+        self._connecting = threading.Lock()
+
+    @contextlib.contextmanager
+    def _s3(self, key: str, *expected: str) -> Iterator[Any]:
+        """The client. Raises StorageError, or _Expected for one of these error codes."""
+        import boto3  # noqa: PLC0415 - importing it would slow every command
+        from botocore.config import Config  # noqa: PLC0415
+        from botocore.exceptions import BotoCoreError, ClientError, NoCredentialsError  # noqa: PLC0415
+
+        try:
+            with self._connecting:
+                timeout_s, attempts = (20, 4) if self._patient else (10, 1)
+                client = self._client = self._client or boto3.Session().client(
+                    "s3",
+                    config=Config(
+                        connect_timeout=timeout_s,
+                        read_timeout=timeout_s,
+                        retries={"mode": "standard", "total_max_attempts": attempts},
+                        max_pool_connections=CONNECTIONS,
+                    ),
+                )
+            yield client
+        except ClientError as error:
+            code = str(error.response.get("Error", {}).get("Code"))
+            kind = _Expected if code in expected else StorageError
+            raise kind(f"{self.url}/{key}", code, error) from None
+        except (BotoCoreError, ValueError, OSError) as error:
+            if isinstance(error, NoCredentialsError):  # a client looks for them only once
+                self.close()
+            raise StorageError(f"{self.url}/{key}", type(error).__name__, error) from None
+
+    def close(self) -> None:
+        client, self._client = self._client, None
+        if client is not None:
+            client.close()
+
+    def get(self, key: str) -> bytes | None:
+        with contextlib.suppress(_Expected), self._s3(key, "NoSuchKey") as s3:
+            return bytes(s3.get_object(Bucket=self._bucket, Key=self._prefix + key)["Body"].read())
+        return None
+
+    def create(self, key: str, data: bytes) -> bool:
+        with contextlib.suppress(_Expected), self._s3(key, "PreconditionFailed") as s3:
+            s3.put_object(Bucket=self._bucket, Key=self._prefix + key, Body=data, IfNoneMatch="*")
+            return True
+        return False
+
+    def put(self, key: str, data: bytes) -> None:
+        with self._s3(key) as s3:
+            s3.put_object(Bucket=self._bucket, Key=self._prefix + key, Body=data)
+
+    def names(self, prefix: str, after: str = "") -> Iterator[str]:
+        below = self._prefix + (prefix and f"{prefix}/")
+        start = {"StartAfter": below + after} if after else {}
+        with self._s3(prefix) as s3:
+            pages = s3.get_paginator("list_objects_v2")
+            for page in pages.paginate(Bucket=self._bucket, Prefix=below, Delimiter="/", **start):
+                keys = [each["Key"] for each in page.get("Contents", ())]
+                keys += [each["Prefix"].rstrip("/") for each in page.get("CommonPrefixes", ())]
+                yield from sorted(key.removeprefix(below) for key in keys)
+
+    def delete(self, keys: Iterable[str]) -> None:
+        named = ({"Key": self._prefix + key} for key in keys)
+        while batch := list(islice(named, _MAX_DELETED)):
+            with self._s3("") as s3:
+                done = s3.delete_objects(Bucket=self._bucket, Delete={"Objects": batch})
+            for error in done.get("Errors", ()):
+                raise StorageError(f"{S3}{self._bucket}/{error['Key']}", error["Code"])

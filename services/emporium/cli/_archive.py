@@ -1,0 +1,87 @@
+"""The archive on the command line: `archive`, and its part of `up` and `restore`."""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+from collections.abc import Iterator
+
+from emporium.admin import _archiver
+from emporium.admin._archive_bases import Retention
+from emporium.admin._archive_restore import occasionally, read_archive
+from emporium.admin._archive_source import CatalogLeader
+from emporium.admin._object_store import open_target
+from emporium.admin.backup_job import _remove_abandoned, _scratch
+from emporium.admin.store_backup import StoreBackup, _portable_settings, check_stopped
+from emporium.cli.console import Console
+from emporium.cli.options import Commands
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.ops.config.settings import SETTINGS, Address
+
+
+def register(commands: Commands) -> None:
+    """Add the parser."""
+    parser = commands.add_parser(
+        "archive",
+        help="continuously archive a store that was started by hand",
+        description="Copy the ledger to an archive until interrupted. The catalog replicas need"
+        " EMPORIUM_ARCHIVE. `emporium up --archive` and the Helm chart run their own archivers.",
+    )
+    _archiver.add_arguments(parser)
+    parser.set_defaults(run=lambda arguments, console: _archiver.run(arguments, console.line))
+
+
+def while_up(
+    launcher: Launcher, like: str, console: Console
+) -> contextlib.AbstractContextManager[None]:
+    """Archive the store of `up`, if it has a target."""
+    chosen = dict(launcher.plan.settings)
+    target, days, hours = (
+        chosen.get(SETTINGS[name].name, SETTINGS[name].default)
+        for name in ("archive", "archive_retention_days", "archive_base_interval_hours")
+    )
+    if not target:
+        return contextlib.nullcontext()
+    token = launcher.folder.token()
+
+    def current_token() -> str:
+        nonlocal token
+        token = launcher.folder.token() or token  # the data directory may have been deleted
+        return token
+
+    source = CatalogLeader(
+        lambda: [Address(each.host, each.port) for each in launcher.plan.of("catalog")],
+        current_token,
+        {"like": like, "settings": _portable_settings(launcher.folder)},
+    )
+    retention = Retention(int(days), int(hours))
+    return _archiver.archiving(
+        source, target, retention, lambda line: console.line(f"Archive: {line}")
+    )
+
+
+@contextlib.contextmanager
+def backup_from(
+    arguments: argparse.Namespace, folder: StoreFolder, console: Console
+) -> Iterator[StoreBackup]:
+    """The backup that `restore` asks for, staged in the data directory. Raises LocalError."""
+
+    def warn(line: str) -> None:
+        console.progress("")
+        console.line(f"Warning: {line}", "yellow")
+
+    check_stopped(folder)
+    progress = console.progress if console.stream.isatty() else occasionally(console.line)
+    with (
+        open_target(arguments.file, patient=True) as objects,
+        folder.removed_on_failure(keep=lambda: False),
+    ):
+        folder.make()
+        _remove_abandoned(folder.root)
+        with _scratch(folder.root) as scratch:
+            found = read_archive(
+                objects, scratch, warn, progress, until=arguments.until, history=arguments.history
+            )
+            console.line(found.summary())
+            yield found.backup

@@ -1,0 +1,49 @@
+"""What an archiver and the catalog's leader exchange over HTTP."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec import Struct
+
+ROWS_PATH: Final = "/internal/ledger-rows"
+LATE_S: Final = 5
+"""An archive is expected to have every row within this time."""
+MAX_PROBLEM: Final = 200
+
+
+class StoreInfo(Struct, frozen=True):
+    """What a restore needs besides the ledger. Archives store it, so its fields never change."""
+
+    edition: str
+    dialect: str
+    price_decimals: int
+    replicas: dict[str, int]
+    modes: dict[str, str]
+    level: int = 0
+    base: str = ""  # the hash before row 1
+    sells_within_stock: bool = False
+    like: str = ""
+    settings: dict[str, str] = {}  # that `emporium up` remembers
+
+
+class ReadRows(Struct, frozen=True):
+    """Asks for committed rows above `after` and up to `last`. A `report` also states that the
+    archive has the first `after` rows, and any `problem` that keeps it from growing."""
+
+    after: int = 0
+    last: int = 0
+    report: bool = False
+    problem: str = ""
+
+
+class RowPage(Struct, frozen=True):
+    """The response to `ReadRows`, which may have only the first of the rows."""
+
+    group: str
+    now: int  # cluster time
+    length: int  # of the ledger
+    previous: str | None  # the hash after row `after`; None if the ledger is shorter
+    rows: list[str]
+    restored: bool  # the group began with the orders or item changes of another group
+    store: StoreInfo

@@ -1,0 +1,171 @@
+"""`up --archive` and `restore` with real processes."""
+
+import contextlib
+import json
+import shutil
+from datetime import datetime, timedelta
+
+import pytest
+
+from emporium.admin import _restore_replica
+from emporium.admin._object_store import open_target
+from emporium.cli.main import main
+from emporium.client.addresses import direct_request
+from emporium.contracts._archive import ROWS_PATH
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.folder import StoreFolder
+from emporium.ops.telemetry.scrape import read_metrics
+from emporium.storage.restore import placed_backup
+from tests.support import s3_server
+from tests.support.archived_shop import Shop
+from tests.support.level_3 import call, expect_everything_kept, sender, use_everything
+from tests.support.up_process import Up, config_text
+from tests.support.waiting import eventually
+
+
+@pytest.fixture
+def run(capsys):
+    """Runs a command, and returns what it has printed."""
+
+    def command(*words, code=0):
+        capsys.readouterr()
+        status, printed = main([*map(str, words)]), "".join(capsys.readouterr())
+        assert code in (None, status), printed
+        return printed
+
+    return command
+
+
+@contextlib.contextmanager
+def running(data, *words, catalog=1):
+    """A shop under `emporium up`."""
+    config = data.with_name("config")
+    config.write_text(config_text({"frontend": 1, "catalog": catalog, "order": 1}))
+    up = Up(*map(str, ("--data", data, "--config", config, "--edition", "shop", *words)))
+    try:
+        up.ready()
+        yield LocalCluster.running(StoreFolder(data))
+    finally:
+        up.close([])
+
+
+def lag(run, *where):
+    """The row of `status` that has the archive's fields."""
+    rows = json.loads(run("status", "--json", *where, code=None))
+    return next((row for row in rows if row["leading"] and "archive_lag_rows" in row), {})
+
+
+def restore_replica(source, data, *words, peers="127.0.0.1:1"):
+    """The exit code of the init container."""
+    usual = ["--data", str(data), "--catalog", peers, "--edition=shop", "--price-decimals=2"]
+    return _restore_replica.main([str(source), *usual, *words])
+
+
+def test_until_undoes_an_import_that_wrecked_the_prices(tmp_path, run):
+    """The restored store goes on archiving, and is the one that survives the next loss."""
+    data, archive, items = (tmp_path / name for name in ("data", "archive", "items.csv"))
+    items.write_text("sku,price,stock\nticket,0.01,6\nposter,0.01,8\n")
+    with running(data, "--archive", archive, "--currency", "CHF") as store:
+        send = sender(store)
+        use_everything(send)
+        cursor = call(send, "GET /v1/events")["next"]
+        run("import", items, "--data", data)
+        wrecked = call(send, f"GET /v1/events?after={cursor}")["events"][0]
+        assert wrecked["item"]["price"] == 1
+        run("buy", "poster", "--data", data)
+        url = store.launcher.plan.of("catalog")[0].url + ROWS_PATH
+        for rank in ("manage", "sell", "read"):
+            headers = {"Authorization": f"Bearer {(data / f'{rank}-token').read_text().strip()}"}
+            assert direct_request("GET", url, headers=headers, timeout=30).status_code == 401
+        run("restore", archive, "--data", data, code=1)
+    until = (datetime.fromisoformat(wrecked["at"]) - timedelta(milliseconds=1)).isoformat()
+    run("restore", archive, "--until", until, "--data", data, code=2)
+    run("restore", archive, "--until", until, "--data", data, "--yes")
+    with running(data) as store:
+        expect_everything_kept(sender(store))
+        run("buy", "poster:3@0.05", "--data", data)
+        run("verify", "--all", "--data", data)
+        items = run("export", tmp_path / "before", "--data", data)
+    shutil.rmtree(data)
+    run("restore", archive, "--data", data)
+    assert json.loads((data / "settings.json").read_text()) == {"format": 2, "CURRENCY": "CHF"}
+    with running(data):
+        assert run("export", tmp_path / "before", "--data", data) == items
+
+
+@pytest.mark.acceptance
+def test_sales_go_on_without_the_bucket_and_the_leader(tmp_path, run, monkeypatch):
+    """The lag shows meanwhile. Then each catalog replica restores for itself, as its pod would."""
+    if not s3_server.available():
+        pytest.skip("requires micromamba")
+    data = tmp_path / "data"
+    with s3_server.s3_server(tmp_path / "s3") as server:
+        for name, value in server.environment.items():
+            monkeypatch.setenv(name, value)
+        target = f"s3://{server.bucket}"
+        with running(data, "--archive", target, catalog=3) as store:
+            plan = store.launcher.plan
+            server.stop()
+            run("kill", "catalog-0", "--data", data)
+            use_everything(sender(store))
+            for where in (("--data", data), ("--url", plan.of("frontend")[0].url)):
+                eventually(
+                    lambda w=where: "Error" in lag(run, *w).get("archive_problem", ""), "why"
+                )
+                assert lag(run, *where)["archive_problem"] in run("status", *where, code=None)
+            leader = plan.of("catalog")[lag(run, "--data", data)["id"]].health_address
+            assert read_metrics(leader)["emporium_archive_lag_seconds"] > 5
+            assert restore_replica(target, tmp_path / "new-volume", peers=leader) == 0
+            assert placed_backup(tmp_path / "new-volume", "catalog") is None
+            server.start()
+            eventually(lambda: lag(run, "--data", data).get("archive_lag_seconds") == 0, "no lag")
+        shutil.rmtree(data / "replicas")
+        for number in range(3):
+            assert restore_replica(target, data / f"replicas/catalog-{number}") == 0
+    with running(data, "--archive", "", catalog=3) as store:
+        expect_everything_kept(sender(store))
+        run("verify", "--all", "--data", data)
+    assert restore_replica(tmp_path / "no-archive", data / "replicas/catalog-0") == 0
+
+
+def test_a_pod_never_starts_from_the_wrong_state(tmp_path, monkeypatch):
+    """Not from nothing, another currency, or the end of an archive that still grows."""
+    archive, data, shop = tmp_path / "archive", tmp_path / "data", Shop()
+    assert restore_replica(archive, data) == 1
+    with open_target(str(archive)) as objects:
+        shop.sell_and_archive(objects, 2)
+        assert restore_replica(archive, data, "--price-decimals=0") == 1
+        read = _restore_replica.read_archive
+        monkeypatch.setattr(
+            _restore_replica,
+            "read_archive",
+            lambda *words, **named: (read(*words, **named), shop.sell_and_archive(objects))[0],
+        )
+        assert restore_replica(archive, data) == 1
+        assert placed_backup(data, "catalog") is None
+        assert restore_replica(archive, data, "--until=2027-01-15T08:00:01Z") == 0
+    assert placed_backup(data, "catalog").ledger_length == 2
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "up --archive s3://",
+        "up --archive s3:/bucket",
+        "up --archive s3://bucket/../x",
+        "up --archive gs://bucket",
+        "up --archive data/archive",
+        "up --archive-retention-days 0",
+        "restore s3://A_B",
+        "restore . --until 2030-05-04T10:00:00",
+        "restore --until 2030-05-04T10:00:00Z shop.backup",
+        "restore .",
+    ],
+)
+def test_a_bad_value_is_named_and_nothing_is_created(tmp_path, monkeypatch, capsys, words):
+    """None of them reaches a network."""
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(SystemExit, match=r"[12]"):
+        raise SystemExit(main([*words.split(), "--data", "data"]))
+    assert words.split()[-1].strip(".") in capsys.readouterr().err
+    assert not list(tmp_path.iterdir())

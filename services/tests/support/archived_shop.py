@@ -1,0 +1,71 @@
+"""A catalog in this process, with archivers that read it without HTTP."""
+
+from emporium.admin._archive_restore import read_archive
+from emporium.admin._archiver import Archiver
+from emporium.catalog._archive_feed import page_of
+from emporium.catalog.state_machine import CatalogState, data_set
+from emporium.contracts import shop_requests as shop
+from emporium.contracts._archive import ReadRows, StoreInfo
+from emporium.contracts.activity import InitialItem
+from emporium.replication import levels, wire
+from emporium.storage.row_table import RowsOfFile
+
+START = 1_800_000_000_000
+HOUR = 3_600_000
+STORE = StoreInfo(
+    "shop", "course", 2, {"catalog": 1, "order": 1}, {"catalog": "raft", "order": "raft"}
+)
+
+
+class Shop:
+    """Each write takes a second. `restored` is the state that it starts from."""
+
+    def __init__(self, group="a", now=START, restored=None):
+        self.group, self.now, self.index = group * 32, now, 1
+        self.reports = []
+        self.state = restored or CatalogState()
+        if restored is None:
+            items = [InitialItem("ticket", 1_000_000, 500, "", "Ticket")]
+            self.state.start(data_set(items, level=levels.NEWEST))
+
+    def read(self, query: ReadRows):
+        if query.report:
+            self.reports.append(query)
+        return page_of(self.state, query, self.group, self.now, STORE)
+
+    def sell(self, count=1, hold_seconds=0):
+        for _ in range(count):
+            self.now, self.index = self.now + 1000, self.index + 1
+            lines = (shop.CartLine("ticket", 1),)
+            cart = shop.PlaceOrder(f"key-{self.now}", lines, "Zoë\u2028", hold_seconds)
+            self.state.ordering.place(self.index, self.now, cart, "00")
+
+    def write(self, request):
+        self.now, self.index = self.now + 1000, self.index + 1
+        self.state.apply(self.index, wire.encode(shop.ItemCommand(request, self.now)))
+
+    def archiver(self, objects):
+        return Archiver(self.read, objects, print)
+
+    def sell_and_archive(self, objects, rounds=1):
+        archiver = self.archiver(objects)
+        for _ in range(rounds):
+            self.sell()
+            assert archiver.sync()
+        return archiver
+
+
+def contents(state):
+    """What a restore must reproduce."""
+    ledger = state.ledger
+    return ledger.base, ledger.chain, state.inventory.digest, state.holds.digest, state.level
+
+
+def restored(objects, scratch, warnings=None, **choice):
+    """The catalog from an archive. Without a list for `warnings`, there must be none."""
+    said = [] if warnings is None else warnings
+    backup = read_archive(objects, scratch, said.append, lambda _: None, **choice).backup
+    assert warnings is not None or not said
+    state = CatalogState(RowsOfFile(backup._table))
+    state.resume(backup.catalog.head)
+    return state
