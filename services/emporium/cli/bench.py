@@ -12,6 +12,7 @@ from __future__ import annotations
 import argparse
 import dataclasses
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +20,7 @@ from emporium.cli.console import Console
 from emporium.cli.options import Commands
 from emporium.contracts.roles import GROUPS
 from emporium.lab.bench import (
+    _archiving,
     _connections,
     _mass_expiry,
     _rush,
@@ -76,7 +78,15 @@ def register(commands: Commands) -> None:
         " machine), rivals (comparison with PostgreSQL behind Flask and Redis, and behind"
         " asyncpg and uvicorn), rush (100,000 buyers for 2,000 tickets, with a leader kill; exits"
         " with 1 on a wrong outcome), connections (up to 10,000; needs wrk), expiry (100,000 holds"
-        " at once) (default: all except the last six)",
+        " at once), archive (its cost, and a restore of 1,000,000 orders; needs wrk) (default: all"
+        " except the last seven)",
+    )
+    parser.add_argument(
+        "--archive",
+        metavar="TARGET",
+        default="",
+        help="s3://BUCKET/PREFIX or directory below which the archive benchmark writes (default: a"
+        " temporary directory)",
     )
     parser.add_argument(
         "--quick", action="store_true", help="run fewer and shorter rounds, and a tenth of the rush"
@@ -125,7 +135,7 @@ def register(commands: Commands) -> None:
 
 def run_bench(arguments: argparse.Namespace, console: Console) -> int:
     """Measure, and print the tables. Raises LocalError."""
-    known = (*PARTS, *LASTING, *_PEAKS, RIVALS, _RUSH)
+    known = (*PARTS, *LASTING, *_PEAKS, RIVALS, _RUSH, "archive")
     unknown = [part for part in arguments.parts if part not in known]
     if unknown:
         raise CommandLineError(
@@ -217,7 +227,8 @@ def _run_on_request(
         if part in arguments.parts:
             found[part] = list(measure(durations, progress))
             show_values(console, part, found[part])
-    for part, measure_peak in _PEAKS.items():
+    archive = partial(_archiving.measure, target=getattr(arguments, "archive", ""))
+    for part, measure_peak in {**_PEAKS, "archive": archive}.items():
         if part in arguments.parts:
             found[part] = list(measure_peak(progress, quick=arguments.quick))
             show_values(console, part, found[part])

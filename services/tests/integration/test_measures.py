@@ -17,6 +17,7 @@ from emporium.cli import bench, evaluate
 from emporium.cli.console import Console
 from emporium.cli.main import build_parser
 from emporium.lab.bench import (
+    _archiving,
     _connections,
     _mass_expiry,
     cost_by_tier,
@@ -243,3 +244,14 @@ def test_bench_measures_a_store_that_has_sold_a_lot(
         assert found[name]["aim"].endswith(": met"), found[name]
     assert found["sales that it fetches"]["sales"] == 300_000
     assert (tmp_path / scale.PLOT).exists()
+
+
+@pytest.mark.long
+@pytest.mark.skipif(not shutil.which("wrk"), reason="requires wrk")
+def test_bench_measures_the_archive(monkeypatch, tmp_path):
+    """It leaves no object in the target."""
+    monkeypatch.setattr(_archiving, "SECONDS", 2)
+    figures = _archiving.measure(print, quick=True, target=str(tmp_path))
+    found = {each.name: each.value for each in figures}
+    assert found["archiver CPU time"] > 0 and found["10,000 orders: restore"] > 0
+    assert not list(tmp_path.rglob("*.gz"))
