@@ -1,9 +1,12 @@
 """The notice for a store that is degraded or cannot sell."""
 
+import contextlib
+
 import pytest
 
 from tests.browser import browsing
 from tests.browser.browsing import BUY, PHONE, SCREEN, reaches, says
+from tests.browser.running_store import SMALL, RunningStore
 
 LINK = {
     "kind": "link_down",
@@ -82,3 +85,23 @@ def test_a_route_change_is_in_the_event_log(browser, fake, address):
         says(page, '#events [data-event="route"]', "order-1")
         assert "primary" in page.text_content('#events [data-event="route"]')
         says(page, "#leader-order", "order-0")
+
+
+def test_a_late_archive_shows_until_it_has_caught_up(browser, tmp_path):
+    """Both on the Cluster page and on the staff's Sale page."""
+    target = tmp_path / "archive"
+    target.write_text("a file is in the way")
+    with (
+        contextlib.closing(RunningStore(tmp_path, "--archive", str(target), counts=SMALL)) as store,
+        browser.visit(store.address, SCREEN) as page,
+    ):
+        says(page, "#health", "Not a directory")
+        assert page.locator("#archive.bad").is_visible()
+        assert browsing.violations(page, "#figures") == []
+        browsing.picture(page, "late-archive")
+        with browser.visit(f"{store.address}?view=sale", PHONE, shows="main") as sale:
+            says(sale, "main", "Not a directory")
+            browsing.picture(sale, "late-archive-sale")
+        target.unlink()
+        page.wait_for_selector("#archive:not(.bad)")
+        page.locator("#health").wait_for(state="hidden")
