@@ -137,7 +137,7 @@ class Archiver:
         """The problem appears in public status pages, so only the log gets the details."""
         problem = str(error) if isinstance(error, _LevelTooLow) else type(error).__name__
         if isinstance(error, StorageError):
-            problem = f"the target fails with {error.code}"
+            problem = f"its target is unavailable ({error.code})"
         if not isinstance(error, NoLeader):
             with contextlib.suppress(Exception):
                 self._report(problem)

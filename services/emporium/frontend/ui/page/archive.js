@@ -10,5 +10,6 @@ export function archiveOf({ replicas }) {
   if (!leader) return null;
   const { archive_lag_seconds: seconds, archive_problem: problem } = leader;
   const lag = seconds ? duration(seconds * 1000) : "0 s";
-  return { lag, warning: seconds > LATE_S ? `the archive is ${lag} behind${problem && `: ${problem}`}` : "" };
+  // The warning has no figure, because screen readers announce each change of it.
+  return { lag, warning: seconds > LATE_S ? `the archive is late${problem && `: ${problem}`}` : "" };
 }
