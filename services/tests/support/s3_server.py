@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import secrets
-import shutil
 import socket
 import subprocess
 from collections.abc import Iterator
@@ -60,13 +59,11 @@ class S3Server:
         return session.client("s3", endpoint_url=self.endpoint, config=config)
 
     def start(self) -> None:
-        """Start with the same data and ports as before, and wait until the bucket is writable."""
+        """Start with the same data and ports as before, and wait until the bucket is writable.
+        After a restart, that takes about 15 s."""
         if self._process is not None:
             return
         (self._directory / "data").mkdir(parents=True, exist_ok=True)
-        # A master with Raft state takes 15 s to elect itself. The volumes have all that it needs.
-        master = self._directory / "data" / f"m{self._ports['-master.port']}"
-        shutil.rmtree(master, ignore_errors=True)
         identity = {
             "name": "tests",
             "credentials": [{"accessKey": self._key, "secretKey": self._secret}],
