@@ -73,6 +73,39 @@ tests:
       - equal:
           path: spec.jobTemplate.spec.template.spec.containers[0].envFrom[0].secretRef.name
           value: keys
+  - it: begin at once with a bucket, and release their scratch volumes after the alert has fired
+    template: backup/cronjob.yaml
+    set:
+      backup.s3.bucket: books
+    kubernetesProvider:
+      scheme: &cronjobs
+        batch/v1/CronJob:
+          gvr: {group: batch, version: v1, resource: cronjobs}
+          namespaced: true
+      objects:
+        - apiVersion: batch/v1
+          kind: CronJob
+          metadata: {name: unrelated, namespace: shop}
+          status: {lastSuccessfulTime: "2026-03-01T03:18:00Z"}
+    asserts:
+      - equal: {path: spec.jobTemplate.spec.ttlSecondsAfterFinished, value: 25200}
+        documentIndex: 0
+      - equal: {path: spec.ttlSecondsAfterFinished, value: 25200}
+        documentIndex: 1
+  - it: keep to their schedule once it has reached the bucket
+    template: backup/cronjob.yaml
+    set:
+      backup.s3.bucket: books
+    kubernetesProvider:
+      scheme: *cronjobs
+      objects:
+        - apiVersion: batch/v1
+          kind: CronJob
+          metadata: {name: bookstore-emporium-backup, namespace: shop}
+          status: {lastSuccessfulTime: "2026-03-01T03:18:00Z"}
+    asserts:
+      - hasDocuments:
+          count: 1
   - it: may run a program in the replicas' pods alone
     template: backup/rbac.yaml
     documentIndex: 1

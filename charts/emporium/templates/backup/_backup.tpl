@@ -17,8 +17,13 @@ storageClassName: {{ . | quote }}
 {{- if $v.s3.bucket -}}
 {{- $command = concat $command (list "--bucket" $v.s3.bucket "--prefix" $v.s3.prefix) -}}
 {{- end -}}
+{{- $scratch := and $v.s3.bucket (not $v.volume.existingClaim) -}}
 backoffLimit: 2
 activeDeadlineSeconds: {{ int $v.deadlineSeconds }}
+{{- if $scratch }}
+# A finished pod keeps its scratch volume. It stays for about six hours after EmporiumBackupFails fires.
+ttlSecondsAfterFinished: {{ add $v.deadlineSeconds 21600 }}
+{{- end }}
 template:
   metadata:
     labels:
@@ -36,25 +41,8 @@ template:
         terminationMessagePolicy: FallbackToLogsOnError
         securityContext:
           {{- include "emporium.containerSecurity" . | nindent 10 }}
-        env:
-          - name: EMPORIUM_DATA_DIR
-            value: /backups
-          {{- with $v.s3.region }}
-          - name: AWS_DEFAULT_REGION
-            value: {{ . | quote }}
-          {{- end }}
-          {{- with $v.s3.endpoint }}
-          - name: AWS_ENDPOINT_URL_S3
-            value: {{ . | quote }}
-          {{- end }}
-          {{- with .Values.extraEnv }}
-          {{- toYaml . | nindent 10 }}
-          {{- end }}
-        {{- with $v.s3.existingSecret }}
-        envFrom:
-          - secretRef:
-              name: {{ . | quote }}
-        {{- end }}
+        {{- $data := dict "name" "EMPORIUM_DATA_DIR" "value" "/backups" }}
+        {{- include "emporium.s3Environment" (dict "root" . "s3" $v.s3 "env" (list $data)) | nindent 8 }}
         resources:
           {{- include "emporium.resources" $backup | nindent 10 }}
         volumeMounts:
@@ -71,7 +59,7 @@ template:
           medium: Memory
           sizeLimit: 16Mi
       - name: backups
-        {{- if and $v.s3.bucket (not $v.volume.existingClaim) }}
+        {{- if $scratch }}
         ephemeral:
           volumeClaimTemplate:
             spec:
