@@ -34,6 +34,8 @@ BASE: Final[dict[str, Any]] = {
     },
     "client": {"job": {"enabled": True}},
     "backup": {"enabled": True, "s3": {"bucket": "backups"}},
+    "archive": {"url": "s3://backups/archive"},
+    "restore": {"from": "s3://backups/archive"},
 }
 """Everything is shown that can be."""
 BROKEN: Final = ("nil pointer", "error converting", "parse error", "allOf", "wrong type")

@@ -294,7 +294,7 @@ secrets:
 
 # @schema {enum: [none, soft, nodes]}
 # -- Pod placement: `none`, `soft` (prefer separate nodes for a role's replicas) or `nodes` (require
-# a separate node for every pod)
+# a separate node for every pod of the StatefulSets)
 spread: soft
 # @schema {enum: [soft, hard]}
 # -- `soft` leaves zones to `spread`. `hard` keeps every zone below a majority of the catalog and
@@ -348,7 +348,7 @@ serviceAccount:
     backup: ""
     archive: ""
     setup: ""
-# -- Annotations for every StatefulSet
+# -- Annotations for every StatefulSet and Deployment
 annotations: {}
 # -- Annotations for every pod
 podAnnotations: {}
@@ -659,6 +659,10 @@ networkPolicy:
   # @schema {minItems: 1, items: {type: integer, minimum: 1, maximum: 65535}}
   # -- API server ports
   apiServerPorts: [443, 6443]
+  # @schema {items: {type: integer, minimum: 1, maximum: 65535}}
+  # -- Ports on which the archiver and a restore reach the bucket; empty uses the port of
+  # `archive.endpoint`. Set it for a proxy, or for a Service with a different target port
+  bucketPorts: []
 
 ingress:
   # -- Create an Ingress

@@ -107,6 +107,10 @@ backup:
     bucket: books-backups
     prefix: shop/
     region: eu-central-1
+archive:
+  url: s3://books-backups/archive
+  region: eu-central-1
+  retentionDays: 30
 networkPolicy:
   frontendFrom:
     - namespaceSelector:

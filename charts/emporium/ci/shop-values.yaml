@@ -5,3 +5,9 @@ cache:
   mode: frontend
 backup:
   enabled: true
+# Replaces a lost store, and continues in the same archive.
+archive:
+  url: s3://tickets/archive
+restore:
+  from: s3://tickets/archive
+  until: 2026-03-01T12:00:00Z

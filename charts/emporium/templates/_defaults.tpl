@@ -11,6 +11,10 @@ are absent. Every template starts by restoring them. Templates cannot read value
 {{- end -}}
 {{- include "emporium.dropReleasedDnsDefault" .Values.networkPolicy -}}
 {{- $defaults := .Files.Get "defaults.json" | mustFromJson -}}
+{{- /* If other keys are absent too, the section was added to reused values and never had resources. */ -}}
+{{- if and .Values.archive (lt (len (omit .Values.archive "resources")) (len (omit $defaults.archive "resources"))) -}}
+{{- $_ := merge .Values.archive (pick $defaults.archive "resources" | deepCopy) -}}
+{{- end -}}
 {{- include "emporium.addMissingKeys" (dict "values" .Values "defaults" $defaults) -}}
 {{- $_ := set .Values "chartDefaults" $defaults -}}
 {{- end -}}

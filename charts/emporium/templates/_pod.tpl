@@ -42,13 +42,15 @@ hostAliases:
 {{- end }}
 {{- end }}
 
+{{/* `spread` overrides the value of that name. */}}
 {{- define "emporium.spread" -}}
 {{- $v := .root.Values -}}
+{{- $spread := .spread | default $v.spread -}}
 {{- $zone := include "emporium.zoneConstraint" . -}}
 {{- if $v.topologySpreadConstraints }}
 topologySpreadConstraints:
   {{- toYaml $v.topologySpreadConstraints | nindent 2 }}
-{{- else if eq $v.spread "soft" }}
+{{- else if eq $spread "soft" }}
 {{- /* Only nodes that have all topology keys are compared for topologySpreadConstraints; so zones,
 which many clusters don't have, are not among those. */}}
 topologySpreadConstraints:
@@ -67,7 +69,7 @@ topologySpreadConstraints:
 {{- if $v.affinity }}
 affinity:
   {{- toYaml $v.affinity | nindent 2 }}
-{{- else if eq $v.spread "soft" }}
+{{- else if eq $spread "soft" }}
 affinity:
   podAntiAffinity:
     preferredDuringSchedulingIgnoredDuringExecution:
@@ -80,7 +82,7 @@ affinity:
             matchLabels:
               {{- include "emporium.selector" $place | nindent 14 }}
       {{- end }}
-{{- else if eq $v.spread "nodes" }}
+{{- else if eq $spread "nodes" }}
 affinity:
   podAntiAffinity:
     requiredDuringSchedulingIgnoredDuringExecution:

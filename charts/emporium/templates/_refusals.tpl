@@ -37,7 +37,7 @@ is allowed. A schema's patterns say neither; so it has types and choices, and th
 {{- range $role, $text := $v.image.digests -}}
 {{- include "emporium.checkText" (merge (dict "path" (printf "image.digests.%s" $role) "text" $text) $digest) -}}
 {{- end -}}
-{{- range $path, $text := dict "tls.existingSecret" $v.tls.existingSecret "secrets.existing" $v.secrets.existing "priorityClassName" $v.priorityClassName "ingress.className" $v.ingress.className "backup.volume.existingClaim" $v.backup.volume.existingClaim "backup.volume.storageClass" $v.backup.volume.storageClass "backup.s3.existingSecret" $v.backup.s3.existingSecret -}}
+{{- range $path, $text := dict "tls.existingSecret" $v.tls.existingSecret "secrets.existing" $v.secrets.existing "priorityClassName" $v.priorityClassName "ingress.className" $v.ingress.className "backup.volume.existingClaim" $v.backup.volume.existingClaim "backup.volume.storageClass" $v.backup.volume.storageClass "backup.s3.existingSecret" $v.backup.s3.existingSecret "archive.existingSecret" $v.archive.existingSecret -}}
 {{- include "emporium.checkText" (merge (dict "path" $path "text" $text) $object) -}}
 {{- end -}}
 {{- range $v.image.pullSecrets -}}
@@ -156,6 +156,7 @@ is allowed. A schema's patterns say neither; so it has types and choices, and th
 {{/* Containers and objects of the user's own. */}}
 {{- define "emporium.checkExtras" -}}
 {{- $names := list "frontend" "cache" "catalog" "order" -}}
+{{- if .Values.restore.from }}{{ $names = append $names "restore" }}{{ end -}}
 {{- range .Values.extraContainers -}}
 {{- $name := .name | default "" | toString -}}
 {{- if not (regexMatch "^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$" $name) -}}

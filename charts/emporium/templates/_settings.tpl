@@ -3,12 +3,13 @@ The settings of a role, one line each, named as docs/SETTINGS.md names them. A p
 only the settings that its role reads, so that another number of frontends replaces no catalog pod.
 */}}
 
-{{/* Public addresses of a role, by id, from its number of replicas or of `count`. */}}
+{{/* Public addresses of a role, by id, from its number of replicas or of `count`. `offset` is added to
+the port. */}}
 {{- define "emporium.addresses" -}}
 {{- $root := .root -}}
 {{- $name := include "emporium.roleName" . -}}
 {{- $values := index $root.Values .role -}}
-{{- $domain := printf "%s-headless.%s.svc.%s:%d" $name $root.Release.Namespace $root.Values.clusterDomain (int $values.port) -}}
+{{- $domain := printf "%s-headless.%s.svc.%s:%d" $name $root.Release.Namespace $root.Values.clusterDomain (add $values.port (.offset | default 0)) -}}
 {{- range $id := until (int (.count | default $values.replicas)) -}}
 {{- if $id }},{{ end -}}{{ $name }}-{{ $id }}.{{ $domain }}
 {{- end -}}
@@ -115,6 +116,11 @@ EMPORIUM_CACHE_ITEMS: {{ int64 $v.cache.items | quote }}
 EMPORIUM_ORDER_ACKNOWLEDGE: {{ $v.order.acknowledge | quote }}
 {{- end }}
 {{- if eq .role "catalog" }}
+{{- with $v.archive.url }}
+{{- /* EMPORIUM_ARCHIVE_RETENTION_DAYS and EMPORIUM_ARCHIVE_BASE_INTERVAL_HOURS stay unset: the
+archiver gets them as flags, so that a change replaces no catalog pod. */}}
+EMPORIUM_ARCHIVE: {{ include "emporium.literal" . | quote }}
+{{- end }}
 EMPORIUM_READS: {{ $v.reads | quote }}
 EMPORIUM_REFUSALS_MIB: {{ int64 $v.requests.refusalsMib | quote }}
 {{- if not (kindIs "invalid" $v.restock.intervalMs) }}

@@ -66,6 +66,10 @@ spec:
       terminationGracePeriodSeconds: {{ int $v.terminationGracePeriodSeconds }}
       {{- include "emporium.podSpec" . | nindent 6 }}
       {{- include "emporium.spread" . | nindent 6 }}
+      {{- if and (eq .role "catalog") $v.restore.from }}
+      initContainers:
+        {{- include "emporium.restoreContainer" .root | nindent 8 }}
+      {{- end }}
       containers:
         - name: {{ .role | quote }}
           image: {{ include "emporium.image" . | quote }}

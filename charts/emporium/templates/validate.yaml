@@ -51,6 +51,7 @@
 {{- fail (printf "priceDecimals is %d, but the installed store has %d, and a change would alter the value of every price. Set priceDecimals=%d, or upgrade with --reset-then-reuse-values" (int $v.priceDecimals) $decimals $decimals) }}
 {{- end }}
 {{- include "emporium.checkTexts" . }}
+{{- include "emporium.checkArchive" . }}
 {{- include "emporium.checkMaps" . }}
 {{- include "emporium.checkEnvironment" . }}
 {{- include "emporium.checkExtras" . }}

@@ -20,6 +20,26 @@ tests:
       # the scenario job and the smoke test aren't the store
       - matchRegexRaw:
           pattern: delete pod --wait=false -l 'app.kubernetes.io/instance=bookstore,app.kubernetes.io/component!=client'
+  - it: a store without an archive or backups is told how to get them
+    asserts:
+      - matchRegexRaw: &unprotected
+          pattern: archive\.url.*backup\.enabled
+  - it: an archive is enough
+    set:
+      archive.url: s3://books
+    asserts:
+      - notMatchRegexRaw: *unprotected
+  - it: backups are enough
+    set:
+      backup.enabled: true
+    asserts:
+      - notMatchRegexRaw: *unprotected
+  - it: a restore shows where its progress is
+    set:
+      restore.from: s3://books
+    asserts:
+      - matchRegexRaw:
+          pattern: logs -f bookstore-emporium-catalog-0 -c restore
   - it: they buy by the edition's own routes
     asserts:
       - matchRegexRaw:

@@ -148,7 +148,7 @@ def test_every_pod_is_let_into_a_restricted_namespace(name: str) -> None:
     """Services, smoke test and scenario job; all root file systems are read-only."""
     for what, pod in chart.pods(chart.example(name)).items():
         assert (what, pod_security.violations(pod)) == (what, [])
-        for container in pod["containers"]:
+        for container in (*pod["containers"], *pod.get("initContainers", ())):
             assert container["securityContext"]["readOnlyRootFilesystem"] is True
 
 
@@ -157,7 +157,7 @@ def test_the_examples_have_pods_of_every_kind() -> None:
     runs = {
         what.split()[0] for name in chart.examples() for what in chart.pods(chart.example(name))
     }
-    assert runs == {"StatefulSet", "Job", "CronJob", "Pod"}
+    assert runs == {"StatefulSet", "Deployment", "Job", "CronJob", "Pod"}
 
 
 @pytest.mark.parametrize(

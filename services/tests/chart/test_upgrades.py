@@ -84,8 +84,12 @@ def test_new_defaults_change_no_immutable_field(released):
 def test_new_features_can_be_enabled_with_reused_values(reusing):
     """Setting one key of a new section keeps the defaults of its siblings."""
     options = "--set=upgrade.finalize=true,backup.enabled=true,tls.certManager.enabled=true"
-    kinds = {each["kind"] for each in render(options, source=reusing)}
-    assert {"Job", "CronJob", "Certificate"} <= kinds
+    archive = "--set=archive.url=s3://books,restore.from=s3://books"
+    documents = render(options, archive, source=reusing)
+    assert {"Job", "CronJob", "Certificate"} <= {each["kind"] for each in documents}
+    (archiver,) = of_kind(documents, "Deployment")
+    (container,) = archiver["spec"]["template"]["spec"]["containers"]
+    assert container["resources"] == chart.values()["archive"]["resources"]
 
 
 @pytest.mark.parametrize("key", ["image.registry", "catalog.replicas", "podSecurityContext"])

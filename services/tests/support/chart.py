@@ -126,7 +126,7 @@ def containers(documents: Iterable[Document]) -> dict[str, Document]:
 def pods(documents: Iterable[Document]) -> dict[str, Document]:
     """The spec of every pod, by kind and name of its controller."""
     found: dict[str, Document] = {}
-    for document in of_kind(documents, "StatefulSet", "Job", "CronJob", "Pod"):
+    for document in of_kind(documents, "StatefulSet", "Deployment", "Job", "CronJob", "Pod"):
         spec = document["spec"]
         spec = spec.get("jobTemplate", {"spec": spec})["spec"]
         name = f"{document['kind']} {document['metadata']['name']}"

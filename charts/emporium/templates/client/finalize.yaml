@@ -1,6 +1,10 @@
 {{- include "emporium.applyDefaults" . -}}
 {{- if .Values.upgrade.finalize }}
 {{- $wait := int .Values.upgrade.waitSeconds }}
+{{- if and .Values.restore.from .Release.IsInstall }}
+{{- /* Without --wait, this hook starts while the catalog is still being restored. */}}
+{{- $wait = add $wait 3600 }}
+{{- end }}
 {{- $frontend := include "emporium.roleName" (dict "root" . "role" "frontend") }}
 {{- $url := printf "http://%s.%s.svc.%s:%d" $frontend .Release.Namespace .Values.clusterDomain (int .Values.frontend.service.port) }}
 {{- $command := list "python3" "-m" "emporium.admin.upgrade" "--url" $url "--token-file" "/etc/emporium/secrets/operator-token" "--wait" (toString $wait) }}

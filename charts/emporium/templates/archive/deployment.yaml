@@ -1,0 +1,55 @@
+{{- include "emporium.applyDefaults" . -}}
+{{- if .Values.archive.url }}
+{{- $v := .Values }}
+{{- /* Archivers are too small to need nodes of their own. */}}
+{{- $archive := dict "root" . "role" "archive" "spread" (ternary "soft" $v.spread (eq $v.spread "nodes")) }}
+{{- $client := dict "root" . "role" "client" }}
+{{- $catalog := include "emporium.addresses" (dict "root" . "role" "catalog") }}
+{{- $command := list "python3" "-m" "emporium.admin._archiver" (include "emporium.literal" $v.archive.url) "--catalog" $catalog "--token-file" "/etc/emporium/secrets/operator-token" "--retention-days" (int $v.archive.retentionDays) "--base-interval-hours" (int $v.archive.baseIntervalHours) }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ include "emporium.roleName" $archive | quote }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "emporium.labels" $archive | nindent 4 }}
+  {{- with $v.annotations }}
+  annotations:
+    {{- include "emporium.strings" . | nindent 4 }}
+  {{- end }}
+spec:
+  replicas: {{ int $v.archive.replicas }}
+  minReadySeconds: {{ int $v.minReadySeconds }}
+  revisionHistoryLimit: 5
+  # Concurrent archivers are safe, so a new one starts before an old one stops.
+  strategy:
+    type: RollingUpdate
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
+  selector:
+    matchLabels:
+      {{- include "emporium.selector" $archive | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "emporium.selector" $archive | nindent 8 }}
+        {{- with $v.podLabels }}
+        {{- include "emporium.strings" . | nindent 8 }}
+        {{- end }}
+      annotations:
+        # The kubelet takes a minute or more to update a mounted token, so a rotation replaces the pods.
+        emporium/secrets: {{ printf "%d %s" (int $v.secrets.operatorTokenGeneration) $v.secrets.tokenRotation | quote }}
+        {{- with $v.podAnnotations }}
+        {{- include "emporium.strings" . | nindent 8 }}
+        {{- end }}
+    spec:
+      terminationGracePeriodSeconds: {{ int $v.terminationGracePeriodSeconds }}
+      {{- include "emporium.podSpec" $archive | nindent 6 }}
+      {{- include "emporium.spread" $archive | nindent 6 }}
+      containers:
+        - name: archive
+          {{- include "emporium.archiveContainer" (dict "root" . "role" "archive" "command" $command) | nindent 10 }}
+          volumeMounts:
+            {{- include "emporium.mounts" $client | nindent 12 }}
+      volumes:
+        {{- include "emporium.volumes" $client | nindent 8 }}
+{{- end }}

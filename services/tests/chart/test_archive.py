@@ -1,0 +1,187 @@
+"""The chart's archiver and restore: their commands, credentials and connections."""
+
+import re
+
+import pytest
+
+from tests.support import chart
+from tests.support.chart import NAMESPACE, Network, Place, of_kind, render
+
+URL = "s3://books/shop"
+STORE = "bookstore-emporium"
+ARCHIVER, CATALOG = f"Deployment {STORE}-archive", f"StatefulSet {STORE}-catalog"
+BOTH = (f"--set=archive.url={URL},restore.from={URL}",)
+WORLD, POD_IDENTITY = Place("203.0.113.7"), Place("169.254.170.23")
+
+
+def options(container):
+    """The flags after `python3 -m MODULE URL`."""
+    words = container["command"][4:]
+    return dict(zip(words[::2], words[1::2], strict=True))
+
+
+def addresses(port, count):
+    """The catalog's pods."""
+    domain = f"{STORE}-catalog-headless.{NAMESPACE}.svc.cluster.local"
+    return ",".join(f"{STORE}-catalog-{n}.{domain}:{port}" for n in range(count))
+
+
+def connections(documents, role):
+    """The destinations and TCP ports that a role can reach, apart from DNS."""
+    network = Network(of_kind(documents, "NetworkPolicy"))
+    (archiver,) = of_kind(documents, "Deployment")
+    pods = {each: chart.pod_of(documents, each) for each in ("frontend", "catalog", "order")}
+    pods["archive"] = Place(
+        "archive", NAMESPACE, archiver["spec"]["template"]["metadata"]["labels"]
+    )
+    return {
+        (target.name, port)
+        for target in (*pods.values(), WORLD, POD_IDENTITY)
+        for port in (22, 80, 443, 3128, 8333, 8000, 8001, 8011, 9001, 9011, 10001, 10011)
+        if network.allows(pods[role], target, port)
+    }
+
+
+@pytest.mark.parametrize(
+    ("value", "changed"),
+    [
+        ("archive.existingSecret=keys", set()),
+        (f"archive.url={URL}", {ARCHIVER, CATALOG}),
+        (f"restore.from={URL}", {CATALOG}),
+    ],
+)
+def test_no_other_pod_is_replaced(value, changed):
+    """Only the catalog knows about the archive."""
+    before, after = chart.pods(render()), chart.pods(render(f"--set={value}"))
+    assert {name for name in after if after[name] != before.get(name)} == changed
+
+
+def test_the_archiver_follows_every_replica_with_only_the_operator_token():
+    """It gets neither the internal secret nor an API token."""
+    given = "--set=catalog.replicas=5,archive.retentionDays=30,archive.baseIntervalHours=6"
+    pods = chart.pods(render(*BOTH, given))
+    pod = pods[ARCHIVER]
+    assert options(pod["containers"][0]) == {
+        "--catalog": addresses(8001, 5),
+        "--token-file": "/etc/emporium/secrets/operator-token",
+        "--retention-days": "30",
+        "--base-interval-hours": "6",
+    }
+    (secret,) = [each["secret"] for each in pod["volumes"] if "emptyDir" not in each]
+    assert [each["key"] for each in secret["items"]] == ["operator-token"]
+    assert pod["serviceAccountName"] == f"{STORE}-archive"
+    assert not pod["automountServiceAccountToken"]
+    assert chart.environment(pods[CATALOG]["containers"][0], "")["EMPORIUM_ARCHIVE"] == URL
+
+
+@pytest.mark.parametrize("spread", ["soft", "nodes"])
+def test_archivers_avoid_each_other_but_need_no_nodes_of_their_own(spread):
+    """Enabling the archive leaves no pod pending in a cluster with one node per pod."""
+    rules = chart.pods(render(*BOTH, f"--set=spread={spread}"))[ARCHIVER]["affinity"]
+    ((kind, terms),) = rules["podAntiAffinity"].items()
+    assert kind.startswith("preferred")
+    assert terms[0]["podAffinityTerm"]["labelSelector"]["matchLabels"][chart.COMPONENT] == "archive"
+
+
+def test_the_restore_writes_into_the_volume_of_its_replica():
+    """It asks the peers' health ports whether the store exists."""
+    restore = {"from": URL, "until": "2026-03-01T12:00:00.5+01:00", "history": "0" * 16 + "-1"}
+    values = {"restore": restore, "edition": "shop", "priceDecimals": 0}
+    pod = chart.pods(render(values=values))[CATALOG]
+    (init,), (replica,) = pod["initContainers"], pod["containers"]
+    data = chart.environment(replica, "")["EMPORIUM_DATA_DIR"]
+    assert options(init) == {
+        "--data": data,
+        "--catalog": addresses(10001, 3),
+        "--edition": "shop",
+        "--price-decimals": "0",
+        "--until": restore["until"],
+        "--history": restore["history"],
+    }
+    assert {"name": "data", "mountPath": data} in init["volumeMounts"]
+    assert init["resources"] == replica["resources"]
+
+
+def test_the_bucket_settings_reach_the_archiver_and_the_restore():
+    """The replica's own container gets no keys."""
+    values = {
+        "archive": {"region": "north", "endpoint": "https://s3.example", "existingSecret": "keys"},
+        "extraEnv": [{"name": "AWS_CA_BUNDLE", "value": "/ca/ca.crt"}],
+        "extraVolumes": [{"name": "ca", "configMap": {"name": "ca"}}],
+        "extraVolumeMounts": [{"name": "ca", "mountPath": "/ca"}],
+    }
+    pods = chart.pods(render(*BOTH, values=values))
+    for container in (*pods[ARCHIVER]["containers"], *pods[CATALOG]["initContainers"]):
+        assert chart.environment(container, "") == {
+            "AWS_DEFAULT_REGION": "north",
+            "AWS_ENDPOINT_URL_S3": "https://s3.example",
+            "AWS_CA_BUNDLE": "/ca/ca.crt",
+        }
+        assert container["envFrom"] == [{"secretRef": {"name": "keys"}}]
+        assert values["extraVolumeMounts"][0] in container["volumeMounts"]
+    assert "envFrom" not in pods[CATALOG]["containers"][0]
+
+
+def test_kubernetes_expands_no_variable_in_a_prefix():
+    """It would replace $(NAME) in commands and variables, and reads $$ as one dollar sign."""
+    url, escaped = "s3://books/é: $(HOME)", "s3://books/é: $$(HOME)"
+    pods = chart.pods(render(values={"archive": {"url": url}, "restore": {"from": url}}))
+    assert pods[ARCHIVER]["containers"][0]["command"][3] == escaped
+    assert pods[CATALOG]["initContainers"][0]["command"][3] == escaped
+    assert chart.environment(pods[CATALOG]["containers"][0], "")["EMPORIUM_ARCHIVE"] == escaped
+
+
+@pytest.mark.parametrize(
+    ("given", "ports"),
+    [
+        ("archive.region=north", {443}),
+        ("archive.endpoint=http://s3.example:8333", {443, 8333}),
+        ("archive.existingSecret=keys", {443}),
+        ("archive.existingSecret=keys,archive.endpoint=http://[2001:db8::1]", {80}),
+        ("archive.existingSecret=keys,archive.endpoint=https://s3.example:8333/", {8333}),
+        ("archive.existingSecret=keys,networkPolicy.bucketPorts={3128}", {3128}),
+    ],
+)
+def test_only_the_needed_connections_are_allowed(given, ports):
+    """The endpoints for cloud credentials are open only without a Secret."""
+    documents = render(*BOTH, f"--set={given}")
+    outside = {(place.name, port) for place in (WORLD, POD_IDENTITY) for port in ports}
+    if "existingSecret" not in given:
+        outside.add((POD_IDENTITY.name, 80))
+    assert connections(documents, "archive") == {("catalog", 8001), *outside}
+    assert connections(documents, "catalog") == {("catalog", 9001), ("catalog", 10001), *outside}
+
+
+def test_the_catalog_reaches_the_bucket_only_for_a_restore():
+    """Archiving alone gives it no new destination."""
+    assert connections(render(f"--set=archive.url={URL}"), "catalog") == {("catalog", 9001)}
+
+
+def test_finalizing_waits_for_a_restore():
+    """The values of a lost store may still have upgrade.finalize. Upgrades keep their limit."""
+
+    def wait_s(*more):
+        pods = chart.pods(render(*BOTH, "--set=upgrade.finalize=true", *more))
+        return int(pods[f"Job {STORE}-finalize"]["containers"][0]["command"][-1])
+
+    assert wait_s() >= 3600
+    assert wait_s("--is-upgrade") == chart.values()["upgrade"]["waitSeconds"]
+
+
+@pytest.mark.parametrize(
+    "given",
+    [
+        *("archive.url=/archive", "archive.url=s3://Books", "archive.url=s3://books//shop"),
+        *("restore.from=s3://books/../shop", "restore.from=s3://books/" + "a" * 900),
+        *("archive.endpoint=s3.example", "archive.endpoint=http://s3.example:99999"),
+        *("archive.endpoint=http://s3.example:port", "archive.existingSecret=Keys"),
+        *("restore.until=2026-03-01T12:00:00", "restore.until=2026-02-30T12:00:00Z"),
+        *("restore.history=--help", "restore.until=2026-03-01T12:00:00Z,restore.from="),
+        "extraContainers[0].name=restore",
+    ],
+    ids=lambda given: given[:50],
+)
+def test_a_bad_value_is_named(given):
+    """Otherwise a pod would fail later, or the store would start empty."""
+    with pytest.raises(ValueError, match=re.split(r"[=\[]", given)[0] + " (is|has) "):
+        render(*BOTH, f"--set={given}")
