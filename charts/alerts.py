@@ -151,6 +151,16 @@ FAULTS: Final[tuple[tuple[str, Series], ...]] = (
     ),
     ("VolumeFull", {volume("available"): constant(10)}),
     ("VolumeFull", {**LOW_SPACE, volume("available"): "_", volume("capacity"): "_"}),
+    ("ArchiveLags", {series("archive_lag_seconds", "catalog", 0): constant(31)}),
+    ("", {series("archive_lag_seconds", "catalog", 0): constant(30)}),
+    ("", {series("archive_lag_seconds", "catalog", 0): f"1x{MINUTES - 1} 45"}),  # only briefly
+    (
+        "ArchiveLags",  # across a leader change
+        {
+            series("archive_lag_seconds", "catalog", 0): f"90x{MINUTES - 1} 0",
+            series("archive_lag_seconds", "catalog", 1): f"0x{MINUTES - 1} 90",
+        },
+    ),
     ("BackupFails", {backup("status_last_schedule_time"): constant(30)}),
     ("BackupFails", {backup("status_last_successful_time"): f"_x{MINUTES}"}),  # there was none
     ("", {backup("status_last_schedule_time"): f"10x{MINUTES - 60} 30x60"}),  # it may go on

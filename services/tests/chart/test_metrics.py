@@ -46,9 +46,10 @@ def scrape_until(cluster, name):
     )
 
 
-def test_every_query_matches_a_series_of_a_running_store():
+def test_every_query_matches_a_series_of_a_running_store(tmp_path):
     """One purchase and three lasting faults populate all alerts and panels."""
-    with LocalCluster.fresh({"catalog": 1, "order": 1, "frontend": 1}, faults=True) as cluster:
+    counts, archive = {"catalog": 1, "order": 1, "frontend": 1}, ("ARCHIVE", str(tmp_path))
+    with LocalCluster.fresh(counts, faults=True, settings=(archive,)) as cluster:
         with closing(Store(cluster.frontends())) as store:
             store.lookup("4")
             store.buy("4")
@@ -81,7 +82,7 @@ def alert_metrics(role):
                 labels = dict(re.findall(r'(\w+)=~?"([^"]*)"', selector))
                 if re.fullmatch(labels.get("role", role), role):
                     found.add(name)
-    return found
+    return found - {"emporium_archive_lag_seconds"}  # a gauge that only a leader has
 
 
 @pytest.mark.parametrize("role", PARTS)

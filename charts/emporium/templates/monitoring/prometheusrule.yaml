@@ -93,6 +93,9 @@
   (dict "name" "EmporiumVolumeFull" "for" "5m" "severity" "warning"
     "expr" (printf "kubelet_volume_stats_available_bytes{namespace=%q,persistentvolumeclaim=~\"data-%s-(catalog|order)-[0-9]+\"} / kubelet_volume_stats_capacity_bytes < %v or on (namespace, persistentvolumeclaim) %s" .Release.Namespace $name $own.freeVolume $fullVolumes)
     "summary" "{{ $labels.persistentvolumeclaim }} is nearly full")
+  (dict "name" "EmporiumArchiveLags" "for" "1m" "severity" "warning"
+    "expr" (printf "max by (namespace) (emporium_archive_lag_seconds{%s,role=\"catalog\"}) > 30" $ns)
+    "summary" "The archive is {{ $value | humanizeDuration }} behind the store")
   (dict "name" "EmporiumBackupFails" "for" (printf "%ds" (add 600 (int .Values.backup.deadlineSeconds))) "severity" "warning"
     "expr" (printf "kube_cronjob_status_last_schedule_time{%s} > (kube_cronjob_status_last_successful_time{%s} or kube_cronjob_created{%s})" $cronjob $cronjob $cronjob)
     "summary" "The latest backup failed") }}
