@@ -1,6 +1,6 @@
 """Builds programs from pinned Go modules, once, into the user's cache folder.
 
-Each program has its own module in `go/`, whose go.mod and go.sum pin it and its dependencies with
+Each program has a module in `go/`, whose go.mod and go.sum pin it and its dependencies with
 checksums. The program is kept as `NAME-HASH/NAME`, with a hash of all inputs: a changed pin, source
 or flag leads to a new build, and a cached program is used without Go.
 """
@@ -31,6 +31,7 @@ KUBERNETES = "k8s.io/kubernetes"
 HELM = "helm.sh/helm/v3"
 HELM4 = "helm.sh/helm/v4"
 UNITTEST = "github.com/helm-unittest/helm-unittest"
+PROVISIONER = "github.com/rancher/local-path-provisioner"
 OPENAPI = "kubernetes-openapi"
 GO_VERSION = (1, 21)  # the first that downloads the toolchain that a go.mod names
 OPTIMIZED = ("kube", "coredns", "helm", "helm4")
@@ -39,18 +40,19 @@ OPTIMIZED = ("kube", "coredns", "helm", "helm4")
 
 @dataclass(frozen=True, slots=True)
 class Program:
-    """A program. Its module's folder has its name, and `package` is built there. `stamp` is the
-    variable that gets the version of the pinned module `module`."""
+    """A program. `package` is built in the module in `directory` (default: its name). `stamp` is
+    the variable that gets the version of the pinned module `module`."""
 
     name: str
     package: str = "."
     module: str = ""
     stamp: str = ""
+    directory: str = ""
 
     @property
     def folder(self) -> Path:
         """The folder of its module."""
-        return MODULES / self.name
+        return MODULES / (self.directory or self.name)
 
 
 def _tool(name: str, module: str, stamp: str) -> Program:
@@ -64,7 +66,8 @@ PROGRAMS = {
         Program("kube"),
         Program("helpers"),
         Program("coredns", "github.com/coredns/coredns"),
-        Program("local-path-provisioner", "github.com/rancher/local-path-provisioner"),
+        Program("local-path-provisioner", PROVISIONER, directory="controllers"),
+        Program("network-policies", "./network-policies", directory="controllers"),
         Program("helm", f"{HELM}/cmd/helm", HELM, f"{HELM}/internal/version.version"),
         Program("helm4", f"{HELM4}/cmd/helm", HELM4, f"{HELM4}/internal/version.version"),
         _tool("kubeconform", "github.com/yannh/kubeconform", "main.version"),
@@ -113,7 +116,7 @@ def link_flags(program: Program) -> str:
             stamps[f"{package}.gitMinor"] = minor
             stamps[f"{package}.gitTreeState"] = "clean"
     if program.stamp:
-        stamps[program.stamp] = pinned(program.name, program.module)
+        stamps[program.stamp] = pinned(program.folder.name, program.module)
     if program.name == "helm":  # without these it assumes Kubernetes v1.20
         for package in (f"{HELM}/pkg/chartutil", f"{HELM}/pkg/lint/rules"):
             stamps[f"{package}.k8sVersionMajor"] = major
