@@ -4,6 +4,7 @@
 # starts the node's daemons. When it ends, the kernel ends everything in the node.
 set -euo pipefail
 : "${NODE:?}" "${NODE_ADDRESS:?}" "${NODE_FOLDER:?}" "${NODE_VOLUMES:?}" "${CLUSTER_STATE:?}"
+: "${POLICY_QUEUE:?}"
 programs=$CLUSTER_STATE/bin
 logs=$CLUSTER_STATE/log
 
@@ -48,6 +49,8 @@ done
     --node-ip "$NODE_ADDRESS" --hostname-override "$NODE" >>"$logs/$NODE-kubelet.log" 2>&1 &
 "$programs/kube-proxy" --config "$NODE_FOLDER/kube-proxy.json" \
     >>"$logs/$NODE-kube-proxy.log" 2>&1 &
+KUBECONFIG=$CLUSTER_STATE/pki/network-policies.kubeconfig "$programs/network-policies" \
+    -queue "$POLICY_QUEUE" >>"$logs/$NODE-network-policies.log" 2>&1 &
 # What the node's containers leave behind is reaped here, too. A node without one of its daemons is
 # none: it ends, and its state is plain.
 wait -n

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import shlex
 from collections.abc import Callable, Iterator
@@ -12,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from emporium.client.addresses import direct_request
 from emporium.client.http_client import Order, Recorded
 from emporium.lab.scenarios.feed_consumer import FeedConsumer
 from emporium.lab.scenarios.flash_sale_checks import check_feed
@@ -19,7 +19,7 @@ from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium.ops.telemetry.meanings import VERSION
 from emporium.replication import levels
 from emporium_e2e.checked_load import HELD_ITEM
-from emporium_e2e.client import wait_until
+from emporium_e2e.client import ASK_S, wait_until
 from emporium_e2e.cluster import (
     CONTEXT,
     PREVIOUS_RELEASE,
@@ -82,12 +82,17 @@ def wait_for_tags(shop: Shop, *tags: str) -> None:
 
 
 def replica_status(shop: Shop, field: str) -> list[Any]:
-    """One status field of every replica."""
-    pods = f"/api/v1/namespaces/{shop.namespace}/pods/{STORE}"
-    paths = [f"{pods}-{role}-{n}:{port}" for role, port in HEALTH_PORTS.items() for n in range(3)]
-    return [
-        json.loads(shop.kubectl.raw("get", f"--raw={path}/proxy/status"))[field] for path in paths
-    ]
+    """One status field of every replica. The NetworkPolicies block the API server's pod proxy."""
+
+    def status(pod: str, port: int) -> dict[str, Any]:
+        with shop.kubectl.forward(f"pod/{STORE}-{pod}", port) as url:
+            try:
+                return dict(direct_request("GET", f"{url}/status", timeout=ASK_S).json())
+            except OSError as error:
+                raise ToolError(f"cannot read the status of {pod}: {error}") from error
+
+    ports = HEALTH_PORTS.items()
+    return [status(f"{role}-{n}", port)[field] for role, port in ports for n in range(3)]
 
 
 def upgrade_reusing_values(shop: Shop, *options: str) -> None:

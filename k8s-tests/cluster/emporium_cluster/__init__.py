@@ -10,7 +10,8 @@ first process of its namespaces.
     │ etcd, API server, controllers, scheduler, provisioner     │
     │ br0 198.18.0.1 ── veth-node-1 ── veth-node-2 ── ...       │
     └──────────────────────┼───────────────┼────────────────────┘
-                        node-1          node-2      containerd, kubelet, kube-proxy, pods
+                        node-1          node-2      containerd, kubelet, kube-proxy,
+                                                    NetworkPolicy controller, pods
 
 Rules:
 

@@ -31,7 +31,7 @@ __all__ = [
     "provide_cluster",
 ]
 
-ADD_ONS = ("helpers", "coredns", "local-path-provisioner")
+ADD_ONS = ("helpers", "coredns", "local-path-provisioner", "network-policies")
 
 
 def provide_cluster() -> dict[str, Path]:

@@ -38,6 +38,7 @@ CLIENTS = {
     "scheduler": "/CN=system:kube-scheduler",
     "kube-proxy": "/CN=system:kube-proxy",
     "local-path-provisioner": "/CN=local-path-provisioner",
+    "network-policies": "/CN=network-policies",
 }
 
 

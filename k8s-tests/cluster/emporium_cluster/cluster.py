@@ -160,6 +160,7 @@ def _make(layout: Layout, cgroups: Cgroups, built: dict[str, Path], count: int) 
     _report("the API server is ready", began)
     control_plane.start(layout, cgroups, "kube-controller-manager")
     control_plane.start(layout, cgroups, "kube-scheduler")
+    _apply(layout, "nodes")
     every = layout.nodes()
     with ThreadPoolExecutor(count) as pool:  # list() raises what a worker raised
         list(pool.map(lambda node: nodes.start(layout, cgroups, node), every))
@@ -169,19 +170,19 @@ def _make(layout: Layout, cgroups: Cgroups, built: dict[str, Path], count: int) 
     for node in every:
         nodes.wait_until_ready(layout, cgroups, node, began)
     _report(f"{count} nodes are ready", began)
-    _apply(layout)
+    _apply(layout, "coredns", "storage")
     control_plane.start(layout, cgroups, control_plane.PROVISIONER)
     wait_for("CoreDNS", DNS_READY_S, lambda: _dns_is_ready(layout), layout.log("node-1-kubelet"))
     _report("DNS and volumes are ready", began)
     print(f"cluster {layout.name} is up: export KUBECONFIG={layout.kubeconfig}")
 
 
-def _apply(layout: Layout) -> None:
-    """Apply the manifests: CoreDNS and the storage class."""
+def _apply(layout: Layout, *names: str) -> None:
+    """Apply the manifests of these names."""
     command = [str(layout.programs / "kubectl"), "apply", "--filename=-"]
     env = {"KUBECONFIG": str(layout.kubeconfig), "HOME": str(layout.state)}
-    for file in sorted(MANIFESTS.glob("*.yaml")):
-        run(command, APPLY_S, env=env, stdin=file.read_text("utf-8"))
+    for name in names:
+        run(command, APPLY_S, env=env, stdin=(MANIFESTS / f"{name}.yaml").read_text("utf-8"))
 
 
 def _dns_is_ready(layout: Layout) -> bool:

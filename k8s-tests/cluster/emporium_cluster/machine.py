@@ -8,7 +8,7 @@ import shutil
 import sys
 from pathlib import Path
 
-from emporium_cluster import cgroups, processes
+from emporium_cluster import cgroups, network, processes
 from emporium_tools import go_build
 from emporium_tools.errors import ToolError
 
@@ -123,6 +123,13 @@ def require_cluster() -> cgroups.Cgroups:
     """Check all requirements of a cluster. Returns the machine's cgroups. Raises ToolError."""
     found = require_kernel()
     install_packages(images=False)
+    try:
+        processes.run(["unshare", "--net", *network.POLICY_RULE])
+    except ToolError as error:
+        raise ToolError(
+            f"cannot enforce NetworkPolicies on this machine: {error.problem}",
+            "use a kernel with CONFIG_NETFILTER_XT_TARGET_NFQUEUE, kind or an existing cluster",
+        ) from None
     return found
 
 

@@ -10,6 +10,16 @@ from emporium_cluster.processes import run, succeeds
 
 NAMESPACES = Path("/run/netns")
 BRIDGE = "br0"
+POLICY_QUEUE = "100"
+# Holds each new connection until the NetworkPolicy controller accepts it; without a controller the
+# kernel drops it. This chain sees pod addresses, since it follows a Service's DNAT and precedes its
+# SNAT. The node's own connections, such as kubelet's probes, are exempt.
+POLICY_RULE = (
+    *("iptables", "--wait", "-t", "mangle", "-A", "POSTROUTING"),
+    *("-m", "conntrack", "!", "--ctstate", "ESTABLISHED,RELATED"),
+    *("-m", "addrtype", "!", "--src-type", "LOCAL"),
+    *("-j", "NFQUEUE", "--queue-num", POLICY_QUEUE),
+)
 
 
 def inside(namespace: str) -> list[str]:
@@ -52,7 +62,14 @@ def connect(layout: Layout, node: Node) -> None:
     for other in layout.nodes():
         if other != node:
             run(["ip", "-n", own, "route", "add", other.pods, "via", other.address])
+    run([*inside(own), *POLICY_RULE])
     run([*inside(own), "sysctl", "-qw", "net.ipv4.ip_forward=1"])
+
+
+def has_policy_controller(layout: Layout, node: Node) -> bool:
+    """Whether the node's controller reads its queue, which it does once it knows all policies."""
+    queues = "/proc/net/netfilter/nfnetlink_queue"
+    return succeeds([*inside(layout.network(node)), "grep", "-q", f"^ *{POLICY_QUEUE} ", queues])
 
 
 def disconnect(layout: Layout, node: Node) -> None:

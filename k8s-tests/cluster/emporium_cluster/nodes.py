@@ -60,6 +60,7 @@ def start(layout: Layout, cgroups: Cgroups, node: Node) -> None:
             "NODE_ADDRESS": node.address,
             "NODE_FOLDER": str(node.folder),
             "NODE_VOLUMES": VOLUMES,
+            "POLICY_QUEUE": network.POLICY_QUEUE,
             "CLUSTER_STATE": str(layout.state),
         },
     )
@@ -84,6 +85,13 @@ def wait_until_ready(layout: Layout, cgroups: Cgroups, node: Node, since: dateti
         READY_S,
         lambda: last_renewal(layout, node) > since and is_ready(layout, node),
         layout.log(f"{node.name}-kubelet"),
+        lambda: running(layout, cgroups, node),
+    )
+    wait_for(
+        f"the NetworkPolicy controller of {node.name}",
+        READY_S,
+        lambda: network.has_policy_controller(layout, node),
+        layout.log(f"{node.name}-network-policies"),
         lambda: running(layout, cgroups, node),
     )
 

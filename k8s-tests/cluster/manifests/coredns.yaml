@@ -42,7 +42,7 @@ metadata:
   namespace: kube-system
 data:
   Corefile: |
-    .:1053 {
+    .:53 {
         errors
         health :8080
         ready :8181
@@ -71,6 +71,10 @@ spec:
       serviceAccountName: coredns
       priorityClassName: system-cluster-critical
       dnsPolicy: Default
+      # NetworkPolicies match the pod's port, not the Service's, so it must be 53 as on EKS.
+      securityContext:
+        sysctls:
+          - {name: net.ipv4.ip_unprivileged_port_start, value: "53"}
       containers:
         - name: coredns
           image: localhost/emporium-cluster/coredns:1
@@ -81,10 +85,10 @@ spec:
             requests: {cpu: 100m, memory: 70Mi}
           ports:
             - name: dns
-              containerPort: 1053
+              containerPort: 53
               protocol: UDP
             - name: dns-tcp
-              containerPort: 1053
+              containerPort: 53
               protocol: TCP
           readinessProbe:
             httpGet:

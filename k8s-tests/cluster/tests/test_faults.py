@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import signal
 import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -85,6 +86,14 @@ def restarts_so_far(layout: Layout, node: str) -> int:
     return seen[-1]
 
 
+def dns_is_reachable(layout: Layout, node: str) -> bool:
+    """Whether the DNS pod of a node accepts a connection from the fabric."""
+    address = dns_pod(layout, node)["status"].get("podIP")
+    probe = [*network.inside(layout.fabric), "socat", "-u", "OPEN:/dev/null"]
+    probe.append(f"TCP:{address}:53,connect-timeout=1")
+    return bool(address) and processes.succeeds(probe)
+
+
 def test_a_cluster_is_healthy(store: Layout) -> None:
     """All parts run, and a second start changes nothing."""
     assert cluster.status(store) == 0
@@ -123,6 +132,38 @@ def test_a_node_crashes_and_restarts(store: Layout) -> None:
     eventually("DNS is back", lambda: restarts(store, node.name) > before)
     with pytest.raises(ToolError, match="crash node-2"):
         faults.on_node(store, "restart", node.name)
+
+
+def test_policies_fail_closed(store: Layout) -> None:
+    """A stalled controller admits no connection, and a dead controller takes its node down."""
+    node, found = store.node(2), cgroups.machine_cgroups()
+    eventually("DNS is reachable", lambda: dns_is_reachable(store, node.name))
+    running = processes.run(["pgrep", "-f", f"^{store.programs}/network-policies"]).split()
+    (controller,) = set(map(int, running)) & set(found.processes(store.group(node)))
+    os.kill(controller, signal.SIGSTOP)
+    eventually("DNS is unreachable", lambda: not dns_is_reachable(store, node.name))
+    os.kill(controller, signal.SIGKILL)
+    eventually("the node is down", lambda: not nodes.running(store, found, node))
+    faults.on_node(store, "restart", node.name)
+
+
+def test_a_restarted_node_enforces_policies(store: Layout) -> None:
+    """A pod is unreachable for as long as a policy isolates it."""
+    kubectl = [store.programs / "kubectl", f"--kubeconfig={store.kubeconfig}", "--filename=-"]
+    env = {"HOME": str(store.state)}
+    policy = {
+        "apiVersion": "networking.k8s.io/v1",
+        "kind": "NetworkPolicy",
+        "metadata": {"name": "deny", "namespace": "kube-system"},
+        "spec": {"podSelector": {}},
+    }
+    faults.on_node(store, "crash", "node-2")
+    faults.on_node(store, "restart", "node-2")
+    eventually("DNS is reachable", lambda: dns_is_reachable(store, "node-2"))
+    processes.run([*kubectl, "create"], env=env, stdin=json.dumps(policy))
+    eventually("DNS is isolated", lambda: not dns_is_reachable(store, "node-2"))
+    processes.run([*kubectl, "delete"], env=env, stdin=json.dumps(policy))
+    eventually("DNS is reachable again", lambda: dns_is_reachable(store, "node-2"))
 
 
 def test_a_pod_is_frozen_until_it_is_thawed(store: Layout) -> None:

@@ -78,6 +78,19 @@ def test_a_failed_install_says_what_was_missing(monkeypatch: pytest.MonkeyPatch)
         machine.install_packages(images=False)
 
 
+def test_a_kernel_that_cannot_enforce_policies_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The error has the output of iptables and names the kernel option."""
+    monkeypatch.setattr(machine, "require_kernel", lambda: None)
+    monkeypatch.setattr(machine, "missing_packages", lambda **_: [])
+
+    def fail(*_: object) -> str:
+        raise ToolError("Extension NFQUEUE revision 0 not supported")
+
+    monkeypatch.setattr(processes, "run", fail)
+    with pytest.raises(ToolError, match=r"NetworkPolicies.*not supported\n.*XT_TARGET_NFQUEUE"):
+        machine.require_cluster()
+
+
 @pytest.mark.parametrize("count", [0, -1, 10])
 def test_an_impossible_size_is_refused(layout: Layout, count: int) -> None:
     """There are addresses for 1 to 9 nodes."""
