@@ -51,7 +51,7 @@ release: $(READY) ## Set the version, commit and tag (VERSION=0.2.0 URL=https://
 	@$(RUN) images/release.py version "$(VERSION)" --url "$(URL)"
 
 .PHONY: release-files
-release-files: $(READY) ## Build the wheel, source archive and chart in output/release (REGISTRY=...)
+release-files: $(READY) ## Build the wheels, source archive and chart in output/release (REGISTRY=...)
 	@$(RUN) images/release.py files --registry "$(REGISTRY)"
 
 .PHONY: chart-push

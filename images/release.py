@@ -2,6 +2,7 @@
 """Tag a release, build its files and publish its chart.
 
     images/release.py version 0.2.0 [--url https://…]   one version everywhere, a commit and its tag
+    images/release.py check v0.2.0                      fail unless every file has the tag's version
     images/release.py files [--registry REGISTRY]       output/release/: package, sources, chart
     images/release.py push REGISTRY                     the chart, beside the images
 
@@ -89,6 +90,17 @@ def set_version(version: str, url: str) -> None:
     print("  make images-push chart-push REGISTRY=registry.example/emporium")
 
 
+def _check_tag(tag: str) -> None:
+    """Raise ToolError unless the tag names the version under which everything is published."""
+    for name, pattern in PLACES.items():
+        versions = set(re.findall(pattern, (ROOT / name).read_text("utf-8")))
+        if {f"v{version}" for version in versions} != {tag}:
+            raise ToolError(
+                f"tag {tag!r} does not match version {', '.join(sorted(versions))} in {name}",
+                "delete the tag, and create it with `make release VERSION=...`",
+            )
+
+
 def _numbers(version: str) -> list[int]:
     return [int(number) for number in version.split(".")]
 
@@ -127,6 +139,7 @@ def write_files(registry: str) -> None:
         with tarfile.open(fileobj=io.BytesIO(_git("archive", "HEAD"))) as files:
             files.extractall(sources, filter="data")
         build_package(sources, TARGET, source.timestamp)
+        _build("wheel", sources / "services" / "client", TARGET, source.timestamp)
         chart = sources / "charts" / "emporium"
         prepare_chart(chart, source, registry)
         run([_helm(), "package", chart, "--destination", CHARTS], RUN_S)
@@ -254,7 +267,9 @@ def main(arguments: Sequence[str]) -> int:
         default="",
         help="Repository URL for package, image and chart metadata (default: unchanged).",
     )
-    files = verbs.add_parser("files", help="Build the wheel, source archive and chart from HEAD.")
+    check = verbs.add_parser("check", help="Check that a tag matches the version in every file.")
+    check.add_argument("tag", help="Git tag, such as v0.2.0.")
+    files = verbs.add_parser("files", help="Build the wheels, source archive and chart from HEAD.")
     files.add_argument(
         "--registry",
         default="",
@@ -267,6 +282,8 @@ def main(arguments: Sequence[str]) -> int:
         match given.verb:
             case "version":
                 set_version(given.version, given.url)
+            case "check":
+                _check_tag(given.tag)
             case "files":
                 write_files(given.registry)
             case _:

@@ -1,5 +1,5 @@
 # Runs .ci/run. For a version tag, also publishes the chart and the signed images, with SBOM and
-# provenance attestations, to ghcr.io/OWNER/REPOSITORY.
+# provenance attestations, to ghcr.io/OWNER/REPOSITORY, and the Python packages as a GitHub release.
 name: CI
 on:
   push: {branches: [main], tags: ["v*"]}
@@ -7,28 +7,30 @@ on:
 permissions: {contents: read}
 jobs:
   test:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with: {fetch-depth: 0}
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v7
         with: {python-version: "3.11"}
-      - uses: actions/setup-go@v5
+      - run: python images/release.py check "$GITHUB_REF_NAME"
+        if: startsWith(github.ref, 'refs/tags/v')
+      - uses: actions/setup-go@v7
         with: {go-version-file: services/emporium_tools/go/helm/go.mod, cache: false}
-      - uses: mamba-org/setup-micromamba@v2 # provides the pinned Helm 3, Helm 4 and providers
+      - uses: mamba-org/setup-micromamba@v3 # provides the pinned Helm 3, Helm 4 and providers
         with: {init-shell: none}
       - name: Enable the tests that run documented commands in a network namespace
         run: |
           sudo apt-get -qq update
           sudo apt-get -qq install -y socat
           sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
           path: ~/.cache/emporium/k8s
           key: tools-${{ runner.arch }}-${{ hashFiles('services/emporium_tools/**') }}
           restore-keys: tools-${{ runner.arch }}-
-      - uses: hashicorp/setup-terraform@v3
+      - uses: hashicorp/setup-terraform@v4
         with: {terraform_wrapper: false}
       - run: .ci/run
         env: {PYTHON: python3.11} # the oldest supported version; the images run 3.14
@@ -37,16 +39,24 @@ jobs:
   publish:
     if: startsWith(github.ref, 'refs/tags/v')
     needs: test
-    runs-on: ubuntu-latest
-    permissions: {contents: read, packages: write, id-token: write}
+    runs-on: ubuntu-24.04
+    permissions: {contents: write, packages: write, id-token: write}
     steps:
-      - uses: actions/checkout@v4
-      - uses: docker/setup-qemu-action@v3
-      - uses: docker/setup-buildx-action@v3
+      - uses: actions/checkout@v7
+        with: {persist-credentials: false}
+      - name: Reject a version that is already released
+        run: '! gh release view "$GITHUB_REF_NAME"'
+        env: {GH_TOKEN: "${{ github.token }}"}
+      - uses: actions/setup-python@v7
+        with: {python-version: "3.11"}
+      - uses: mamba-org/setup-micromamba@v3 # provides Helm
+        with: {init-shell: none}
+      - run: echo "REGISTRY=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_ENV"
+      - run: make release-files # before anything is published
+      - uses: docker/setup-buildx-action@v4
       - uses: sigstore/cosign-installer@v4.1.2
       - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env: {TOKEN: "${{ github.token }}"}
-      - run: echo "REGISTRY=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_ENV"
       - run: docker buildx bake -f images/docker-bake.hcl --push --metadata-file "$RUNNER_TEMP/images.json"
         env:
           REVISION: ${{ github.sha }}
@@ -54,4 +64,9 @@ jobs:
       - run: |
           jq -r '.[] | ."image.name" + "@" + ."containerimage.digest"' "$RUNNER_TEMP/images.json" |
             xargs -n 1 cosign sign --yes
-      - run: make chart-push
+      - run: python images/release.py push "$REGISTRY"
+      - run: |
+          gh release create "$GITHUB_REF_NAME" --verify-tag \
+            --notes "\`helm install emporium oci://$REGISTRY/emporium --version ${GITHUB_REF_NAME#v}\`" \
+            output/release/{*.whl,*.tar.gz,SHA256SUMS}
+        env: {GH_TOKEN: "${{ github.token }}"}

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import release
 import yaml  # type: ignore[import-untyped]
-from emporium_images.source import Source
+from emporium_images.source import Source, read_source
 
 from emporium_tools.programs import run
 from tests.support import chart
@@ -71,6 +71,22 @@ def test_without_addresses_the_chart_is_that_of_the_checkout(tmp_path: Path) -> 
         assert (made / name).read_bytes() == (chart.CHART / name).read_bytes()
 
 
+@pytest.mark.parametrize("stale", release.PLACES)
+def test_a_tag_must_match_every_version(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], stale: str
+) -> None:
+    """Otherwise a tag that was made by hand would overwrite the previous release's images."""
+    assert release.main(["check", f"v{read_source().version}"]) == 0
+    for name, pattern in release.PLACES.items():
+        text = (ROOT / name).read_text("utf-8")
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        version = "99.0.0" if name == stale else "100.0.0"
+        (tmp_path / name).write_text(release.replaced(text, pattern, version), "utf-8")
+    monkeypatch.setattr(release, "ROOT", tmp_path)
+    assert release.main(["check", "v100.0.0"]) == 1
+    assert stale in capsys.readouterr().err
+
+
 @pytest.mark.acceptance
 @pytest.mark.skipif(not any(map(shutil.which, ("micromamba", "go"))), reason="cannot install Helm")
 def test_a_release_is_a_tagged_commit_and_its_files(tmp_path: Path) -> None:
@@ -94,6 +110,8 @@ def test_a_release_is_a_tagged_commit_and_its_files(tmp_path: Path) -> None:
     run([*program, "files", "--registry", "registry.example/emporium"], COMMAND_S)
     assert git("describe") == f"v{version}"
     assert git("status", "--porcelain") == ""
+    wheels = {path.name.partition("-py3")[0] for path in clone.glob("output/release/*.whl")}
+    assert wheels == {f"emporium-{version}", f"emporium_client-{version}"}
     with tarfile.open(clone / f"output/release/chart/emporium-{version}.tgz") as files:
         about = yaml.safe_load(files.extractfile("emporium/Chart.yaml") or b"")
     assert (about["version"], about["appVersion"]) == (version, version)
