@@ -43,6 +43,15 @@ resource "aws_vpc" "this" {
   enable_dns_hostnames = true
 
   tags = { Name = var.name }
+
+  provisioner "local-exec" {
+    when        = destroy
+    quiet       = true
+    interpreter = ["sh", "${path.module}/delete-security-groups.sh"]
+    command     = self.arn
+    environment = { CLUSTER = try(self.tags.Name, "") }
+    on_failure  = continue # most VPCs have no such group, and the AWS CLI may be missing
+  }
 }
 
 # What names no security group gets this one: nothing in, nothing out.
