@@ -16,10 +16,13 @@ locals {
   })
 
   # An expression cannot ask what the state contains, so the key's description records how the state
-  # began. It is written once, and every plan knows it. Older states have neither suffix.
-  origin_suffix  = { new = " (store managed by Terraform)", duplicate = " (duplicate)" }
-  predates_store = !endswith(aws_kms_key.this.description, local.origin_suffix.new)
-  is_duplicate   = endswith(aws_kms_key.this.description, local.origin_suffix.duplicate)
+  # began. It is written once, and every plan knows it. States of 0.1.x have no suffix, and those of
+  # 0.2.0 have only store_suffix.
+  store_suffix     = " (store managed by Terraform)"
+  origin_suffix    = { new = " (0.3.0 defaults)${local.store_suffix}", duplicate = " (duplicate)" }
+  predates_store   = !endswith(aws_kms_key.this.description, local.store_suffix)
+  predates_archive = !endswith(aws_kms_key.this.description, local.origin_suffix.new)
+  is_duplicate     = endswith(aws_kms_key.this.description, local.origin_suffix.duplicate)
 }
 
 # One key for what this environment keeps: Kubernetes' secrets, images, logs. Volumes are encrypted
@@ -113,6 +116,7 @@ module "cluster" {
   nodes_per_zone       = var.nodes_per_zone
   node_disk_gib        = var.node_disk_gib
   api_allowed_cidrs    = local.allowed_cidrs
+  cert_manager         = var.cert_manager
   metrics_server       = var.metrics_server
   admin_principal_arns = var.admin_principal_arns
   kms_key_arn          = aws_kms_key.this.arn

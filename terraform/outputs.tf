@@ -49,8 +49,13 @@ output "read_token_command" {
 }
 
 output "backup_bucket" {
-  description = "Name of the backup bucket, or null."
+  description = "Name of the bucket for the archive and the daily backups, or null."
   value       = one(module.backup[*].bucket)
+}
+
+output "archive_url" {
+  description = "URL of the continuous archive, for `restore_from` and `emporium restore`, or null."
+  value       = local.archive_url
 }
 
 output "image_tag" {

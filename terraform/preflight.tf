@@ -27,7 +27,7 @@ data "aws_ec2_instance_type_offerings" "node" {
 # Helm would otherwise reject a mistake in chart_values only after the cluster has been created.
 data "helm_template" "chart_values" {
   provider = helm.offline
-  count    = local.install_store && local.is_new && length(var.chart_values) > 0 ? 1 : 0
+  count    = local.install_store && local.is_new && length(concat(var.chart_values, local.restore_values)) > 0 ? 1 : 0
 
   name         = "emporium"
   namespace    = local.namespace
@@ -38,8 +38,11 @@ data "helm_template" "chart_values" {
     # Placeholders for the values that are not known until the apply.
     [yamlencode({
       frontend = { service = { type = local.public_shop ? "LoadBalancer" : "ClusterIP" } }
-      backup   = { enabled = var.backup_bucket, s3 = { bucket = var.backup_bucket ? "backups" : "" } }
+      backup   = { enabled = local.daily_backups, s3 = { bucket = local.daily_backups ? "backups" : "" } }
+      archive  = { url = local.archive ? "s3://backups/archive" : "" }
     })],
+    local.restore_values,
+    local.tls_values,
     var.chart_values,
   )
 }
@@ -84,8 +87,8 @@ resource "terraform_data" "check_environment" {
     }
 
     precondition {
-      condition     = local.facts.cli != "" || !(local.install_store || var.backup_bucket)
-      error_message = "The AWS CLI is not installed. Terraform needs it to authenticate to the cluster and to create the backup bucket."
+      condition     = local.facts.cli != "" || !(local.install_store || local.has_bucket)
+      error_message = "The AWS CLI is not installed. Terraform needs it to authenticate to the cluster and to create the bucket (archive, backup_bucket)."
     }
 
     precondition {
@@ -173,12 +176,33 @@ resource "terraform_data" "check_shop" {
   lifecycle {
     precondition {
       condition     = local.public_shop || !local.install_store || (var.public_shop != true && var.shop_zone == "")
-      error_message = "Publishing the shop (public_shop or shop_zone) requires api_allowed_cidrs, and shop_zone cannot be combined with public_shop = false."
+      error_message = "Publishing the shop (public_shop or shop_zone) requires shop_allowed_cidrs or api_allowed_cidrs, and shop_zone cannot be combined with public_shop = false."
     }
 
     precondition {
       condition     = !local.public_shop || var.shop_host == "" || var.shop_zone != "" || var.load_balancer_controller
       error_message = "Nothing would serve https://${var.shop_host}/. Set shop_zone to its Route 53 zone, load_balancer_controller = true for an ALB Ingress, or public_shop = false for your own Ingress."
     }
+  }
+}
+
+locals {
+  edition = coalesce(concat([for values in local.overrides : try(values.edition, "")], ["bookstore"])...)
+
+  # chart_values can publish or withdraw the Service, or give it a certificate.
+  service_type = coalesce(concat(
+    [for values in local.overrides : try(values.frontend.service.type, "")],
+    [local.public_shop && var.shop_host == "" ? "LoadBalancer" : "ClusterIP"],
+  )...)
+  has_certificate = var.shop_zone != "" || anytrue([
+    for values in local.overrides : can(values.frontend.service.annotations["service.beta.kubernetes.io/aws-load-balancer-ssl-cert"])
+  ])
+}
+
+# Unlike a precondition, a check only warns.
+check "shop_uses_https" {
+  assert {
+    condition     = !local.install_store || local.edition != "shop" || local.service_type != "LoadBalancer" || local.has_certificate
+    error_message = "The shop edition would be published over plain HTTP, so tokens and orders would cross the internet unencrypted. Set shop_host and shop_zone for HTTPS, or public_shop = false."
   }
 }

@@ -1,11 +1,18 @@
 # How customers reach the shop: a load balancer, and optionally a hostname with HTTPS.
 
 locals {
-  exposure_is_explicit = var.public_shop != null || var.shop_zone != ""
+  shop_cidrs           = coalesce(var.shop_allowed_cidrs, local.allowed_cidrs)
+  asks_for_exposure    = var.shop_zone != "" || var.shop_allowed_cidrs != null
+  exposure_is_explicit = var.public_shop != null || local.asks_for_exposure
   # Without a range the shop is never published: an empty source list would allow everyone.
-  public_shop = local.install_store && local.has_range && coalesce(var.public_shop, var.shop_zone != "" || !local.predates_store)
+  public_shop = local.install_store && length(local.shop_cidrs) > 0 && coalesce(var.public_shop, local.asks_for_exposure || !local.predates_store)
 
   load_balancer_tags = join(",", [for key, value in local.tags : "${key}=${value}"])
+
+  # The idle timeout must outlast a long poll (60 s), and end before the server closes an idle
+  # connection (75 s). A health check's timeout must be shorter than its interval.
+  tuned  = coalesce(var.tune_load_balancer, !local.predates_archive)
+  tuning = { idle_s = "70", draining_s = "70", check_interval_s = "5", check_timeout_s = "3", checks = "2" }
 
   # Without a type annotation, EKS's built-in controller creates a Classic Load Balancer. If the AWS
   # Load Balancer Controller is installed first, its webhook claims the Service and creates an NLB,
@@ -15,6 +22,15 @@ locals {
       scheme                            = "internet-facing"
       cross-zone-load-balancing-enabled = "true"
       additional-resource-tags          = local.load_balancer_tags
+    },
+    !local.tuned ? {} : {
+      connection-idle-timeout         = local.tuning.idle_s
+      connection-draining-enabled     = "true"
+      connection-draining-timeout     = local.tuning.draining_s
+      healthcheck-interval            = local.tuning.check_interval_s
+      healthcheck-timeout             = local.tuning.check_timeout_s
+      healthcheck-healthy-threshold   = local.tuning.checks
+      healthcheck-unhealthy-threshold = local.tuning.checks
     },
     [
       for validation in aws_acm_certificate_validation.shop :
@@ -29,11 +45,19 @@ locals {
       service = {
         type                     = "LoadBalancer"
         port                     = var.shop_zone == "" ? 8000 : 443
-        loadBalancerSourceRanges = local.allowed_cidrs
+        loadBalancerSourceRanges = local.shop_cidrs
         annotations              = { for key, value in local.service_annotations : "service.beta.kubernetes.io/aws-load-balancer-${key}" => value }
       }
     }
   })
+
+  ingress_tuning = !local.tuned ? {} : {
+    "alb.ingress.kubernetes.io/load-balancer-attributes"     = "idle_timeout.timeout_seconds=${local.tuning.idle_s}"
+    "alb.ingress.kubernetes.io/target-group-attributes"      = "deregistration_delay.timeout_seconds=${local.tuning.draining_s}"
+    "alb.ingress.kubernetes.io/healthcheck-interval-seconds" = local.tuning.check_interval_s
+    "alb.ingress.kubernetes.io/healthcheck-timeout-seconds"  = local.tuning.check_timeout_s
+    "alb.ingress.kubernetes.io/unhealthy-threshold-count"    = local.tuning.checks
+  }
 
   # The controller finds the ACM certificate by hostname.
   ingress_values = yamlencode({
@@ -41,13 +65,13 @@ locals {
       enabled   = true
       className = "alb"
       hosts     = [var.shop_host]
-      annotations = {
+      annotations = merge(local.ingress_tuning, {
         "alb.ingress.kubernetes.io/scheme"        = "internet-facing"
         "alb.ingress.kubernetes.io/target-type"   = "ip"
         "alb.ingress.kubernetes.io/listen-ports"  = jsonencode([{ HTTPS = 443 }])
-        "alb.ingress.kubernetes.io/inbound-cidrs" = join(",", local.allowed_cidrs)
+        "alb.ingress.kubernetes.io/inbound-cidrs" = join(",", local.shop_cidrs)
         "alb.ingress.kubernetes.io/tags"          = local.load_balancer_tags
-      }
+      })
     }
   })
 

@@ -5,9 +5,11 @@ resource "terraform_data" "inputs" {
     admin_principal_arns     = var.admin_principal_arns
     api_allowed_cidrs        = var.api_allowed_cidrs
     architecture             = var.architecture
+    archive                  = var.archive
     backup_bucket            = var.backup_bucket
     budget_emails            = var.budget_emails
     budget_usd_per_month     = var.budget_usd_per_month
+    cert_manager             = var.cert_manager
     chart_values             = var.chart_values
     check_account            = var.check_account
     force_delete_images      = var.force_delete_images
@@ -26,12 +28,17 @@ resource "terraform_data" "inputs" {
     nodes_per_zone           = var.nodes_per_zone
     public_shop              = var.public_shop
     region                   = var.region
+    restore_from             = var.restore_from
+    restore_history          = var.restore_history
+    restore_until            = var.restore_until
+    shop_allowed_cidrs       = var.shop_allowed_cidrs
     shop_host                = var.shop_host
     shop_zone                = var.shop_zone
     spot                     = var.spot
     spread                   = var.spread
     stand_in                 = var.stand_in
     tags                     = var.tags
+    tune_load_balancer       = var.tune_load_balancer
     vpc_cidr                 = var.vpc_cidr
   }))
 

@@ -11,8 +11,11 @@ locals {
     [for values in local.overrides : try(values.fullnameOverride, "")],
     [strcontains("emporium", local.chart_name) ? "emporium" : trimsuffix(substr("emporium-${local.chart_name}", 0, 40), "-")],
   )...)
-  secret_name    = coalesce(concat([for values in local.overrides : try(values.secrets.existing, "")], ["${local.fullname}-secrets"])...)
-  backup_account = coalesce(concat([for values in local.overrides : try(values.serviceAccount.existing.backup, "")], ["${local.fullname}-backup"])...)
+  secret_name = coalesce(concat([for values in local.overrides : try(values.secrets.existing, "")], ["${local.fullname}-secrets"])...)
+  accounts = {
+    for role in ["archive", "backup", "catalog"] :
+    role => coalesce(concat([for values in local.overrides : try(values.serviceAccount.existing[role], "")], ["${local.fullname}-${role}"])...)
+  }
 
   published = regex("^(?P<host>[^/]*)/?(?P<prefix>.*)$", var.image_registry)
   image_tag = local.build_images ? one(module.images[*].tag) : var.image_tag
@@ -26,6 +29,8 @@ locals {
     # before Terraform deletes the old groups.
     nodeSelector = { "kubernetes.io/arch" = var.architecture }
   })
+
+  tls_values = var.cert_manager ? [] : [yamlencode({ tls = { certManager = { enabled = false } } })]
 
   # An adopted release ignores these.
   default_values = concat(
@@ -42,7 +47,11 @@ locals {
     [
       for backup in module.backup :
       yamlencode({ backup = { enabled = true, s3 = { bucket = backup.bucket, region = var.region, endpoint = "", existingSecret = "" } } })
+      if local.daily_backups
     ],
+    local.archive_values,
+    local.restore_values,
+    local.tls_values,
     var.chart_values,
   )
 }
@@ -59,20 +68,25 @@ module "images" {
 
 module "backup" {
   source = "./modules/backup"
-  count  = var.backup_bucket ? 1 : 0
+  count  = local.has_bucket ? 1 : 0
 
   cluster_name    = module.cluster.name
   namespace       = local.namespace
-  service_account = local.backup_account
+  service_account = local.accounts.backup
+  versioned       = local.archive || !local.predates_archive
   keep_data       = var.keep_data
 }
 
 # Controllers in the cluster delete the load balancer and the volumes. Until they have finished they
 # need nodes, add-ons, IAM policies and NAT routes, and Terraform needs its access entry. A
-# certificate cannot be deleted while a load balancer uses it.
+# certificate cannot be deleted while a load balancer uses it. The archivers need their
+# identity before they start, and their bucket until they have stopped.
 resource "terraform_data" "platform" {
   depends_on = [
     aws_acm_certificate_validation.shop,
+    aws_eks_pod_identity_association.archive,
+    aws_iam_role_policy.archive,
+    module.backup,
     module.cluster,
     module.load_balancer_controller,
     module.network,
@@ -90,18 +104,18 @@ module "store" {
   values         = local.values
   keep_data      = var.keep_data
 
-  cluster_dependencies = [
+  cluster_dependencies = concat([
     terraform_data.platform.id,
     local.allowed_cidrs,
     coalescelist(var.admin_principal_arns, [module.cluster.caller_arn]),
-  ]
+  ], local.tls_values)
 }
 
 # `terraform destroy -var keep_data=false` may omit the variables that enable the store and the
 # bucket. Their modules then have no instance to record the consent.
 module "delete_consent" {
   source   = "./modules/delete-consent"
-  for_each = toset(compact([local.install_store ? "" : "volumes.${local.namespace}.emporium", var.backup_bucket ? "" : "backups-${var.name}"]))
+  for_each = toset(compact([local.install_store ? "" : "volumes.${local.namespace}.emporium", local.daily_backups ? "" : "backups-${var.name}"]))
 
   keep_data = var.keep_data
   scope     = each.key

@@ -136,7 +136,7 @@ variable "node_disk_gib" {
 }
 
 variable "api_allowed_cidrs" {
-  description = "Public IPv4 networks allowed to reach the shop and the Kubernetes API, including the machine that runs Terraform. `[]` keeps both inside the VPC."
+  description = "Public IPv4 networks allowed to reach the Kubernetes API, including the machine that runs Terraform. `[]` keeps it inside the VPC. Also the default of `shop_allowed_cidrs`."
   type        = list(string)
   default     = null
 
@@ -247,7 +247,29 @@ variable "shop_zone" {
 }
 
 variable "public_shop" {
-  description = "Publish the shop to `api_allowed_cidrs` through a load balancer. Null means true, except for adopted Helm releases and environments from earlier versions, which keep their exposure."
+  description = "Publish the shop to `shop_allowed_cidrs` through a load balancer. Null means true, except for adopted Helm releases and environments of 0.1.x, which keep their exposure."
+  type        = bool
+  default     = null
+}
+
+variable "shop_allowed_cidrs" {
+  description = "IPv4 networks allowed to reach the shop; `0.0.0.0/0` allows everyone. Setting it publishes the shop, unless `public_shop` is false. Null means `api_allowed_cidrs`."
+  type        = list(string)
+  default     = null
+
+  validation {
+    condition     = alltrue([for cidr in coalesce(var.shop_allowed_cidrs, []) : can(cidrnetmask(cidr)) && try(cidrsubnet(cidr, 0, 0) == cidr, false)])
+    error_message = "shop_allowed_cidrs must contain IPv4 networks without host bits, such as A.B.C.D/32 or 0.0.0.0/0; got ${jsonencode(var.shop_allowed_cidrs)}."
+  }
+
+  validation {
+    condition     = var.shop_allowed_cidrs == null ? true : length(var.shop_allowed_cidrs) >= 1 && length(var.shop_allowed_cidrs) <= 40
+    error_message = "shop_allowed_cidrs must have 1 to 40 entries. For a private shop, set public_shop = false instead."
+  }
+}
+
+variable "tune_load_balancer" {
+  description = "Set the load balancer's idle timeout, health checks and draining. Null means true, except in environments created before 0.3.0."
   type        = bool
   default     = null
 }
@@ -309,15 +331,56 @@ variable "spread" {
   }
 }
 
-variable "backup_bucket" {
-  description = "Create an S3 bucket and back up the store to it daily. Changing it to false leaves the bucket in the account."
+variable "archive" {
+  description = "Archive the store continuously to a versioned S3 bucket. Null means true, unless `backup_bucket` is false or the environment was created before 0.3.0."
   type        = bool
-  default     = false
+  default     = null
+}
+
+variable "backup_bucket" {
+  description = "True writes daily backup files to the S3 bucket. False means no bucket, unless `archive` is true. A bucket that is no longer used stays in the account."
+  type        = bool
+  default     = null
+}
+
+variable "restore_from" {
+  description = "Archive in this account from which a store with empty volumes is restored, such as the `archive_url` of a lost environment."
+  type        = string
+  default     = ""
   nullable    = false
+
+  validation {
+    condition     = var.restore_from == "" || can(regex("^s3://[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](/[^/*?$\\s]+)*/?$", var.restore_from))
+    error_message = "restore_from must be s3://BUCKET/PREFIX without wildcards or spaces; got \"${var.restore_from}\"."
+  }
+}
+
+variable "restore_until" {
+  description = "Point in time to restore, in RFC 3339. Empty restores everything."
+  type        = string
+  default     = ""
+  nullable    = false
+
+  validation {
+    condition     = var.restore_until == "" || (var.restore_from != "" && can(timeadd(var.restore_until, "0s")))
+    error_message = "restore_until requires restore_from, and must be a time such as 2026-01-31T12:00:00Z; got \"${var.restore_until}\"."
+  }
+}
+
+variable "restore_history" {
+  description = "History to restore, if the archive holds several."
+  type        = string
+  default     = ""
+  nullable    = false
+
+  validation {
+    condition     = var.restore_history == "" || var.restore_from != ""
+    error_message = "restore_history requires restore_from; got \"${var.restore_history}\"."
+  }
 }
 
 variable "keep_data" {
-  description = "Keep the data volumes and the backup bucket on destroy. `terraform destroy -var keep_data=false` deletes them."
+  description = "Keep the data volumes and the bucket with its archive and backups on destroy. `terraform destroy -var keep_data=false` deletes them."
   type        = bool
   default     = true
   nullable    = false
@@ -325,6 +388,13 @@ variable "keep_data" {
 
 variable "check_account" {
   description = "Check this machine's public address (through checkip.amazonaws.com), the account's plan and its vCPU quota at plan time."
+  type        = bool
+  default     = true
+  nullable    = false
+}
+
+variable "cert_manager" {
+  description = "Install the cert-manager add-on, and use it for TLS between the store's pods. Disable it if EKS does not offer it for your Kubernetes version."
   type        = bool
   default     = true
   nullable    = false

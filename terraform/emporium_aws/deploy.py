@@ -13,7 +13,8 @@ ESSENTIAL = {"aws_vpc", "aws_eks_cluster", "aws_kms_key", "aws_ecr_repository", 
 STORE = {"module.store", "module.images", "aws_route53_record.shop"}
 STORE_VARIABLES = {
     *("chart_values", "spread", "image_registry", "image_tag", "keep_data", "backup_bucket"),
-    *("public_shop", "shop_host", "shop_zone"),
+    *("public_shop", "shop_host", "shop_zone", "shop_allowed_cidrs", "tune_load_balancer"),
+    *("archive", "restore_from", "restore_until", "restore_history"),
 }
 VALUES_HEADER = "# From make aws-install VALUES=\n"
 

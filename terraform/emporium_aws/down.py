@@ -30,7 +30,7 @@ def _destroy(env: Environment) -> None:
     env.set_defaults({"install_store": env.manages("module.store"), "check_account": False})
     keep_data = bool(env.evaluate("var.keep_data"))
     data = "are kept and billed (keep_data)" if keep_data else "are DELETED with all orders"
-    env.confirm(f"This destroys {env.title}.\nAny volumes and backups {data}.")
+    env.confirm(f"This destroys {env.title}.\nAny volumes, backups and archives {data}.")
     env.options.yes = True
     destroy = ("destroy", "-auto-approve", "-lock-timeout=60s", *env.arguments)
     if env.manages(*DATA_MODULES):

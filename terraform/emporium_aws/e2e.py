@@ -30,6 +30,7 @@ def run(env: Environment) -> None:
     )
     values = {
         "image": {"repository": options.name},
+        "tls": {"certManager": {"enabled": env.inputs.get("cert_manager", True)}},
         "spread": options.spread or ("nodes" if nodes >= STORE_PODS else "soft"),
         **{role: {"persistence": {"storageClass": "gp3"}} for role in ("catalog", "order")},
     }

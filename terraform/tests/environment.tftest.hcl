@@ -20,6 +20,11 @@ override_module {
   outputs = { url = "http://lb.example.org:8000", load_balancer_address = "lb.example.org" }
 }
 
+override_module {
+  target  = module.backup
+  outputs = { bucket = "backups" }
+}
+
 variables {
   api_allowed_cidrs = []
 }
@@ -58,7 +63,7 @@ run "an_empty_range_gives_a_private_cluster_in_three_zones" {
   }
 
   assert {
-    condition     = output.load_balancer_controller_role_arn == null && length(aws_budgets_budget.account) == 0 && !local.install_store && output.backup_bucket == null
+    condition     = output.load_balancer_controller_role_arn == null && length(aws_budgets_budget.account) == 0 && !local.install_store
     error_message = "nothing that wasn't asked for"
   }
 
@@ -80,7 +85,13 @@ run "arm64_without_types_gets_a_small_graviton" {
   command = plan
 
   variables {
-    architecture = "arm64"
+    architecture  = "arm64"
+    backup_bucket = false
+  }
+
+  assert {
+    condition     = output.backup_bucket == null && output.archive_url == null
+    error_message = "backup_bucket = false must still mean no bucket"
   }
 
   assert {

@@ -506,3 +506,60 @@ run "rejects_invalid_spread" {
 
   expect_failures = [var.spread]
 }
+
+run "rejects_invalid_shop_allowed_cidrs" {
+  command = plan
+
+  module {
+    source = "./tests/variables/environment"
+  }
+
+  variables {
+    shop_allowed_cidrs = []
+  }
+
+  expect_failures = [var.shop_allowed_cidrs]
+}
+
+run "rejects_invalid_restore_from" {
+  command = plan
+
+  module {
+    source = "./tests/variables/environment"
+  }
+
+  variables {
+    restore_from = "s3://bucket/*"
+  }
+
+  expect_failures = [var.restore_from]
+}
+
+run "rejects_invalid_restore_until" {
+  command = plan
+
+  module {
+    source = "./tests/variables/environment"
+  }
+
+  variables {
+    restore_from  = "s3://lost/archive"
+    restore_until = "yesterday"
+  }
+
+  expect_failures = [var.restore_until]
+}
+
+run "rejects_invalid_restore_history" {
+  command = plan
+
+  module {
+    source = "./tests/variables/environment"
+  }
+
+  variables {
+    restore_history = "a1"
+  }
+
+  expect_failures = [var.restore_history]
+}

@@ -39,11 +39,28 @@ run "the_chart_accepts_valid_values" {
   variables {
     backup_bucket = true
     chart_values  = ["edition: toys"]
+    restore_from  = "s3://lost/archive/"
+    restore_until = "2026-01-02T03:04:05Z"
   }
 
   assert {
-    condition     = strcontains(data.helm_template.chart_values[0].manifest, "serviceAccountName: \"${local.backup_account}\"")
+    condition     = strcontains(data.helm_template.chart_values[0].manifest, "serviceAccountName: \"${local.accounts.backup}\"")
     error_message = "the backup Job must use the ServiceAccount that has the Pod Identity"
+  }
+
+  assert {
+    condition     = alltrue([for name in ["archive", "restore"] : strcontains(data.helm_template.chart_values[0].manifest, "serviceAccountName: \"${aws_eks_pod_identity_association.archive[name].service_account}\"")])
+    error_message = "the archivers and the restore must use the ServiceAccounts that have Pod Identities"
+  }
+
+  assert {
+    condition     = strcontains(data.helm_template.chart_values[0].manifest, var.restore_until)
+    error_message = "the restore must get its point in time"
+  }
+
+  assert {
+    condition     = jsondecode(aws_iam_role_policy.archive["restore"].policy).Statement[1] == { Effect = "Allow", Action = ["s3:GetObject"], Resource = "arn:aws:s3:::lost/archive/*" }
+    error_message = "a restore may only read its source"
   }
 }
 
@@ -69,6 +86,38 @@ run "one_variable_gives_a_reachable_store" {
     condition     = contains(local.default_values, local.exposure_values[0]) && !contains(local.values, local.exposure_values[0])
     error_message = "an adopted release must not get the load balancer"
   }
+
+  assert {
+    condition     = contains([for values in local.values : try(yamldecode(values).archive.url, "")], "s3://backups/archive") && keys(aws_iam_role.archive) == ["archive"]
+    error_message = "a new environment must archive"
+  }
+
+  assert {
+    condition     = yamldecode(local.exposure_values[0]).frontend.service.annotations["service.beta.kubernetes.io/aws-load-balancer-connection-idle-timeout"] > 60
+    error_message = "the idle timeout must outlast a long poll"
+  }
+}
+
+run "a_shop_over_plain_http_is_a_warning" {
+  command = plan
+
+  variables {
+    shop_allowed_cidrs = ["0.0.0.0/0"]
+    cert_manager       = false
+    chart_values       = ["edition: toys", "edition: shop"]
+  }
+
+  expect_failures = [check.shop_uses_https]
+
+  assert {
+    condition     = yamldecode(local.exposure_values[0]).frontend.service.loadBalancerSourceRanges == ["0.0.0.0/0"] && one(local.allowed_cidrs) == "11.22.33.0/24"
+    error_message = "customers must reach the shop, but not the Kubernetes API"
+  }
+
+  assert {
+    condition     = !strcontains(data.helm_template.chart_values[0].manifest, "cert-manager.io")
+    error_message = "the chart must not need the missing add-on"
+  }
 }
 
 run "published_images_and_backups_and_a_host" {
@@ -89,7 +138,7 @@ run "published_images_and_backups_and_a_host" {
     backup_bucket  = true
     shop_host      = "shop.example.org"
     shop_zone      = "example.org"
-    chart_values   = ["fullnameOverride: a", "# empty", "fullnameOverride: b"]
+    chart_values   = ["edition: shop", "fullnameOverride: a", "# empty", "fullnameOverride: b"]
   }
 
   assert {
@@ -98,7 +147,7 @@ run "published_images_and_backups_and_a_host" {
   }
 
   assert {
-    condition     = contains([for values in local.values : try(yamldecode(values).backup.s3.bucket, "")], "backups") && local.backup_account == "b-backup"
+    condition     = contains([for values in local.values : try(yamldecode(values).backup.s3.bucket, "")], "backups") && local.accounts.backup == "b-backup"
     error_message = "the backup Job must get the bucket and its identity"
   }
 
@@ -212,5 +261,33 @@ run "an_earlier_private_cluster_needs_no_range" {
   assert {
     condition     = !local.install_store
     error_message = "Terraform cannot reach this cluster"
+  }
+}
+
+run "release_0_2_0_created_the_environment" {
+  command   = apply
+  state_key = "0.2.0"
+
+  module {
+    source = "./tests/earlier"
+  }
+
+  variables {
+    suffix = " (store managed by Terraform)"
+  }
+}
+
+run "an_environment_of_0_2_0_keeps_its_values" {
+  command   = plan
+  state_key = "0.2.0"
+
+  assert {
+    condition     = output.backup_bucket == null && length(local.archive_values) == 0
+    error_message = "it must get no bucket and no archive"
+  }
+
+  assert {
+    condition     = length(yamldecode(local.exposure_values[0]).frontend.service.annotations) == 3
+    error_message = "its load balancer must stay as it is"
   }
 }

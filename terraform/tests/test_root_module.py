@@ -11,7 +11,9 @@ import pytest
 import check
 import provider
 
-PLATFORM = re.compile(r"module\.(cluster|network|load_balancer_controller)\.aws_")
+PLATFORM = re.compile(
+    r"module\.(backup|cluster|network|load_balancer_controller)\.aws_|aws_\w+\.archive"
+)
 UNKNOWN = {"address": "", "plan": "", "vcpus": ""}
 
 
@@ -51,6 +53,25 @@ def test_preflight_reports_only_the_facts_it_could_determine(tmp_path, script, f
     command = ["sh", check.HERE / "preflight.sh", "us-east-1", "cli", "address", "account"]
     output = subprocess.check_output(command, env={"PATH": os.fspath(tmp_path)}, timeout=600)
     assert json.loads(output) == facts
+
+
+@pytest.mark.parametrize(("discovery_status", "dry_runs"), [(0, 2), (1, 0)])
+def test_preparation_waits_for_an_installed_cert_manager(tmp_path, discovery_status, dry_runs):
+    """Its webhook rejects the first request."""
+    (tmp_path / "sleep").symlink_to(shutil.which("true"))
+    (tmp_path / "requests").touch()
+    (tmp_path / "kubectl").touch(0o755)
+    (tmp_path / "kubectl").write_text(f"""#!/bin/sh
+        case $* in
+          */apis/cert-manager.io/*) exit {discovery_status} ;;
+          *--dry-run=server*) cat >>requests && [ $(grep -c Issuer requests) = 2 ] ;;
+          *) echo found ;;
+        esac""")
+    environment = dict.fromkeys(("NAMESPACE", "RELEASE", "STORAGE_CLASS"), "shop")
+    environment |= {"KUBECONFIG_BASE64": "e30=", "MAKE_DEFAULT": "false", "ADOPT": "true"}
+    environment["PATH"] = f"{tmp_path}:{os.environ['PATH']}"
+    check.run("sh", check.HERE / "modules/store/scripts/prepare.sh", cwd=tmp_path, **environment)
+    assert (tmp_path / "requests").read_text().count("Issuer") == dry_runs
 
 
 @pytest.mark.parametrize("module", ["store", "backup"])

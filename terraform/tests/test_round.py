@@ -1,5 +1,7 @@
 """Plain Terraform against the AWS mock, which has no Kubernetes API to install the store on."""
 
+import json
+import re
 import sys
 
 import pytest
@@ -14,6 +16,8 @@ architecture             = "arm64"
 nodes_per_zone           = { min = 1, desired = 2, max = 4 }
 admin_principal_arns     = ["arn:aws:iam::123456789012:role/operators"]
 load_balancer_controller = true
+backup_bucket            = true
+restore_from             = "s3://lost/archive"
 tags                     = { cost-centre = "lessons" }
 """
 
@@ -21,6 +25,24 @@ tags                     = { cost-centre = "lessons" }
 def buckets(stand_in):
     """The names of the account's buckets."""
     return [bucket["Name"] for bucket in stand_in.ask("s3api", "list-buckets")["Buckets"]]
+
+
+def versioning(stand_in, bucket):
+    """The bucket's versioning status, or None."""
+    return stand_in.ask("s3api", "get-bucket-versioning", "--bucket", bucket, "--query=Status")
+
+
+def leave_security_group(stand_in, vpc):
+    """Create the group that Kubernetes leaves after a rejected load balancer. Returns its ID."""
+    tags = "ResourceType=security-group,Tags=[{Key=kubernetes.io/cluster/emporium,Value=owned}]"
+    create = ("ec2", "create-security-group", "--group-name=k8s-elb-a1", "--description=ELB")
+    return stand_in.ask(*create, "--vpc-id", vpc, "--tag-specifications", tags)["GroupId"]
+
+
+def load_balancer_groups(stand_in):
+    """The IDs of those groups. Unlike EC2, moto deletes a VPC that still has some."""
+    query = "--query=SecurityGroups[?GroupName=='k8s-elb-a1'].GroupId"
+    return stand_in.ask("ec2", "describe-security-groups", query)
 
 
 @pytest.mark.parametrize(
@@ -42,22 +64,37 @@ def test_apply_and_destroy(checkout, stand_in, options, keep_data):
         "module.store[0].helm_release.this",
     } <= set(checkout.changes("plan"))
 
-    checkout.write("terraform/a.auto.tfvars", f"install_store=false\nbackup_bucket=true\n{options}")
+    checkout.write("terraform/a.auto.tfvars", f"install_store=false\n{options}")
     terraform("apply", "-auto-approve")
     terraform("plan", "-detailed-exitcode")
     (bucket,) = buckets(stand_in)
     stand_in.ask("s3api", "put-object", "--bucket", bucket, "--key=backup")
+    stand_in.ask("s3api", "delete-object", "--bucket", bucket, "--key=deleted é+")
+    assert versioning(stand_in, bucket) == "Enabled"
+    rules = stand_in.ask("s3api", "get-bucket-lifecycle-configuration", "--bucket", bucket)["Rules"]
+    (expiry,) = (rule for rule in rules if "Expiration" in rule)
+    assert expiry["Expiration"] == {"ExpiredObjectDeleteMarker": True}
+    assert expiry["NoncurrentVersionExpiration"]
+    outputs = json.loads(terraform("output", "-json"))
+    assert outputs["archive_url"]["value"] == f"s3://{bucket}/archive"
+    leave_security_group(stand_in, outputs["vpc_id"]["value"])
+    other_vpc = stand_in.ask("ec2", "create-vpc", "--cidr-block=10.0.0.0/16")["Vpc"]["VpcId"]
+    unrelated = leave_security_group(stand_in, other_vpc)
     # An unfinished destroy has removed the record of keep_data, so aws-down must assume true.
     terraform("state", "rm", "terraform_data.inputs")
     if not options:
         assert "are kept" in checkout.make("aws-down", code=2)
 
-    terraform("destroy", "-auto-approve", f"-var=keep_data={keep_data}")
+    output = terraform("destroy", "-auto-approve", f"-var=keep_data={keep_data}")
     assert terraform("state", "list") == ""
+    assert load_balancer_groups(stand_in) == [unrelated]
     if keep_data == "true":
         assert stand_in.ask("s3api", "head-object", "--bucket", bucket, "--key=backup")
-    else:
-        assert buckets(stand_in) == []
+        markers = json.dumps({"Objects": [{"Key": f"{number % 400}"} for number in range(800)]})
+        for _ in range(3):  # more than two pages of versions
+            stand_in.ask("s3api", "delete-objects", "--bucket", bucket, "--delete", markers)
+        checkout.run("sh", "-c", re.search(r"BUCKET=.*", output)[0])
+    assert buckets(stand_in) == []
     listed_after_deletion = (":kms:", ":natgateway/", bucket)
     for arn in stand_in.tagged("emporium"):
         assert any(part in arn for part in listed_after_deletion)
@@ -91,14 +128,48 @@ def test_a_released_environment_is_adopted(checkout, stand_in, tmp_path, release
         changes = checkout.changes("plan")
         assert [address for address, each in changes.items() if "delete" in each["actions"]] == []
         assert "module.cluster.aws_eks_cluster.this" not in changes
+        assert [address for address in changes if re.search("backup|archive", address)] == []
     if release == "b93e8d8":  # the other state is destroyed exactly as its release wrote it
         checkout.make("aws-up", "YES=1")
         checkout.terraform(
             "plan", "-detailed-exitcode", "-var=install_store=false", "-var=keep_data=false"
         )
 
+    (vpc,) = (arn.rpartition("/")[2] for arn in stand_in.tagged("emporium") if ":vpc/" in arn)
+    leave_security_group(stand_in, vpc)
+    assert len(buckets(stand_in)) == 1  # the state
     checkout.make("aws-down", "YES=1")
+    assert load_balancer_groups(stand_in) == []
     assert stand_in.ask("eks", "list-clusters")["clusters"] == []
+    assert buckets(stand_in) == []
+
+
+@pytest.mark.long
+def test_an_environment_of_0_2_0_archives_only_when_asked(checkout, stand_in, tmp_path):
+    """Until then, applies change only the record of the variables. It then keeps its bucket."""
+    old = Checkout(copy(tmp_path / "old", releases.checkout("92a41824")), checkout.environment)
+    for each in (old, checkout):
+        each.write("terraform/terraform.tfvars", RANGE + "install_store=false\nbackup_bucket=true")
+        each.terraform("init")
+    old.terraform("apply", "-auto-approve")
+    checkout.write("terraform/terraform.tfstate", old.terraform("state", "pull"))
+    checkout.terraform("plan", "-out=plan")
+    assert set(checkout.changes("plan")) == {"terraform_data.inputs"}
+    checkout.terraform("apply", "plan")
+    checkout.terraform("plan", "-detailed-exitcode")
+    (bucket,) = buckets(stand_in)
+    assert versioning(stand_in, bucket) is None
+    stand_in.ask("s3api", "put-object", "--bucket", bucket, "--key=unversioned")
+
+    checkout.terraform("apply", "-auto-approve", "-var=archive=true")
+    checkout.make("aws-up", "YES=1")  # remembers the variable
+    assert checkout.terraform("output", "-raw", "archive_url") == f"s3://{bucket}/archive"
+    assert versioning(stand_in, bucket) == "Enabled"
+    lifecycle = ("s3api", "get-bucket-lifecycle-configuration", "--bucket", bucket)
+    rules = stand_in.ask(*lifecycle)
+    checkout.terraform("apply", "-auto-approve", "-var=archive=false")
+    assert stand_in.ask(*lifecycle) == rules
+    checkout.terraform("destroy", "-auto-approve", "-var=keep_data=false")
     assert buckets(stand_in) == []
 
 

@@ -1,8 +1,9 @@
 #!/bin/sh
 # Creates, keeps or deletes the backup bucket. Every action can be repeated.
 #
-#   BUCKET=... REGION=... ACCOUNT=... POLICY=... TAGGING=... bucket.sh create
+#   BUCKET=... REGION=... ACCOUNT=... POLICY=... TAGGING=... [BUCKET_VERSIONED=true] bucket.sh create
 #   BUCKET=... REGION=... ACCOUNT=... CONSENT_SCOPE=... bucket.sh destroy
+#   BUCKET=... REGION=... ACCOUNT=... bucket.sh delete
 set -eu
 export AWS_PAGER=""
 
@@ -29,22 +30,55 @@ create() {
     s3api wait bucket-exists
   fi
   s3api put-bucket-tagging --tagging "$TAGGING"
-  s3api put-bucket-lifecycle-configuration --lifecycle-configuration '{"Rules": [{
-    "ID": "incomplete-uploads", "Status": "Enabled", "Filter": {"Prefix": ""},
-    "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 1}}]}' >/dev/null
+  rules='{"ID": "incomplete-uploads", "Status": "Enabled", "Filter": {"Prefix": ""},
+    "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 1}}'
+  if versioned; then
+    s3api put-bucket-versioning --versioning-configuration Status=Enabled
+    # Current objects never expire: they may be all that is left of a store.
+    rules="$rules,"'{"ID": "emporium-old-versions", "Status": "Enabled", "Filter": {"Prefix": ""},
+      "NoncurrentVersionExpiration": {"NoncurrentDays": 7},
+      "Expiration": {"ExpiredObjectDeleteMarker": true}}'
+  fi
+  s3api put-bucket-lifecycle-configuration --lifecycle-configuration "{\"Rules\": [$rules]}" >/dev/null
   s3api put-bucket-policy --policy "$POLICY"
 }
 
+# S3 cannot undo versioning, so a bucket that has the expiry must keep it.
+versioned() {
+  [ "${BUCKET_VERSIONED:-}" = true ] ||
+    s3api get-bucket-lifecycle-configuration --output json 2>/dev/null | grep -q emporium-old-versions
+}
+
+# `aws s3 rb --force` leaves old versions behind. There can be millions, so only one page of 1,000,
+# the limit of a request, is held at a time.
+delete() {
+  exists || return 0
+  page=$(mktemp)
+  trap 'rm -f "$page"' EXIT
+  deleted=0
+  while :; do
+    s3api list-object-versions --no-paginate --output json \
+      --query '{Objects: [Versions, DeleteMarkers][].{Key: Key, VersionId: VersionId}}' >"$page"
+    count=$(grep -c '"VersionId":' "$page") || break
+    # The request succeeds even if S3 deletes nothing.
+    error=$(s3api delete-objects --delete "file://$page" --query 'Errors[0]' --output json)
+    [ "${error:-null}" = null ] || { echo "Cannot empty s3://$BUCKET: $error" >&2 && exit 1; }
+    deleted=$((deleted + count))
+    echo "Deleted $deleted object versions"
+  done
+  s3api delete-bucket
+}
+
 destroy() {
-  if ! sh "${0%/*}/../delete-consent/consent.sh" check "$CONSENT_SCOPE"; then
-    echo "Keeping the backups. To delete them: aws s3 rb --force s3://$BUCKET"
-  elif exists; then
-    aws s3 rb --force --region "$REGION" "s3://$BUCKET"
+  if sh "${0%/*}/../delete-consent/consent.sh" check "$CONSENT_SCOPE"; then
+    delete
+  else
+    echo "Keeping s3://$BUCKET. To delete it:"
+    echo "  BUCKET=$BUCKET REGION=$REGION ACCOUNT=$ACCOUNT sh '$(cd "${0%/*}" && pwd -P)/bucket.sh' delete"
   fi
 }
 
 case $1 in
-  create) create ;;
-  destroy) destroy ;;
-  *) echo "bucket.sh: the action must be create or destroy, not '$1'" >&2 && exit 2 ;;
+  create | delete | destroy) "$1" ;;
+  *) echo "bucket.sh: the action must be create, delete or destroy, not '$1'" >&2 && exit 2 ;;
 esac

@@ -13,7 +13,7 @@ locals {
     REGION  = data.aws_region.current.region
     ACCOUNT = data.aws_caller_identity.current.account_id
   }
-  settings = merge(local.identity, {
+  settings = merge(local.identity, var.versioned ? { BUCKET_VERSIONED = "true" } : {}, {
     POLICY  = data.aws_iam_policy_document.bucket.json
     TAGGING = jsonencode({ TagSet = [for key, value in merge(data.aws_default_tags.all.tags, { Name = local.bucket }) : { Key = key, Value = value }] })
   })

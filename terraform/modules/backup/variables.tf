@@ -39,3 +39,10 @@ variable "keep_data" {
   default     = true
   nullable    = false
 }
+
+variable "versioned" {
+  description = "Keep deleted and overwritten objects for seven days. A versioned bucket stays versioned."
+  type        = bool
+  default     = false
+  nullable    = false
+}

@@ -21,12 +21,11 @@ locals {
     })
   }
   # After: what runs on them.
-  addons_after_nodes = merge(var.metrics_server ? { metrics-server = null } : {}, {
+  addons_after_nodes = merge(var.metrics_server ? { metrics-server = null } : {}, var.cert_manager ? { cert-manager = null } : {}, {
     aws-ebs-csi-driver = jsonencode({
       controller = { extraVolumeTags = data.aws_default_tags.all.tags }
     })
-    cert-manager = null # for TLS between the store's pods
-    coredns      = null
+    coredns = null
   })
 
   # The pods of add-ons that call AWS: their ServiceAccounts, and all that each may do.

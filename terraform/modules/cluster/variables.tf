@@ -142,3 +142,10 @@ variable "metrics_server" {
   default     = true
   nullable    = false
 }
+
+variable "cert_manager" {
+  description = "Install the cert-manager add-on, for TLS between the store's pods."
+  type        = bool
+  default     = true
+  nullable    = false
+}

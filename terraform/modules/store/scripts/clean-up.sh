@@ -18,7 +18,7 @@ delete() {
 remove_workloads() {
   echo "Waiting until the load balancers and pods are gone"
   delete ingresses.networking.k8s.io,services --selector="$objects"
-  delete cronjobs,jobs,statefulsets --selector="$objects"
+  delete cronjobs,jobs,deployments,statefulsets --selector="$objects"
   delete pods --selector="$objects"
   delete secrets --selector="$revisions"
 }

@@ -50,7 +50,22 @@ save_adopted_values() {
   kube create secret generic "$adopted_secret" --from-file="$scratch/values"
 }
 
+# cert-manager's webhook rejects requests for a while after its pods are ready. A timeout is not an
+# error, because the release may not use cert-manager.
+wait_for_cert_manager() {
+  kube get --raw=/apis/cert-manager.io/v1 >/dev/null 2>&1 || return 0
+  issuer='{"apiVersion": "cert-manager.io/v1", "kind": "Issuer",
+    "metadata": {"generateName": "probe-"}, "spec": {"selfSigned": {}}}'
+  deadline=$(($(date +%s) + 180))
+  until problem=$(echo "$issuer" | kube create --dry-run=server --filename=- 2>&1); do
+    echo "Waiting for cert-manager: $problem"
+    [ "$(date +%s)" -lt "$deadline" ] || return 0
+    sleep 5
+  done
+}
+
 require_cluster 120 # new access entries and address ranges take effect with a delay
 ensure_storage_class
 ensure_namespace
 save_adopted_values
+[ "$ADOPT" = false ] || wait_for_cert_manager # only before the installation

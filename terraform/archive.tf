@@ -1,0 +1,79 @@
+# The continuous archive, and the restore from an archive: chart values and access to S3.
+
+locals {
+  archive       = var.archive != null ? var.archive : var.backup_bucket != false && !local.predates_archive
+  daily_backups = var.backup_bucket == true
+  has_bucket    = local.archive || local.daily_backups
+  archive_url   = one([for backup in module.backup : "s3://${backup.bucket}/archive" if local.archive])
+
+  restore_values = var.restore_from == "" ? [] : [yamlencode({
+    archive = { region = var.region }
+    restore = { from = var.restore_from, until = var.restore_until, history = var.restore_history }
+  })]
+  archive_values = !local.archive ? [] : [yamlencode({
+    archive = { url = local.archive_url, region = var.region, endpoint = "", existingSecret = "" }
+  })]
+
+  # Without s3:DeleteObjectVersion, whatever an archiver deletes or overwrites can be recovered.
+  archive_users = toset(compact([local.archive ? "archive" : "", var.restore_from == "" ? "" : "restore"]))
+  archive_access = {
+    archive = { account = local.accounts.archive, url = local.archive_url, actions = ["s3:AbortMultipartUpload", "s3:DeleteObject", "s3:GetObject", "s3:PutObject"] }
+    restore = { account = local.accounts.catalog, url = trimsuffix(var.restore_from, "/"), actions = ["s3:GetObject"] }
+  }
+}
+
+resource "aws_iam_role" "archive" {
+  for_each = local.archive_users
+
+  name        = "${var.name}-${each.key}"
+  description = "S3 access for the ${each.key} of the store in the EKS cluster ${var.name}"
+
+  assume_role_policy = jsonencode({
+    Version = "2012-10-17"
+    Statement = [{
+      Effect    = "Allow"
+      Action    = ["sts:AssumeRole", "sts:TagSession"]
+      Principal = { Service = "pods.eks.amazonaws.com" }
+      Condition = {
+        StringEquals = {
+          "aws:RequestTag/eks-cluster-name"           = var.name
+          "aws:RequestTag/kubernetes-namespace"       = local.namespace
+          "aws:RequestTag/kubernetes-service-account" = local.archive_access[each.key].account
+        }
+      }
+    }]
+  })
+}
+
+resource "aws_iam_role_policy" "archive" {
+  for_each = local.archive_users
+
+  name = each.key
+  role = aws_iam_role.archive[each.key].id
+
+  policy = jsonencode({
+    Version = "2012-10-17"
+    Statement = [
+      {
+        # Also makes S3 report a missing object as 404 instead of 403.
+        Effect   = "Allow"
+        Action   = ["s3:ListBucket"]
+        Resource = "arn:${local.partition}:s3:::${split("/", local.archive_access[each.key].url)[2]}"
+      },
+      {
+        Effect   = "Allow"
+        Action   = local.archive_access[each.key].actions
+        Resource = "arn:${local.partition}:s3:::${trimprefix(local.archive_access[each.key].url, "s3://")}/*"
+      },
+    ]
+  })
+}
+
+resource "aws_eks_pod_identity_association" "archive" {
+  for_each = local.archive_users
+
+  cluster_name    = module.cluster.name
+  namespace       = local.namespace
+  service_account = local.archive_access[each.key].account
+  role_arn        = aws_iam_role.archive[each.key].arn
+}
