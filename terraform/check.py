@@ -35,7 +35,7 @@ CHECK_S: Final = 900
 CHAIN_S: Final = 3600
 """The full chain needs about 15 minutes of CPU time, and shares the machine with other checks."""
 WORKERS: Final = 2
-WITH_STAND_IN: Final = ("test_chain.py", "test_examples.py", "test_round.py")
+WITH_STAND_IN: Final = ("test_chain.py", "test_examples.py", "test_recovery.py", "test_round.py")
 DOCUMENTED: Final = ("BEGIN_TF_DOCS", "END_TF_DOCS")
 LEFT_OUT: Final = (
     *("__pycache__", ".terraform*", "*.tfstate*"),

@@ -4,7 +4,7 @@ import json
 import re
 from typing import Any
 
-from emporium_aws import cost, push
+from emporium_aws import _resume, cost, push
 from emporium_aws.environment import Environment
 from emporium_aws.settings import TERRAFORM, read
 from emporium_tools.errors import ToolError
@@ -40,6 +40,7 @@ def plan(env: Environment) -> dict[str, Any]:
 
 def up(env: Environment) -> None:
     """Create or change the infrastructure."""
+    _resume.untaint(env)
     plan(env)
     env.confirm(f"AWS bills for {env.title} until you run `make aws-down`.")
     apply_infrastructure(env)
@@ -90,6 +91,11 @@ def _plan(env: Environment, *arguments: str) -> Any:
         "plan", "-lock-timeout=60s", *env.arguments, *_values(env), *arguments, f"-out={file}"
     )
     result = json.loads(env.terraform("show", "-json", str(file), capture=True) or "{}")
+    if any(
+        (each["type"], each.get("action_reason")) == ("aws_eks_cluster", "replace_because_tainted")
+        for each in _changes(result, "delete")
+    ):
+        raise ToolError("the cluster's creation was interrupted", "run `make aws-up` to resume it")
     if lost := [
         each["address"] for each in _changes(result, "delete") if each["type"] in ESSENTIAL
     ]:

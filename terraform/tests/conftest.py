@@ -10,8 +10,9 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
+from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
@@ -75,6 +76,12 @@ class StandIn:
         )
         assert done.returncode == 0, done.stderr
         return json.loads(done.stdout or "null")
+
+    def control(self, command: str) -> None:
+        """Send one of the mock's own commands; see stand_in/eks_memory.py."""
+        with closing(HTTPConnection(self.address.removeprefix("http://"), timeout=RUN_S)) as mock:
+            mock.request("POST", f"/mock/{command}")
+            assert mock.getresponse().status == 200
 
     def tagged(self, name: str, key: str = "emporium:environment") -> list[str]:
         """The ARNs of all resources with an environment's tag."""

@@ -42,6 +42,8 @@ class StandIn:
             return self._parts.supported(asked.get("addonName", []), version)(environ, start)
         if arn := path.partition("/v20180820/tags/")[2]:
             return s3_control.list_tags(unquote(arn))(environ, start)
+        if path.startswith("/mock/"):
+            return self._memory.control(path.split("/")[2:])(environ, start)
         if path == "/cluster-versions":
             return eks_versions.describe(Request(environ))(environ, start)
         if path.startswith("/clusters"):

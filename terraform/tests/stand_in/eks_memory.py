@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import json
+import threading
 from typing import Any, Final
 
 from cryptography.hazmat.primitives.serialization import Encoding
@@ -26,6 +27,20 @@ class Memory:
         self._groups: dict[tuple[str, str], dict[str, Any]] = {}
         certificate, _ = generate_adhoc_ssl_pair()
         self._authority = base64.b64encode(certificate.public_bytes(Encoding.PEM)).decode()
+        self._status = "ACTIVE"
+        self._described = threading.Event()
+
+    def control(self, command: list[str]) -> Response:
+        """A test's command. moto's clusters are otherwise active at once."""
+        match command:
+            case ["cluster-status", status]:
+                self._status = status
+                self._described.clear()
+            case ["wait-for-describe-cluster"]:
+                self._described.wait()
+            case _:
+                return Response(status=404)
+        return Response()
 
     def intercept(self, request: Request) -> Response | None:
         """Handle the updates and validation that moto lacks; None passes the request to moto."""
@@ -62,6 +77,9 @@ class Memory:
         name = cluster["name"]
         if request.method == "POST" and request.path == "/clusters":
             self._clusters[name] = {"version": eks_versions.DEFAULT} | sent(request)
+        if request.method == "GET":
+            cluster["status"] = self._status
+            self._described.set()
         made = self._clusters.get(name, {})
         cluster["version"] = made["version"]
         # moto invents a public host name. This address is the mock's own and has no TLS, so
