@@ -48,7 +48,7 @@ class Origin(msgspec.Struct, frozen=True):
 
     time: int
     rows: int
-    restored: bool
+    inherited: int = 0  # the rows that its store was restored with
 
 
 class Header(msgspec.Struct, frozen=True):
@@ -111,6 +111,11 @@ class Run:
                 return self._decode(first, self.objects.get(self.key(first)))[0]
         return marker
 
+    def expect(self, first: int) -> None:
+        """Raise BadObject unless an object begins with this row."""
+        if next(self.firsts(first - 1), 0) != first:
+            raise self._missing(first)
+
     def read(self, previous: str, last: int) -> Iterator[list[str]]:
         """The rows after the row `previous` (empty: from row 1), with their hash chain verified,
         up to the end of the object that has row `last`. Raises BadObject."""
@@ -128,7 +133,7 @@ class Run:
                 previous, done = rows[-1], done + len(rows)
                 yield rows
         if done < last:
-            self._decode(done + 1, None)
+            raise self._missing(done + 1)
 
     def delete(self) -> None:
         """Delete the whole run."""
@@ -142,9 +147,12 @@ class Run:
                 yield first, ahead.popleft().result()
                 ahead.extend(islice(started, 1))
 
+    def _missing(self, first: int) -> BadObject:
+        return BadObject(f"{self.objects.url}/{self.key(first)} is missing")
+
     def _decode(self, first: int, data: bytes | None) -> tuple[Header, list[str]]:
         if data is None:
-            raise BadObject(f"{self.objects.url}/{self.key(first)} is missing")
+            raise self._missing(first)
         with self._checking(first):
             line, *rows = gzip.decompress(data).decode().removesuffix("\n").split("\n")
             if (version := msgspec.json.decode(line, type=_Versioned).version) != VERSION:

@@ -9,9 +9,9 @@ from emporium.local.errors import LocalError
 from emporium.ops.terminal import plural
 
 
-def choose(objects: Objects, name: str, until: int, warn: Say) -> tuple[History, Header]:
+def choose(objects: Objects, name: str, until: int, warn: Say) -> tuple[str, dict[str, Header]]:
     """The history called `name`, or else the store's history at the time `until` (0: at the end),
-    with its newest header. Raises LocalError."""
+    and the newest header of every history. Raises LocalError."""
     tips, unreadable = _survey(objects)
     listing = [_describe(*each) for each in tips.items()] + list(unreadable.values())
     if not listing:
@@ -23,7 +23,7 @@ def choose(objects: Objects, name: str, until: int, warn: Say) -> tuple[History,
     elif unreadable:
         doubt = "a history is unreadable"
     else:
-        name, doubt = _current(tips, until, warn)
+        name, doubt = _current(tips, until)
     if doubt:
         raise LocalError(
             "\n  ".join([f"{objects.url}: {doubt}. Its histories are:", *listing]),
@@ -31,7 +31,11 @@ def choose(objects: Objects, name: str, until: int, warn: Say) -> tuple[History,
         )
     if _is_partial(tips[name]):
         warn(_describe(name, tips[name]))
-    return History(objects, name), tips[name]
+    origin, place = tips[name].origin, list(tips).index(name)
+    for number, (other, tip) in enumerate(tips.items()):
+        if number > place or (number == place - 1 and tip.last > origin.inherited > 0):
+            warn(f"not restoring history {_describe(other, tip)}")
+    return name, tips
 
 
 def _survey(objects: Objects) -> tuple[dict[str, Header], dict[str, str]]:
@@ -51,7 +55,7 @@ def _survey(objects: Objects) -> tuple[dict[str, Header], dict[str, str]]:
     return dict(sorted(tips.items(), key=lambda each: each[1].origin.time)), unreadable
 
 
-def _current(tips: dict[str, Header], until: int, warn: Say) -> tuple[str, str]:
+def _current(tips: dict[str, Header], until: int) -> tuple[str, str]:
     """The most likely history, and any reason to doubt it."""
     names = [name for name, tip in tips.items() if not until or tip.origin.time <= until]
     used = [name for name, tip in tips.items() if tip.stamp or _is_partial(tip)]
@@ -59,13 +63,12 @@ def _current(tips: dict[str, Header], until: int, warn: Say) -> tuple[str, str]:
     origin = tips[name].origin
     if _is_partial(tips[name]):
         return name, f"history {name} is incomplete"
-    if earlier and not origin.restored:
+    if earlier and not origin.inherited:
         return name, f"history {name} was not restored from the earlier ones"
     if any(tips[each].stamp > origin.time for each in earlier):
         return name, f"another store was still in use when history {name} began"
-    for each in names:
-        if tips[each].origin.time > origin.time:
-            warn(f"ignoring the newer history {each}, which has no orders or item changes")
+    if earlier and tips[name].last == origin.inherited < tips[earlier[-1]].last:
+        return name, f"history {name} is an unused copy of an earlier state"
     return name, ""
 
 
@@ -74,7 +77,7 @@ def _is_partial(tip: Header) -> bool:
 
 
 def _describe(name: str, tip: Header) -> str:
-    facts = [plural(tip.orders, "order"), f"archived since {time_text(tip.origin.time)}"]
+    facts = [plural(tip.orders, "order"), f"began at {time_text(tip.origin.time)}"]
     if tip.stamp:
         facts.append(f"last change at {time_text(tip.stamp)}")
     if _is_partial(tip):

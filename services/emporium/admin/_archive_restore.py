@@ -20,8 +20,10 @@ from emporium.catalog.state_machine import CatalogState
 from emporium.contracts._archive import StoreInfo
 from emporium.contracts._attribute_kinds import _Time, time_text
 from emporium.contracts.catalog_requests import LedgerRecord
+from emporium.contracts.roles import GROUPS
 from emporium.ledger.sales import _keys, _sale, _sales
 from emporium.local.errors import LocalError
+from emporium.local.layout import GROUP_SIZES
 from emporium.ops.errors import JournalError
 from emporium.ops.terminal import plural
 from emporium.order.state_machine import OrderState
@@ -35,12 +37,17 @@ _PROGRESS_S = 2.0
 
 @dataclass(frozen=True)
 class Restored:
-    """`tip` is where the history ended when it was chosen, and `table` has the rows."""
+    """`tips` has the end of each history when this one was chosen, and `table` has the rows."""
 
     backup: StoreBackup
     history: History
-    tip: Header
+    tips: dict[str, Header]
     table: Path
+
+    @property
+    def tip(self) -> Header:
+        """The end of the restored history."""
+        return self.tips[self.history.name]
 
     def summary(self) -> str:
         """What the backup has, and what it omits."""
@@ -104,11 +111,14 @@ def read_archive(
     in the directory `scratch`. Raises LocalError."""
     progress(f"reading {objects.url}")
     try:
-        chosen, tip = choose(objects, history, until, warn)
+        name, tips = choose(objects, history, until, warn)
+        chosen, tip = History(objects, name), tips[name]
         store, table = tip.store, scratch / "rows.sqlite"
         preset = {"like": store.like, "dialect": store.dialect}
         edition, modes = _edition(objects.url, store.edition, preset), _modes(store.modes)
         levels.checked(store.level)
+        if any(store.replicas.get(role) not in GROUP_SIZES for role in GROUPS):
+            raise BadObject(f"history {name} has the invalid replica counts {store.replicas}")
         rows = chain.from_iterable(_pages(chosen, tip, until, warn, progress))
         write_rows(table, rows, lambda _, verified: list(map(_keys, _sales(verified))))
         states = _rebuild(RowsOfFile(table), store, progress)
@@ -119,6 +129,8 @@ def read_archive(
     finally:
         progress("")
     ledger, stamp = states[0].ledger, states[0].stamp
+    if ledger.chain_at(tip.last) not in (None, tip.chain):
+        raise BadObject(f"row {tip.last} does not have the hash in {chosen.ledger.key()}")
     machines: dict[str, CatalogState | OrderState] = {"catalog": states[0], "order": states[1]}
     catalog, order = (
         replace(
@@ -143,7 +155,7 @@ def read_archive(
         store.price_decimals,
         table,
     )
-    return Restored(backup, chosen, tip, table)
+    return Restored(backup, chosen, tips, table)
 
 
 def _pages(
@@ -168,7 +180,7 @@ def _pages(
     except BadObject as error:
         if not until or stamp < until:
             hint = "nothing was changed; recover the object, for example from an earlier version"
-            rest = f", or give up the changes from there on with --until {time_text(stamp)}"
+            rest = f", or discard all later changes with --until {time_text(stamp)}"
             raise LocalError(str(error), hint + rest * bool(stamp)) from None
         warn(f"{error}; the restore ends before it")
 

@@ -39,7 +39,7 @@ from emporium.ops.config.settings import SETTINGS
 PERIOD_S: Final = 1.0
 IDLE_CHECK_MS: Final = 10_000
 """How often the target is read while nothing is sold, so that its loss shows early."""
-MAINTENANCE_S: Final = 600.0
+MAINTENANCE_S: Final = 300.0
 WAIT_S: Final = 4.0
 """How long starting and stopping wait for the archive."""
 
@@ -111,7 +111,9 @@ class Archiver:
         if tip is None:
             if history.bases():
                 raise OtherHistory(f"history {history.name} has lost its newest objects")
-            origin = Origin(page.now, page.length, page.restored and self._branch == 1)
+            origin = Origin(page.began, page.length, page.inherited)
+            if self._branch > 1:  # nobody has chosen it as a successor
+                origin = Origin(page.now, page.length)
             tip = Header(VERSION, origin, page.store, page.store.base)
         if tip.last == self._taken:
             raise OtherHistory(f"{self._objects.url}/{run.key(tip.last + 1)} is corrupt")
@@ -135,7 +137,7 @@ class Archiver:
 
     def _failed(self, error: Exception) -> None:
         """The problem appears in public status pages, so only the log gets the details."""
-        problem = str(error) if isinstance(error, _LevelTooLow) else type(error).__name__
+        problem = str(error) if isinstance(error, _LevelTooLow) else "the archiver has failed"
         if isinstance(error, StorageError):
             problem = f"its target is unavailable ({error.code})"
         if not isinstance(error, NoLeader):
@@ -171,12 +173,16 @@ def archiving(source: Source, target: str, retention: Retention, say: Say) -> It
 
     def keep() -> None:
         started.wait()
+        read_back_at = time.monotonic()
         while not stopping.is_set():
             try:
-                history = archiver.history
-                for _ in maintain(source, history, retention, tell) if history else ():
-                    if stopping.wait(PERIOD_S):
-                        return
+                if history := archiver.history:
+                    is_due = time.monotonic() >= read_back_at
+                    for _ in maintain(source, history, retention, tell, read_back=is_due):
+                        if stopping.wait(PERIOD_S):
+                            return
+                    if is_due:
+                        read_back_at = time.monotonic() + 3600 * retention.base_interval_hours
             except Exception as error:  # noqa: BLE001 - as in `sync`
                 tell(f"base backups and retention will be retried: {error}")
             stopping.wait(MAINTENANCE_S)

@@ -17,6 +17,7 @@ from emporium.ops.files import sync_file, sync_folder
 
 CONNECTIONS: Final = 16
 _MAX_DELETED: Final = 1_000  # by one request
+_CONFLICT: Final = "ConditionalRequestConflict"  # with a write that may still fail
 
 
 class StorageError(LocalError):
@@ -180,10 +181,16 @@ class _Bucket:
         return None
 
     def create(self, key: str, data: bytes) -> bool:
-        with contextlib.suppress(_Expected), self._s3(key, "PreconditionFailed") as s3:
-            s3.put_object(Bucket=self._bucket, Key=self._prefix + key, Body=data, IfNoneMatch="*")
-            return True
-        return False
+        where = {"Bucket": self._bucket, "Key": self._prefix + key}
+        for _ in range(3):
+            try:
+                with self._s3(key, "PreconditionFailed", _CONFLICT) as s3:
+                    s3.put_object(**where, Body=data, IfNoneMatch="*")
+                return True
+            except _Expected as error:
+                if error.code != _CONFLICT:
+                    return False
+        raise StorageError(f"{self.url}/{key}", _CONFLICT)
 
     def put(self, key: str, data: bytes) -> None:
         with self._s3(key) as s3:

@@ -7,11 +7,14 @@ Each replica restores for itself. The group forms only if all of them have the s
 from __future__ import annotations
 
 import argparse
+import shutil
 import sys
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
+from typing import Final
 
-from emporium.admin._archive_restore import add_options, occasionally, read_archive
+from emporium.admin._archive_restore import Restored, add_options, occasionally, read_archive
 from emporium.admin._object_store import open_target
 from emporium.admin.backup_job import _remove_abandoned, _scratch
 from emporium.admin.replay import read_log
@@ -19,18 +22,46 @@ from emporium.local.errors import LocalError
 from emporium.ops.config.arguments import _of_kind
 from emporium.ops.config.setting_kinds import ADDRESSES
 from emporium.ops.errors import FatalError
-from emporium.ops.files import JOURNAL, REJOIN, RESTORE
+from emporium.ops.files import JOURNAL, REJOIN
 from emporium.ops.telemetry.scrape import read_status
-from emporium.storage.data_folder import locked
+from emporium.storage.data_folder import DataFolder, locked, set_aside
 from emporium.storage.journal import RESTORED_ROWS
-from emporium.storage.restore import place
+from emporium.storage.restore import _has_old, place, placed_backup
+
+_OWN: Final = "init-container"
+"""The group name in a state that this program has placed, as opposed to `emporium pods place`."""
 
 
 def _is_in_use(data: Path) -> bool:
-    """A restore that has not formed a group yet is repeated: its options may have changed."""
-    if not (data / JOURNAL).exists():
-        return False
-    return not (data / RESTORE).exists() or bool(read_log("catalog", data).report.group)
+    """An own restore that has not formed a group yet is repeated: its options may have changed."""
+    if placed := placed_backup(data, "catalog"):
+        if placed.group != _OWN or not (data / JOURNAL).exists():
+            return placed.group != _OWN
+        report = read_log("catalog", data).report
+        return bool(report.group or report.problems)
+    return _has_old(data) or DataFolder(data).had_journal
+
+
+def _check(found: Restored, given: argparse.Namespace) -> None:
+    """Raise LocalError if the store must not start from this state."""
+    store, rows = found.tip.store, found.backup.catalog.ledger_length
+    if (store.edition, store.price_decimals) != (given.edition, given.price_decimals):
+        raise LocalError(
+            f"the archive needs edition={store.edition} and priceDecimals={store.price_decimals},"
+            f" but the chart has {given.edition} and {given.price_decimals}"
+        )
+    for name, tip in found.tips.items():
+        if tip.origin.time > found.tip.origin.time and tip.last > tip.origin.inherited == rows:
+            raise LocalError(
+                f"this state was restored before, and history {name} has continued from it",
+                "remove restore.until and restore.history; to discard that history's changes"
+                f" instead, set restore.history={name} with restore.until",
+            )
+    if found.tip.last <= rows and (found.history.ledger.tip() or found.tip).last > found.tip.last:
+        raise LocalError(
+            "the archive is still growing, so the replicas would restore different states",
+            "stop its store or set restore.until to a past time, then delete all catalog pods",
+        )
 
 
 def _restore(given: argparse.Namespace) -> str:
@@ -50,21 +81,11 @@ def _restore(given: argparse.Namespace) -> str:
         found = read_archive(
             objects, scratch, print, occasionally(print), until=given.until, history=given.history
         )
-        store, part = found.tip.store, found.backup.catalog
-        if (store.edition, store.price_decimals) != (given.edition, given.price_decimals):
-            raise LocalError(
-                f"the archive needs edition={store.edition} and priceDecimals="
-                f"{store.price_decimals}, but the chart has"
-                f" {given.edition} and {given.price_decimals}"
-            )
-        newest = found.history.ledger.tip() or found.tip
-        is_pinned = 0 < given.until < newest.stamp and part.ledger_length < found.tip.last
-        if newest.last > found.tip.last and not is_pinned:
-            raise LocalError(
-                "the archive is still growing, so the replicas would restore different states",
-                "stop its store, or set restore.until to a time in the past",
-            )
-        place(data, part, found.table.replace(data / f"{RESTORED_ROWS}.new"))
+        _check(found, given)
+        if _has_old(data):  # a journal that never joined a group
+            shutil.rmtree(set_aside(data))
+        table = found.table.replace(data / f"{RESTORED_ROWS}.new")
+        place(data, replace(found.backup.catalog, group=_OWN), table)
     return found.summary()
 
 

@@ -26,14 +26,16 @@ def page_of(
 ) -> RowPage:
     """The response to `query`."""
     ledger, within = state.ledger, state.sells_within_stock
-    inherited = ledger.sale(ledger.visible(0))
+    initial = ledger.visible(0)
+    last_initial, first_own = ledger.sale(initial), ledger.sale(initial + 1)
     return RowPage(
         group,
         now,
         ledger.length,
         ledger.chain_at(query.after),
         state.rows.after(query.after, query.last, PAGE_ROWS, PAGE_CHARACTERS),
-        restored=inherited is not None and inherited.stamp > 0,
+        inherited=initial if last_initial and last_initial.stamp else 0,
+        began=first_own.stamp if first_own and first_own.stamp else now,
         store=replace(store, level=state.level, base=ledger.base, sells_within_stock=within),
     )
 

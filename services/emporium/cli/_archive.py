@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import signal
 from collections.abc import Iterator
 
 from emporium.admin import _archiver
@@ -15,8 +16,9 @@ from emporium.admin.backup_job import _remove_abandoned, _scratch
 from emporium.admin.store_backup import StoreBackup, _portable_settings, check_stopped
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
+from emporium.local import processes
 from emporium.local.folder import StoreFolder
-from emporium.local.launcher import Launcher
+from emporium.local.launcher import KILL_WAIT_S, Launcher
 from emporium.ops.config.settings import SETTINGS, Address
 
 
@@ -32,17 +34,18 @@ def register(commands: Commands) -> None:
     parser.set_defaults(run=lambda arguments, console: _archiver.run(arguments, console.line))
 
 
-def while_up(
-    launcher: Launcher, like: str, console: Console
-) -> contextlib.AbstractContextManager[None]:
-    """Archive the store of `up`, if it has a target."""
+@contextlib.contextmanager
+def while_up(launcher: Launcher, like: str, console: Console) -> Iterator[None]:
+    """Archive the store of `up`, if it has a target. The block then ends by stopping the frontends,
+    so that the archive gets their last orders."""
     chosen = dict(launcher.plan.settings)
     target, days, hours = (
         chosen.get(SETTINGS[name].name, SETTINGS[name].default)
         for name in ("archive", "archive_retention_days", "archive_base_interval_hours")
     )
     if not target:
-        return contextlib.nullcontext()
+        yield
+        return
     token = launcher.folder.token()
 
     def current_token() -> str:
@@ -56,9 +59,14 @@ def while_up(
         {"like": like, "settings": _portable_settings(launcher.folder)},
     )
     retention = Retention(int(days), int(hours))
-    return _archiver.archiving(
+    with _archiver.archiving(
         source, target, retention, lambda line: console.line(f"Archive: {line}")
-    )
+    ):
+        yield
+        frontends = [key for name, key in launcher.keys().items() if name.startswith("frontend")]
+        for key in frontends:
+            processes.signal_leader(key, signal.SIGTERM)
+        processes.wait_gone(frontends, KILL_WAIT_S)
 
 
 @contextlib.contextmanager

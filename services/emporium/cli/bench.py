@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import argparse
 import dataclasses
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -228,7 +228,8 @@ def _run_on_request(
             found[part] = list(measure(durations, progress))
             show_values(console, part, found[part])
     archive = partial(_archiving.measure, target=getattr(arguments, "archive", ""))
-    for part, measure_peak in {**_PEAKS, "archive": archive}.items():
+    peaks: dict[str, Callable[..., Iterator[ScaleFigure]]] = {**_PEAKS, "archive": archive}
+    for part, measure_peak in peaks.items():
         if part in arguments.parts:
             found[part] = list(measure_peak(progress, quick=arguments.quick))
             show_values(console, part, found[part])

@@ -246,10 +246,10 @@ def restore_store(arguments: argparse.Namespace, console: Console) -> int:
         with _archive.backup_from(arguments, folder, console) as backup:
             _place(folder, backup, arguments, console)
         if "ARCHIVE" not in (read_json(folder.settings_file) or {}):
-            console.line(f"Add `--archive {shlex.quote(source)}` to go on archiving.")
+            console.line(f"Unless this is a drill, add `--archive {shlex.quote(source)}`.")
     elif getattr(arguments, "until", 0) or getattr(arguments, "history", ""):
         raise CommandLineError(
-            f"--until and --history need an archive, but {source} is no s3:// URL or directory"
+            f"--until and --history need an archive's s3:// URL or directory, not {source}"
         )
     else:
         backup = store_backup.read_store_backup(Path(source), console.progress)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import contextlib
 import json
 import signal
 import time
@@ -185,7 +186,7 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
         launcher.prepare(restart=arguments.restart)
         control = Control(launcher)
         server = ControlServer(control, folder.token())
-        ending = "."
+        ending, archiving = ".", contextlib.ExitStack()
         try:
             launcher.record_setting("SUPERVISOR", server.address)
             server.start()
@@ -194,17 +195,19 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
             for line in record_settings(folder, dict(requested.plan.settings)):
                 console.line(line)
             _start(launcher, console, requested)
-            with _archive.while_up(launcher, requested.design, console):
-                console.line(f"Ctrl-C or {folder.command('down')} stops the store.")
-                Supervisor(
-                    launcher, console, restart=arguments.restart, on_states=control.update
-                ).watch()
+            archiving.enter_context(_archive.while_up(launcher, requested.design, console))
+            console.line(f"Ctrl-C or {folder.command('down')} stops the store.")
+            Supervisor(
+                launcher, console, restart=arguments.restart, on_states=control.update
+            ).watch()
         except KeyboardInterrupt:
             ending = DATA_STAYS
             console.line()
             console.line("Stopping …")
         finally:
             server.stop()
+            with contextlib.suppress(KeyboardInterrupt):  # a second Ctrl-C skips the wait
+                archiving.close()
             _stop(launcher, console, ending)
     return 0
 

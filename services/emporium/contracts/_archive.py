@@ -45,5 +45,6 @@ class RowPage(Struct, frozen=True):
     length: int  # of the ledger
     previous: str | None  # the hash after row `after`; None if the ledger is shorter
     rows: list[str]
-    restored: bool  # the group began with the orders or item changes of another group
+    inherited: int  # the rows that a restored group began with; 0 if they are only initial items
+    began: int  # the time of the group's first own row, or `now`
     store: StoreInfo

@@ -3,9 +3,11 @@
 import contextlib
 import json
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta
 
 import pytest
+import requests
 
 from emporium.admin import _restore_replica
 from emporium.admin._object_store import open_target
@@ -15,9 +17,10 @@ from emporium.contracts._archive import ROWS_PATH
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.folder import StoreFolder
 from emporium.ops.telemetry.scrape import read_metrics
+from emporium.storage.data_folder import DataFolder
 from emporium.storage.restore import placed_backup
 from tests.support import s3_server
-from tests.support.archived_shop import Shop
+from tests.support.archived_shop import HOUR, START, Shop, restored
 from tests.support.level_3 import call, expect_everything_kept, sender, use_everything
 from tests.support.up_process import Up, config_text
 from tests.support.waiting import eventually
@@ -169,3 +172,49 @@ def test_a_bad_value_is_named_and_nothing_is_created(tmp_path, monkeypatch, caps
         raise SystemExit(main([*words.split(), "--data", "data"]))
     assert words.split()[-1].strip(".") in capsys.readouterr().err
     assert not list(tmp_path.iterdir())
+
+
+def test_leftover_restore_values_undo_nothing(tmp_path, run):
+    """Neither what an operator has placed, nor the sales since they were first used."""
+    archive, data, until = tmp_path / "archive", tmp_path / "pod", "--until=2027-01-15T08:00:01Z"
+    with open_target(str(archive)) as objects:
+        Shop().sell_and_archive(objects, 3)
+        run("restore", archive, "--data", tmp_path / "placed")
+        assert (
+            restore_replica(archive, placed := tmp_path / "placed/replicas/catalog-0", until) == 0
+        )
+        assert placed_backup(placed, "catalog").ledger_length == 4
+        for _ in range(2):  # the pod restarts before its group forms
+            assert restore_replica(archive, data, until) == 0
+            with contextlib.closing(DataFolder(data)) as folder:
+                assert folder.open().journal.table.last == 2
+        assert len(list(data.rglob("*.sqlite"))) == 1
+        state = restored(objects, tmp_path, until=START + 1000)
+        Shop("b", START + HOUR, state).sell_and_archive(objects, 5)
+    shutil.rmtree(data)
+    assert restore_replica(archive, data, until) == 1
+    assert restore_replica(archive, data) == 0
+    assert placed_backup(data, "catalog").ledger_length == 7
+
+
+@pytest.mark.acceptance
+def test_down_archives_every_acknowledged_order(tmp_path, run):
+    """The frontends go on selling while they drain."""
+    data, archive, numbers = tmp_path / "data", tmp_path / "archive", []
+
+    def buy(send):
+        with contextlib.suppress(requests.ConnectionError):
+            for attempt in range(100_000):
+                response = send(
+                    "POST", "/v1/orders", f"key-{attempt:020}", {"item": "a", "quantity": 1}
+                )
+                numbers.append(response.json().get("number", 0))
+
+    with ThreadPoolExecutor(1) as pool, running(data, "--archive", archive) as store:
+        run("add-item", "a", "--price", 1, "--stock", 100_000, "--data", data)
+        buyer = pool.submit(buy, sender(store))
+        eventually(lambda: any(numbers), "a sale")
+        run("down", "--data", data)
+    buyer.result()
+    with open_target(str(archive)) as objects:
+        assert restored(objects, tmp_path).ledger.orders >= max(numbers)

@@ -70,9 +70,11 @@ def everything(objects, history):
     ]
 
 
-def maintained(shop, objects, history=A):
+def maintained(shop, objects, history=A, **options):
     """Take a base backup and prune, where due."""
-    steps = maintain(shop.read, _archive.History(objects, history), Retention(2, 24), print)
+    steps = maintain(
+        shop.read, _archive.History(objects, history), Retention(2, 24), print, **options
+    )
     return list(steps)
 
 
@@ -238,7 +240,7 @@ def test_another_store_leaves_the_history_alone(objects, restore, group, sales):
     assert everything(objects, A) == before
     with pytest.raises(LocalError, match=f"(?s){A}.*{own}"):
         restore()
-    assert contents(restore(history=A)) == contents(shop.state)
+    assert contents(restore([], history=A)) == contents(shop.state)
     assert contents(restore(history=own)) == contents(other.state)
     with pytest.raises(LocalError, match=A):
         restore(history="../unknown")
@@ -258,9 +260,14 @@ def test_a_restored_store_succeeds_its_source(objects, restore):
     shop = Shop()
     shop.sell_and_archive(objects, 3)
     successor = Shop("b", START + HOUR, restore(until=START + 1000))
+    assert successor.archiver(objects).sync()
+    with pytest.raises(LocalError, match=A):  # so far, it only has fewer orders
+        restore()
     successor.sell_and_archive(objects)
-    assert contents(restore()) == contents(successor.state)
-    assert contents(restore(until=START + HOUR - 1)) == contents(shop.state)
+    assert contents(restore(said := [])) == contents(successor.state)
+    assert A in str(said)
+    assert contents(restore(said := [], until=START + HOUR - 1)) == contents(shop.state)
+    assert B in str(said)
     shop.now += 2 * HOUR
     shop.sell_and_archive(objects)
     with pytest.raises(LocalError, match=B):
@@ -326,3 +333,42 @@ def test_more_objects_than_one_listing_has(objects):
     assert list(run.firsts(after=3)) == list(range(4, 1_011))
     run.delete()
     assert not list(run.firsts())
+
+
+def test_a_history_begins_before_its_archiver_does(objects, restore):
+    """A restored store may sell for a while without a bucket."""
+    Shop().sell_and_archive(objects)
+    successor = Shop("b", START + HOUR, restore())
+    successor.sell(5)
+    successor.sell_and_archive(objects)
+    assert restore(until=START + HOUR + 3000).ledger.orders == 4
+
+
+@pytest.mark.usefixtures("small_objects")
+@pytest.mark.parametrize(("place", "read_back"), [(0, False), (1, True)])
+@pytest.mark.parametrize("days", [0, 5])
+def test_the_only_copy_of_a_row_is_repaired(objects, restore, days, place, read_back):
+    """In the ledger or in the last base backup, although nothing is sold anymore."""
+    shop, history = Shop(), _archive.History(objects, A)
+    shop.sell_and_archive(objects, 12)
+    for _ in range(days):
+        shop.now += 24 * HOUR
+        maintained(shop, objects)
+    run = history.base(13) if days else history.ledger
+    objects.delete([run.key(list(run.firsts())[place])])
+    with pytest.raises(LocalError):
+        restore([])
+    maintained(shop, objects, read_back=read_back)
+    assert contents(restore()) == contents(shop.state)
+
+
+@pytest.mark.parametrize(
+    "change", [(b'"catalog":1', b'"catalog":4'), (b'"chain":"', b'"chain":"0')]
+)
+def test_an_impossible_header_is_rejected(objects, restore, change):
+    """Its checksum is valid."""
+    Shop().sell_and_archive(objects)
+    marker = f"{A}/ledger/latest.jsonl.gz"
+    objects.put(marker, gzip.compress(gzip.decompress(objects.get(marker)).replace(*change)))
+    with pytest.raises(LocalError, match=A):
+        restore()
