@@ -60,7 +60,7 @@ def _check(found: Restored, given: argparse.Namespace) -> None:
     if found.tip.last <= rows and (found.history.ledger.tip() or found.tip).last > found.tip.last:
         raise LocalError(
             "the archive is still growing, so the replicas would restore different states",
-            "stop its store or set restore.until to a past time, then delete all catalog pods",
+            "stop its store or set restore.until to a past time, then uninstall and install again",
         )
 
 

@@ -218,7 +218,11 @@ class CatalogService:
         their memory they take."""
         refusals, ledger = self.state.refusals, self.state.ledger
         last = self.state.ordering.book.placement(ledger.orders)
+        is_rebuilt = ledger.orders and not self.state.order_group
         return {
+            **(
+                {"starting": "waiting for the order group to copy the ledger"} if is_rebuilt else {}
+            ),
             "sales": ledger.orders,
             "ledger_rows": ledger.length,
             "items": len(self.state.inventory),

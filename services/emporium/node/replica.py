@@ -244,7 +244,9 @@ class ReplicaHandle:
             return stopped if self._running is None else "the driver is not responding"
         if not status.get("voter", True) and not status.get("outside", False):
             return "learner awaiting promotion to voter"
-        return "" if status.get("serving") else "not caught up, or cannot reach a majority"
+        if not status.get("serving"):
+            return "not caught up, or cannot reach a majority"
+        return str(status.get("starting", ""))
 
     def step_age_ms(self) -> float:
         """How long ago the driver's last step ended; 0 when it is shut down on purpose."""

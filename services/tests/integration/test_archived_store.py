@@ -14,8 +14,10 @@ from emporium.admin._object_store import open_target
 from emporium.cli.main import main
 from emporium.client.addresses import direct_request
 from emporium.contracts._archive import ROWS_PATH
-from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.cluster.local import LocalCluster, temporary_plan
 from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.readiness import get_json, status_of
 from emporium.ops.telemetry.scrape import read_metrics
 from emporium.storage.data_folder import DataFolder
 from emporium.storage.restore import placed_backup
@@ -218,3 +220,24 @@ def test_down_archives_every_acknowledged_order(tmp_path, run):
     buyer.result()
     with open_target(str(archive)) as objects:
         assert restored(objects, tmp_path).ledger.orders >= max(numbers)
+
+
+def test_a_restored_catalog_is_ready_once_the_order_group_has_its_ledger(tmp_path):
+    """Nothing sells before that, so `helm install --wait` must not return."""
+    plan = temporary_plan({"frontend": 1, "catalog": 1, "order": 1}, edition="shop")
+    launcher, catalog = Launcher(StoreFolder(tmp_path / "data"), plan), plan.of("catalog")[0]
+    launcher.prepare()
+    with open_target(str(tmp_path / "archive")) as objects:
+        Shop().sell_and_archive(objects, 3)
+        assert restore_replica(objects.url, launcher.folder.replica("catalog-0")) == 0
+    try:
+        launcher.start("catalog-0")
+        eventually(lambda: (status_of(catalog) or {}).get("serving"), "the group forms")
+        assert get_json(catalog.host, catalog.health_port, "/readyz")[0] == 503
+        launcher.start("order-0")
+        eventually(
+            lambda: get_json(catalog.host, catalog.health_port, "/readyz")[0] == 200, "ready"
+        )
+        assert status_of(plan.of("order")[0])["sales"] == 3
+    finally:
+        launcher.stop(grace_s=0)
