@@ -12,7 +12,7 @@ from emporium.ops.terminal import plural
 def choose(objects: Objects, name: str, until: int, warn: Say) -> tuple[str, dict[str, Header]]:
     """The history called `name`, or else the store's history at the time `until` (0: at the end),
     and the newest header of every history. Raises LocalError."""
-    tips, unreadable = _survey(objects)
+    tips, unreadable = survey(objects)
     listing = [_describe(*each) for each in tips.items()] + list(unreadable.values())
     if not listing:
         raise LocalError(
@@ -38,7 +38,7 @@ def choose(objects: Objects, name: str, until: int, warn: Say) -> tuple[str, dic
     return name, tips
 
 
-def _survey(objects: Objects) -> tuple[dict[str, Header], dict[str, str]]:
+def survey(objects: Objects) -> tuple[dict[str, Header], dict[str, str]]:
     """The newest header of each history, oldest history first, and a line for each without one."""
     tips, unreadable = {}, {}
     for history in History.all(objects):

@@ -14,6 +14,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from emporium.admin._archive_choice import survey
 from emporium.admin._archive_restore import Restored, add_options, occasionally, read_archive
 from emporium.admin._object_store import open_target
 from emporium.admin.backup_job import _remove_abandoned, _scratch
@@ -30,6 +31,14 @@ from emporium.storage.restore import _has_old, place, placed_backup
 
 _OWN: Final = "init-container"
 """The group name in a state that this program has placed, as opposed to `emporium pods place`."""
+_REJOINS: Final = "Not restoring: the store is running, and this replica recovers from its peers."
+
+
+def _rejoins(given: argparse.Namespace) -> bool:
+    """If a peer has a group, keep this replica from forming another, and return True."""
+    if formed := any((read_status(str(peer)) or {}).get("group") for peer in given.catalog):
+        (given.data / REJOIN).touch()
+    return formed
 
 
 def _is_in_use(data: Path) -> bool:
@@ -50,12 +59,16 @@ def _check(found: Restored, given: argparse.Namespace) -> None:
             f"the archive needs edition={store.edition} and priceDecimals={store.price_decimals},"
             f" but the chart has {given.edition} and {given.price_decimals}"
         )
-    for name, tip in found.tips.items():
+    tips = found.tips
+    if given.archive not in ("", given.source):
+        with open_target(given.archive, patient=True) as own:
+            tips = tips | survey(own)[0]
+    for name, tip in tips.items():
         if tip.origin.time > found.tip.origin.time and tip.last > tip.origin.inherited == rows:
             raise LocalError(
                 f"this state was restored before, and history {name} has continued from it",
-                "remove restore.until and restore.history; to discard that history's changes"
-                f" instead, set restore.history={name} with restore.until",
+                "set restore.from to its archive, and remove restore.until and restore.history; to"
+                f" discard its changes, set restore.history={name} with restore.until",
             )
     if found.tip.last <= rows and (found.history.ledger.tip() or found.tip).last > found.tip.last:
         raise LocalError(
@@ -70,9 +83,8 @@ def _restore(given: argparse.Namespace) -> str:
     _remove_abandoned(data)
     if _is_in_use(data):
         return "Not restoring: this volume already has a store."
-    if any((read_status(str(peer)) or {}).get("group") for peer in given.catalog):
-        (data / REJOIN).touch()
-        return "Not restoring: the store is running, and this replica will recover from its peers."
+    if _rejoins(given):
+        return _REJOINS
     with (
         locked(data),
         _scratch(data) as scratch,
@@ -81,6 +93,8 @@ def _restore(given: argparse.Namespace) -> str:
         found = read_archive(
             objects, scratch, print, occasionally(print), until=given.until, history=given.history
         )
+        if _rejoins(given):  # the peers' NetworkPolicies admit a new pod only after a moment
+            return _REJOINS
         _check(found, given)
         if _has_old(data):  # a journal that never joined a group
             shutil.rmtree(set_aside(data))
@@ -97,6 +111,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--catalog", type=_of_kind(ADDRESSES), required=True, help="health ports")
     parser.add_argument("--edition", required=True)
     parser.add_argument("--price-decimals", type=int, required=True)
+    parser.add_argument("--archive", default="", help="where the restored store will archive")
     add_options(parser)
     try:
         print(_restore(parser.parse_args(arguments)))

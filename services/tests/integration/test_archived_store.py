@@ -241,3 +241,23 @@ def test_a_restored_catalog_is_ready_once_the_order_group_has_its_ledger(tmp_pat
         assert status_of(plan.of("order")[0])["sales"] == 3
     finally:
         launcher.stop(grace_s=0)
+
+
+def test_a_leftover_source_does_not_replace_the_store_s_own_archive(tmp_path):
+    """A replacement cluster restores from one bucket, and archives to another."""
+    with open_target(str(tmp_path / "old")) as old, open_target(str(tmp_path / "new")) as new:
+        Shop().sell_and_archive(old)
+        assert restore_replica(old.url, tmp_path / "first", "--archive", new.url) == 0
+        Shop("b", START + HOUR, restored(old, tmp_path)).sell_and_archive(new)
+        assert restore_replica(old.url, tmp_path / "second", "--archive", new.url) == 1
+        assert restore_replica(new.url, tmp_path / "second", "--archive", new.url) == 0
+
+
+def test_peers_that_answer_late_still_prevent_a_restore(tmp_path, monkeypatch):
+    """Their NetworkPolicies admit a new pod only after a moment."""
+    statuses = iter([None, {"group": "formed"}])
+    monkeypatch.setattr(_restore_replica, "read_status", lambda _: next(statuses))
+    with open_target(str(tmp_path / "archive")) as objects:
+        Shop().sell_and_archive(objects)
+        assert restore_replica(objects.url, tmp_path / "data") == 0
+    assert placed_backup(tmp_path / "data", "catalog") is None
