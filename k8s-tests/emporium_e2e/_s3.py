@@ -1,0 +1,94 @@
+"""A bucket outside the local cluster that its pods can reach.
+
+Pods reach nothing beyond the network namespace of the control plane, so SeaweedFS runs there. A
+network namespace is a property of a thread and is inherited by its child processes, so one thread
+enters it and does everything that concerns the server.
+"""
+
+from __future__ import annotations
+
+import ctypes
+from collections.abc import Iterator
+from concurrent.futures import Executor, ThreadPoolExecutor
+from contextlib import ExitStack, closing, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+from urllib.parse import urlsplit
+
+from emporium_e2e.client import ASK_S, Kubectl
+from emporium_e2e.cluster import Cluster
+from emporium_tools.errors import ToolError
+from emporium_tools.programs import run
+from tests.support.s3_server import S3Server, available, s3_server
+
+CLONE_NEWNET: Final = 0x40000000
+SECRET: Final = "bucket-keys"  # noqa: S105 - the name of a Secret
+
+
+@dataclass(frozen=True, slots=True)
+class Bucket:
+    """The server, and the thread that can reach it."""
+
+    server: S3Server
+    thread: Executor
+
+    def grant(self, kubectl: Kubectl) -> list[str]:
+        """Create a Secret with the keys. Returns the Helm options that let pods use the server."""
+        environment = self.server.environment
+        names = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_EC2_METADATA_DISABLED")
+        literals = [f"--from-literal={name}={environment[name]}" for name in names]
+        kubectl.text("create", "secret", "generic", SECRET, *literals)
+        values = {
+            "endpoint": self.server.endpoint,
+            "region": environment["AWS_DEFAULT_REGION"],
+            "existingSecret": SECRET,
+        }
+        sections = ("archive", "backup.s3")
+        return [f"--set={each}.{key}={value}" for each in sections for key, value in values.items()]
+
+    def objects(self, prefix: str) -> dict[str, bytes]:
+        """The content of each object below a prefix."""
+
+        def read() -> dict[str, bytes]:
+            name = self.server.bucket
+            with closing(self.server.client()) as s3:
+                pages = s3.get_paginator("list_objects_v2").paginate(Bucket=name, Prefix=prefix)
+                keys = [each["Key"] for page in pages for each in page.get("Contents", ())]
+                return {key: s3.get_object(Bucket=name, Key=key)["Body"].read() for key in keys}
+
+        return self.thread.submit(read).result()
+
+    @contextmanager
+    def partitioned(self) -> Iterator[None]:
+        """Drop the cluster's packets to the server during the block."""
+        port = str(urlsplit(self.server.endpoint).port)
+        rule = ("INPUT", "!", "-i", "lo", "-p", "tcp", "--dport", port, "-j", "DROP")
+        self.thread.submit(run, ("iptables", "-w", "-I", *rule), ASK_S).result()
+        try:
+            yield
+        finally:
+            self.thread.submit(run, ("iptables", "-w", "-D", *rule), ASK_S).result()
+
+
+@contextmanager
+def bucket_beside(cluster: Cluster, directory: Path) -> Iterator[Bucket]:
+    """An empty bucket at the API server's address, for a cluster of type `own`."""
+    kubectl = cluster.kubectl("default")
+    if kubectl.kubeconfig is None or not available():  # the thread could not download it
+        raise ToolError("a bucket requires the local cluster and SeaweedFS", "install micromamba")
+    fabric = Path(f"/run/netns/{kubectl.kubeconfig.parent.name}-fabric")
+    host = kubectl.get("endpointslice", "kubernetes")["endpoints"][0]["addresses"][0]
+    with (
+        ExitStack() as stack,
+        ThreadPoolExecutor(1, initializer=_enter, initargs=(fabric,)) as thread,
+    ):
+        starting = thread.submit(lambda: stack.enter_context(s3_server(directory, host)))
+        yield Bucket(starting.result(), thread)
+
+
+def _enter(namespace: Path) -> None:
+    """Python 3.11 has no os.setns."""
+    with namespace.open("rb") as file:
+        if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), CLONE_NEWNET):
+            raise OSError(ctypes.get_errno(), f"cannot enter {namespace}")

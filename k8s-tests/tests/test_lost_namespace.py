@@ -1,0 +1,190 @@
+"""A store loses its namespace and every volume, and one `helm install` restores it from S3."""
+
+from __future__ import annotations
+
+import base64
+import gzip
+import os
+import threading
+import time
+import uuid
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+
+import pytest
+
+from emporium import Client, Order
+from emporium.admin.in_pod import SUFFIX
+from emporium.cli import main as cli
+from emporium.lab.cluster import fault_injection
+from emporium_e2e._s3 import Bucket, bucket_beside
+from emporium_e2e.client import wait_until
+from emporium_e2e.cluster import OWN
+from emporium_e2e.fault_agent import FaultAgent
+from emporium_e2e.steps import Steps, report
+from emporium_e2e.workload import FRONTEND_PORT, READY_S, STORE, Shop
+from tests.support.s3_server import available
+
+RECOVERY_POINT_S = 5.0
+LOAD_S = 2 * RECOVERY_POINT_S
+BUYERS, STOCK, CART = 4, 1_000_000, {"ticket": 1}
+
+Connect = Callable[[], Client]
+Sale = tuple[float, Order]
+"""An order, and the time at which it was acknowledged."""
+
+
+@pytest.fixture
+def bucket(empty: Shop, tmp_path: Path) -> Iterator[Bucket]:
+    """A bucket that outlives the namespace."""
+    if empty.cluster.kind != OWN or not available():
+        pytest.skip("requires the local cluster, and micromamba for SeaweedFS")
+    with bucket_beside(empty.cluster, tmp_path / "s3") as made:
+        yield made
+
+
+def install(shop: Shop, bucket: Bucket, *options: str) -> None:
+    """An empty shop with an archive and backups, and no more pods than the test needs."""
+    name = bucket.server.bucket
+    shop.install(
+        *("--set=edition=shop,frontend.replicas=1,cache.mode=frontend", "--set-literal=items="),
+        f"--set=archive.url=s3://{name}/archive",
+        f"--set=backup.enabled=true,backup.s3.bucket={name},backup.s3.prefix=backups/",
+        *bucket.grant(shop.kubectl),
+        *options,
+    )
+
+
+@contextmanager
+def clients(shop: Shop) -> Iterator[Connect]:
+    """Creates clients with the operator token."""
+    secret = shop.kubectl.get("secret", f"{STORE}-secrets")
+    token = base64.b64decode(secret["data"]["operator-token"]).decode()
+    with shop.kubectl.forward(f"service/{STORE}-frontend", FRONTEND_PORT) as url:
+        yield partial(Client, url, token=token, deadline_s=READY_S)
+
+
+@contextmanager
+def selling(connect: Connect) -> Iterator[list[Sale]]:
+    """Buy as fast as possible during the block, and collect the acknowledged orders."""
+    sales: list[Sale] = []
+    done = threading.Event()
+
+    def buy(customer: str) -> None:
+        with connect() as client:
+            while not done.is_set():
+                order = client.place_order(CART, customer, deadline_s=RECOVERY_POINT_S)
+                if isinstance(order, Order):
+                    sales.append((time.monotonic(), order))
+
+    with ThreadPoolExecutor(BUYERS) as pool:
+        buyers = [pool.submit(buy, f"customer-{n}") for n in range(BUYERS)]
+        try:
+            yield sales
+        finally:
+            done.set()
+    for buyer in buyers:
+        buyer.result()
+
+
+def wait_for_backups(shop: Shop, bucket: Bucket, count: int) -> None:
+    """The installation's first backup succeeds, and the bucket then has `count` or more."""
+    jobs = partial(shop.kubectl.items, "jobs", "--selector=app.kubernetes.io/component=backup")
+    wait_until(
+        "a backup succeeds", READY_S, lambda: any(j["status"].get("succeeded") for j in jobs())
+    )
+    assert sum(key.endswith(SUFFIX) for key in bucket.objects("backups/")) >= count
+
+
+def lose_while_selling(shop: Shop, bucket: Bucket) -> list[tuple[float, Order]]:
+    """Returns each order that was acknowledged before the loss, with its age at that moment."""
+    with clients(shop) as connect:
+        with connect() as staff:
+            staff.create_item("ticket", price=4500, stock=STOCK)
+        with selling(connect) as sales:
+            wait_for_backups(shop, bucket, 1)
+            wait_until("it sells", READY_S, lambda: sales and sales[-1][0] - sales[0][0] > LOAD_S)
+            with bucket.partitioned():  # or the flush on SIGTERM would hide the archive's lag
+                lost_at = time.monotonic()
+                shop.remove_namespace()
+    return [(lost_at - at, order) for at, order in sales if at <= lost_at]
+
+
+def expect_restored(connect: Connect, sold: list[tuple[float, Order]]) -> None:
+    """Only the newest orders may be lost, and a retry of any other order returns it."""
+    with connect() as client:
+        restored = set(client.orders())
+    lost = [age for age, order in sold if order not in restored]
+    oldest = max(lost, default=0)
+    report(f"lost {len(lost)} of {len(sold)} orders; the oldest lost one was {oldest:.2f} s old")
+    assert oldest <= RECOVERY_POINT_S
+    kept = [order for _, order in sold if order in restored]
+
+    def retry(orders: list[Order]) -> None:
+        with connect() as client:
+            for order in orders:
+                assert (
+                    client.place_order(CART, order.customer, request_id=order.request_id) == order
+                )
+
+    with ThreadPoolExecutor(BUYERS) as pool:
+        list(pool.map(retry, (kept[n::BUYERS] for n in range(BUYERS))))
+    with connect() as client:
+        assert client.lookup("ticket").stock == STOCK - len(restored)
+
+
+def expect_archived_sale(connect: Connect, bucket: Bucket) -> None:
+    """A new order succeeds, and its row reaches the bucket."""
+    customer = uuid.uuid4().hex
+    with connect() as client:
+        assert isinstance(client.place_order(CART, customer), Order)
+
+    def archived() -> bool:
+        contents = map(gzip.decompress, bucket.objects("archive/").values())
+        return any(customer.encode() in each for each in contents)
+
+    wait_until("the new order is archived", READY_S, archived)
+
+
+def expect_verified(shop: Shop, directory: Path) -> None:
+    """The journals of all replicas pass `emporium verify`."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("KUBECONFIG", str(shop.kubectl.kubeconfig))
+        patch.setenv("KUBECACHEDIR", str(shop.kubectl.cache))
+        patch.setenv("PATH", str(shop.kubectl.program.parent), prepend=os.pathsep)
+        where = (f"--namespace={shop.namespace}", f"--store={STORE}")
+        assert cli.main(["pods", "pull", *where, f"--data={directory}"]) == 0
+    assert cli.main(["verify", f"--data={directory}"]) == 0
+
+
+def test_orders_survive_the_loss_of_the_namespace(
+    empty: Shop, bucket: Bucket, steps: Steps, tmp_path: Path
+) -> None:
+    """The restored store sells and archives, and `restore.from` does not disturb it later."""
+    with steps.step("install with an archive"):
+        install(empty, bucket)
+    with empty.evidence_of_failure(), steps.step("delete the namespace under load"):
+        sold = lose_while_selling(empty, bucket)
+    history = bucket.objects("archive/")
+    with steps.step("install from the archive"):
+        empty.make_namespace()
+        install(empty, bucket, f"--set=restore.from=s3://{bucket.server.bucket}/archive")
+    with empty.evidence_of_failure(), clients(empty) as connect:
+        with steps.step("check the restored store"):
+            expect_restored(connect, sold)
+            expect_archived_sale(connect, bucket)
+            wait_for_backups(empty, bucket, 2)
+            assert history.items() <= bucket.objects("archive/").items()
+        with (
+            steps.step("replace a volume of the restored store"),
+            FaultAgent(empty.cluster, empty.kubectl, empty.helm, STORE) as agent,
+            bucket.partitioned(),  # the replica must recover from its peers
+        ):
+            answer = agent.execute(fault_injection.LOSE_DISK, {"pod": "catalog-0"})
+            assert answer["ok"], answer
+            wait_until("it rejoins", READY_S, lambda: f"{STORE}-catalog-0" in empty.ready_pods())
+        with steps.step("verify the restored store"):
+            expect_verified(empty, tmp_path / "pulled")
