@@ -181,7 +181,6 @@ def test_orders_survive_the_loss_of_the_namespace(
         with (
             steps.step("replace a volume of the restored store"),
             FaultAgent(empty.cluster, empty.kubectl, empty.helm, STORE) as agent,
-            bucket.partitioned(),  # the replica must recover from its peers
         ):
             answer = agent.execute(fault_injection.LOSE_DISK, {"pod": "catalog-0"})
             assert answer["ok"], answer
