@@ -625,7 +625,7 @@ archive:
 
 restore:
   # -- Restore a new store from the archive at `s3://BUCKET[/PREFIX]`, which may equal
-  # `archive.url`. It has no effect on an existing store, so it can stay set
+  # `archive.url`. It has no effect on an existing store
   from: ""
   # -- Restore the state at this time, such as `2026-03-01T12:00:00Z`; empty restores everything.
   # Required if the archive is still being written

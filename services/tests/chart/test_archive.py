@@ -87,7 +87,7 @@ def test_the_restore_writes_into_the_volume_of_its_replica():
     """It asks the peers' health ports whether the store exists."""
     restore = {"from": URL, "until": "2026-03-01T12:00:00.5+01:00", "history": "0" * 16 + "-1"}
     values = {"restore": restore, "edition": "shop", "priceDecimals": 0}
-    pod = chart.pods(render(values=values))[CATALOG]
+    pod = chart.pods(render("--set=archive.url=s3://next", values=values))[CATALOG]
     (init,), (replica,) = pod["initContainers"], pod["containers"]
     data = chart.environment(replica, "")["EMPORIUM_DATA_DIR"]
     assert options(init) == {
@@ -95,6 +95,7 @@ def test_the_restore_writes_into_the_volume_of_its_replica():
         "--catalog": addresses(10001, 3),
         "--edition": "shop",
         "--price-decimals": "0",
+        "--archive": "s3://next",
         "--until": restore["until"],
         "--history": restore["history"],
     }

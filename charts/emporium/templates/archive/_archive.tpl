@@ -17,6 +17,7 @@ resources:
 {{- $v := .Values -}}
 {{- $peers := include "emporium.addresses" (dict "root" . "role" "catalog" "offset" $v.ports.healthOffset) -}}
 {{- $command := list "python3" "-m" "emporium.admin._restore_replica" (include "emporium.literal" $v.restore.from) "--data" "/data" "--catalog" $peers "--edition" $v.edition "--price-decimals" (int $v.priceDecimals) -}}
+{{- with $v.archive.url }}{{ $command = concat $command (list "--archive" (include "emporium.literal" .)) }}{{ end -}}
 {{- with $v.restore.until }}{{ $command = concat $command (list "--until" .) }}{{ end -}}
 {{- with $v.restore.history }}{{ $command = concat $command (list "--history" .) }}{{ end -}}
 - name: restore
