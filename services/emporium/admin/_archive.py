@@ -24,7 +24,7 @@ from typing import Final
 
 import msgspec
 
-from emporium.admin._object_store import CONNECTIONS, Objects
+from emporium.admin._object_store import CONNECTIONS, Objects, StorageError
 from emporium.admin.replay import UnsupportedState
 from emporium.contracts._archive import StoreInfo
 from emporium.ledger.sales import _sale, keys_of_rows
@@ -107,8 +107,11 @@ class Run:
         """The newest readable header. Unlike `marker`, it costs a listing."""
         marker = self.marker()
         for first in reversed(deque(self.firsts(marker.last if marker else 0), CONNECTIONS)):
+            if (data := self.objects.get(self.key(first))) is None:
+                # S3 may deny a listed object for some minutes after versioning is enabled.
+                raise StorageError(f"{self.objects.url}/{self.key(first)}", "NoSuchKey")
             with contextlib.suppress(BadObject):
-                return self._decode(first, self.objects.get(self.key(first)))[0]
+                return self._decode(first, data)[0]
         return marker
 
     def expect(self, first: int) -> None:

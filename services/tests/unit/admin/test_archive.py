@@ -372,3 +372,15 @@ def test_an_impossible_header_is_rejected(objects, restore, change):
     objects.put(marker, gzip.compress(gzip.decompress(objects.get(marker)).replace(*change)))
     with pytest.raises(LocalError, match=A):
         restore()
+
+
+def test_objects_that_are_briefly_not_found_start_no_history(objects, monkeypatch):
+    """S3 documents this for a bucket whose versioning was just enabled."""
+    shop = Shop()
+    archiver = shop.sell_and_archive(objects)
+    shop.sell()
+    with monkeypatch.context() as patch:
+        patch.setattr(objects, "get", lambda _: None)
+        assert not archiver.sync()
+    assert archiver.sync()
+    assert list(objects.names("")) == [A]
