@@ -69,6 +69,23 @@ resource "aws_iam_role_policy" "archive" {
   })
 }
 
+# A restore checks the environment's own archive, so that a leftover restore_from cannot roll the store back.
+resource "aws_iam_role_policy" "restore_check" {
+  count = local.archive && var.restore_from != "" ? 1 : 0
+
+  name = "own-archive"
+  role = aws_iam_role.archive["restore"].id
+
+  policy = jsonencode({
+    Version = "2012-10-17"
+    Statement = [{
+      Effect   = "Allow"
+      Action   = ["s3:GetObject", "s3:ListBucket"]
+      Resource = [for path in ["", "/archive/*"] : "arn:${local.partition}:s3:::${module.backup[0].bucket}${path}"]
+    }]
+  })
+}
+
 resource "aws_eks_pod_identity_association" "archive" {
   for_each = local.archive_users
 

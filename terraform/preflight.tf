@@ -103,7 +103,7 @@ resource "terraform_data" "check_access" {
     precondition {
       # Existing private clusters, and configurations that call this one as a module, may omit it.
       condition     = var.api_allowed_cidrs != null || var.install_store != null || !local.is_new || path.module != path.root
-      error_message = "Set api_allowed_cidrs to the networks that may reach the shop and the cluster:\n\n  terraform apply -var \"api_allowed_cidrs=[\\\"$(curl -s https://checkip.amazonaws.com)/32\\\"]\"\n\nFor a private cluster without a store, set it to []."
+      error_message = "Set api_allowed_cidrs to the networks that may reach the cluster and, without shop_allowed_cidrs, the shop:\n\n  terraform apply -var \"api_allowed_cidrs=[\\\"$(curl -s https://checkip.amazonaws.com)/32\\\"]\"\n\nFor a private cluster without a store, set it to []."
     }
 
     precondition {
@@ -204,5 +204,12 @@ check "shop_uses_https" {
   assert {
     condition     = !local.install_store || local.edition != "shop" || local.service_type != "LoadBalancer" || local.has_certificate
     error_message = "The shop edition would be published over plain HTTP, so tokens and orders would cross the internet unencrypted. Set shop_host and shop_zone for HTTPS, or public_shop = false."
+  }
+}
+
+check "shop_allowed_cidrs_apply" {
+  assert {
+    condition     = var.shop_allowed_cidrs == null || var.public_shop != false
+    error_message = "shop_allowed_cidrs has no effect while public_shop is false, which is the default of the make targets."
   }
 }

@@ -86,6 +86,7 @@ resource "terraform_data" "platform" {
     aws_acm_certificate_validation.shop,
     aws_eks_pod_identity_association.archive,
     aws_iam_role_policy.archive,
+    aws_iam_role_policy.restore_check,
     module.backup,
     module.cluster,
     module.load_balancer_controller,
@@ -103,6 +104,8 @@ module "store" {
   default_values = local.default_values
   values         = local.values
   keep_data      = var.keep_data
+
+  timeout_seconds = var.restore_from == "" ? null : 3600
 
   cluster_dependencies = concat([
     terraform_data.platform.id,

@@ -62,6 +62,11 @@ run "the_chart_accepts_valid_values" {
     condition     = jsondecode(aws_iam_role_policy.archive["restore"].policy).Statement[1] == { Effect = "Allow", Action = ["s3:GetObject"], Resource = "arn:aws:s3:::lost/archive/*" }
     error_message = "a restore may only read its source"
   }
+
+  assert {
+    condition     = length(aws_iam_role_policy.restore_check) == 1
+    error_message = "a restore must be able to check the environment's own archive"
+  }
 }
 
 run "one_variable_gives_a_reachable_store" {
