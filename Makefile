@@ -257,7 +257,8 @@ lock-lowest: ## Lock the lowest versions that pyproject.toml declares (needs uv)
 
 .PHONY: clean
 clean: ## Remove .venv, output and caches (never a store's data)
-	rm -rf $(VENV) output build dist services/*.egg-info .hypothesis .mypy_cache .pytest_cache \
+	rm -rf $(VENV) 2>/dev/null || test -z "$$(ls -A $(VENV))" # a mount point in the dev container
+	rm -rf output build dist services/*.egg-info .hypothesis .mypy_cache .pytest_cache \
 	  .ruff_cache services/client/build services/client/*.egg-info
 	find services -name __pycache__ -type d -prune -exec rm -rf {} +
 

@@ -66,6 +66,7 @@ jobs:
             xargs -n 1 cosign sign --yes
       - run: python images/release.py push "$REGISTRY"
       - run: |
+          sed -i '/  chart\//d' output/release/SHA256SUMS # the chart is in the registry
           gh release create "$GITHUB_REF_NAME" --verify-tag \
             --notes "\`helm install emporium oci://$REGISTRY/emporium --version ${GITHUB_REF_NAME#v}\`" \
             output/release/{*.whl,*.tar.gz,SHA256SUMS}
