@@ -329,7 +329,6 @@ def check_commands() -> None:
     for page in (ROOT / "README.md", *CHART.glob("*.md"), *(ROOT / "docs").glob("*.md")):
         text = re.sub(r"\\\n|--reset-then-reuse-values", "", page.read_text("utf-8"))
         text = text.replace("=scenario-items", "=/dev/null")  # a file that the README makes
-        text = text.replace("my-values.yaml", "/dev/null")  # the reader's own file
         for alias, command in re.findall(r"(?m)^alias (\w+)='(.*)'$", text):
             text = re.sub(rf"(?m)^{alias} ", f"{command} ", text)
         for words in re.findall(
