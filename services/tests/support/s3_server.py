@@ -21,8 +21,8 @@ from tests.support.waiting import eventually
 PORT_FLAGS = tuple(
     f"-{part}.port{kind}" for part in ("s3", "master", "volume", "filer") for kind in ("", ".grpc")
 )
-PORTS = range(10000, 15000)
-"""Below the ephemeral range, so that no outgoing connection takes a stopped server's port."""
+PORTS = range(29_000, 30_000)
+"""Between stores' ports and ephemeral ports, which could take a stopped server's."""
 START_S = 120
 
 
