@@ -610,7 +610,7 @@ archive:
   # uses the cloud role of the `archive` ServiceAccount, and that of `catalog` for a restore
   existingSecret: ""
   # @schema {minimum: 1, maximum: 3650}
-  # -- How far back a point-in-time restore can go
+  # -- Days to keep objects that a base backup supersedes; any time can still be restored
   retentionDays: 7
   # @schema {minimum: 1, maximum: 8760}
   # -- Time between base backups

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
 from functools import partial
 from pathlib import Path
-from statistics import median
+from statistics import median, stdev
 from typing import Any, Final
 
 import psutil
@@ -30,9 +30,9 @@ from emporium.lab.cluster.port import wait_until
 from emporium.local.errors import LocalError
 from emporium.local.readiness import status_of
 
-FULL, QUICK = (16, (100_000, 1_000_000)), (2, (10_000,))
+FULL, QUICK = (64, (100_000, 1_000_000)), (2, (10_000,))
 """The pairs of rounds, and the orders of the stores that are restored."""
-CLIENTS, SECONDS = 256, 5
+CLIENTS, SECONDS = 256, 3
 POLL_S, TIMEOUT_S = 0.2, 600.0
 EMPORIUM: Final = (sys.executable, "-m", "emporium")
 
@@ -124,8 +124,8 @@ def _cost(url: str, pairs: int, progress: Progress) -> Iterator[ScaleFigure]:
     ratios = [on / off for off, on in zip(rates[False], rates[True], strict=True)]
     yield ScaleFigure("throughput without the archiver", median(rates[False]), "orders/s")
     yield ScaleFigure("relative throughput with it", median(ratios), "x")
-    yield ScaleFigure("lowest pair", min(ratios), "x")
-    yield ScaleFigure("highest pair", max(ratios), "x")
+    yield ScaleFigure("the same over all rounds", sum(rates[True]) / sum(rates[False]), "x")
+    yield ScaleFigure("its standard error", 100 * stdev(ratios) / pairs**0.5, "%")
     yield ScaleFigure("archiver CPU time", cpu_ms / (10 * pairs * SECONDS), "% of a core")
     yield ScaleFigure("highest lag", lag_s, "s")
 
