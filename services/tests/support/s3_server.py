@@ -60,7 +60,7 @@ class S3Server:
 
     def start(self) -> None:
         """Start with the same data and ports as before, and wait until the bucket is writable.
-        After a restart, that takes about 15 s."""
+        That takes about 15 s."""
         if self._process is not None:
             return
         (self._directory / "data").mkdir(parents=True, exist_ok=True)
@@ -114,7 +114,8 @@ class S3Server:
         try:
             with suppress(ClientError):  # it exists after a restart
                 client.create_bucket(Bucket=self.bucket)
-            client.put_object(Bucket=self.bucket, Key=".ready", Body=b"ready")
+            for _ in range(2):  # a new server accepts one write at once, and the next after 13 s
+                client.put_object(Bucket=self.bucket, Key=".ready", Body=b"ready")
             client.delete_object(Bucket=self.bucket, Key=".ready")
         except (BotoCoreError, ClientError):
             return False
