@@ -34,6 +34,7 @@ FORMATS: Final = {
     3: Formats(journal=9, backup=5, messages=5),
     4: Formats(journal=10, backup=6, messages=7),
     5: Formats(journal=11, backup=7, messages=9),
+    6: Formats(journal=12, backup=8, messages=10),
 }
 BASE: Final = min(FORMATS)
 NEWEST: Final = max(FORMATS)
