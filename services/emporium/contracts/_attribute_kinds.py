@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from abc import ABC, abstractmethod
 from contextlib import suppress
-from dataclasses import astuple, dataclass
+from dataclasses import astuple, dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import cache
 from typing import Annotated, Any, Final, get_args, get_origin
@@ -121,7 +121,10 @@ class _Number(Kind):
 
 
 class _Time(Kind):
-    _rule = "must be an RFC 3339 time with an offset, after 1970, such as 2030-05-04T10:00:00+02:00"
+    _rule = (
+        "must be an RFC 3339 time with seconds and an offset, in the years 1970 to 9998, such as"
+        " 2030-05-04T10:00:00+02:00"
+    )
     json_type = Annotated[
         str, Meta(extra_json_schema={"format": "date-time"}, extra={"rule": _rule})
     ]
@@ -141,7 +144,8 @@ class _Time(Kind):
         raise ValueError(self._rule)
 
     def parse(self, text: str) -> int:
-        return self.from_json(text or None)
+        with_seconds = re.sub(r"([T ]\d\d:\d\d)(?=[Z+-])", r"\1:00", text)
+        return self.from_json(with_seconds or None)
 
     def cell(self, value: int) -> str:
         return self.to_json(value) or ""
@@ -173,6 +177,7 @@ class _Uses(Kind):
         return tuple(sorted((value or {}).items()))
 
     def parse(self, text: str) -> tuple[tuple[str, int], ...]:
+        text = ":".join(map(str.strip, text.split(":")))
         parts = [each.partition(":")[::2] for each in re.findall(r"[^\s,;]+", text)]
         with suppress(ValueError):  # also msgspec's
             if len(units := msgspec.convert(dict(parts), self.json_type, strict=False)) == len(
@@ -215,12 +220,14 @@ class Attributes(Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=
 @dataclass(frozen=True, slots=True)
 class About:
     """Annotates a field of `Attributes`. Setting the field needs feature level `level`.
-    An order attribute is in requests if it is `given`, and in responses if it is `shown`."""
+    An attribute is in requests if it is `given`, and in responses if it is `shown`. `label` is its
+    name in the web UI, if that is not the field's name in words."""
 
     meaning: str
     level: int
     given: bool = True
     shown: bool = True
+    label: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -234,6 +241,7 @@ class Attribute:
     level: int
     given: bool
     shown: bool
+    label: str
 
     def in_response(self, value: Any) -> Any:
         """A stored value as the field of a response body."""
@@ -254,6 +262,7 @@ def declared(record: type[Attributes]) -> tuple[Attribute, ...]:
         *_, kind, about = get_args(field.type)
         if kind.empty not in (None, field.default):
             raise TypeError(f"the default of {field.name} must be {kind.empty!r}")
+        about = replace(about, label=about.label or field.name.replace("_", " ").capitalize())
         found.append(Attribute(field.name, kind, field.default, *astuple(about)))
     return tuple(found)
 

@@ -27,8 +27,8 @@ class ItemAttributes(Attributes, frozen=True):
     on_sale: Annotated[Flag, About("whether it can be bought", level=3)] = True
     limit_per_customer: Annotated[Count, About("maximum units per customer", level=3)] = 0
     uses: Annotated[Uses, About("the units of other items that each unit takes", level=5)] = ()
-    sale_starts_at: Annotated[Time, About("when the sale starts", level=5)] = 0
-    sale_ends_at: Annotated[Time, About("when the sale ends", level=5)] = 0
+    sale_starts_at: Annotated[Time, About("when the sale starts", level=5, label="Sale starts")] = 0
+    sale_ends_at: Annotated[Time, About("when the sale ends", level=5, label="Sale ends")] = 0
 
 
 class OrderAttributes(Attributes, frozen=True):

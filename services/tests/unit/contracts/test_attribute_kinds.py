@@ -24,3 +24,16 @@ def test_a_value_that_can_be_null_has_no_other_default():
 
     with pytest.raises(TypeError, match="count"):
         declared(Wrong)
+
+
+@pytest.mark.parametrize(
+    ("name", "typed", "full"),
+    [
+        ("uses", "hall: 1, lunch :2", "hall:1 lunch:2"),
+        ("sale_ends_at", "2030-05-04T10:00+02:00", "2030-05-04T08:00:00Z"),
+    ],
+)
+def test_values_are_read_as_people_type_them(name, typed, full):
+    """Cells and options need no seconds, and may have spaces around a colon."""
+    (kind,) = [each.kind for each in ITEM_ATTRIBUTES if each.name == name]
+    assert kind.parse(typed) == kind.parse(full)
