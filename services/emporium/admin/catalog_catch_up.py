@@ -11,13 +11,13 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain
 
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from emporium.catalog._stock import move_stock, return_stock
 from emporium.catalog.inventory import Inventory
 from emporium.catalog.item_writes import ItemWrites
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._extended import editing, item_values
+from emporium.contracts._extended import attributes_of, editing, item_values
 from emporium.contracts.catalog_requests import SELL, LedgerRecord, Sale
 from emporium.contracts.events import (
     BASELINE,
@@ -136,7 +136,8 @@ class _Applier:
                 self._in_baseline.add(item.item)
                 self.restocked.pop(item.item, None)
             edit = ItemEdit(item.item, state.title, state.topic, state.price, stock=stock)
-            self._inventory.edit(item, editing(edit, item_values(state)))
+            values = asdict(attributes_of(state)) | item_values(state)
+            self._inventory.edit(item, editing(edit, values))
 
 
 class _RowsAsTable:

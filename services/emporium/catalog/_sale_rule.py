@@ -7,6 +7,7 @@ from typing import Final
 
 from msgspec import Struct
 
+from emporium.catalog._capacity import Capacity
 from emporium.catalog.holds import Holds
 from emporium.catalog.inventory import Inventory, Item
 from emporium.contracts import shop_limits
@@ -44,8 +45,9 @@ _NO_USES: Final[Sequence[Use]] = ()
 class Predecessor:
     """The order that a cart replaces, in its current state."""
 
-    def __init__(self, placed: LedgerRecord, order: Order) -> None:
+    def __init__(self, placed: LedgerRecord, order: Order, stamp: int) -> None:
         self.placed, self.order = placed, order
+        self.lapsed = order.state == EXPIRED or (order.state == HELD and order.expires_at <= stamp)
         self.lines = {line.item: line for line in order.lines}
         change = order_change_of(placed)
         self.returned = {} if order.state == EXPIRED else shop_limits.summed(change.lines)
@@ -72,13 +74,16 @@ class Basket(Struct, gc=False):
 class SaleRule:
     """Decides carts and changes nothing."""
 
-    def __init__(self, inventory: Inventory, book: OrderBook, holds: Holds) -> None:
+    def __init__(
+        self, inventory: Inventory, book: OrderBook, holds: Holds, capacity: Capacity
+    ) -> None:
         self._inventory, self._book, self._holds = inventory, book, holds
+        self._capacity = capacity
 
-    def basket(self, cart: PlaceOrder) -> Basket:
-        """What the cart would take now. A line that does not grow keeps its `uses`."""
+    def basket(self, cart: PlaceOrder, stamp: int) -> Basket:
+        """What the cart would take at `stamp`."""
         ordered = needed = shop_limits.summed(cart.lines)
-        old = None if type(cart) is PlaceOrder else self._predecessor(later_of(cart).replaces)
+        old = None if type(cart) is PlaceOrder else self._predecessor(cart, stamp)
         uses = _NO_USES
         if old or self._inventory._users:  # noqa: SLF001 - not a released name
             uses = [
@@ -93,14 +98,15 @@ class SaleRule:
         return Basket(customer, ordered, needed, uses, old)
 
     def _uses(self, name: str, quantity: int, old: Predecessor | None) -> Iterable[tuple[str, int]]:
-        if old and old.kept(name, quantity):
+        """A line that does not grow keeps its `uses`, unless its hold has run out."""
+        if old and old.kept(name, quantity) and not (old.lapsed and self._capacity.enabled):
             return old.uses.get(name, ())
         item = self._inventory.get(name)
         return () if item is None else item.attributes.uses
 
-    def _predecessor(self, number: int) -> Predecessor | None:
-        placed = self._book.placement(number)
-        return Predecessor(placed, self._book._current(placed)) if placed else None  # noqa: SLF001
+    def _predecessor(self, cart: PlaceOrder, stamp: int) -> Predecessor | None:
+        placed = self._book.placement(later_of(cart).replaces)
+        return Predecessor(placed, self._book._current(placed), stamp) if placed else None  # noqa: SLF001
 
     def rejection(
         self, cart: PlaceOrder, basket: Basket, side: str, stamp: int, *, sells_within_stock: bool

@@ -7,11 +7,13 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from emporium.catalog._capacity import Capacity
+from emporium.catalog._figures import revision_of
 from emporium.catalog.cache_keys import cache_keys, list_keys
 from emporium.catalog.inventory import Inventory, Item, details_of
 from emporium.contracts import shop_limits
-from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES
-from emporium.contracts._extended import batch_of, extension
+from emporium.contracts._extended import attributes_of, batch_of, extension
+from emporium.contracts._item_rules import ITEM_CHANGED
 from emporium.contracts.activity import ItemUpdated
 from emporium.contracts.catalog_requests import (
     MOST_STOCK,
@@ -45,8 +47,11 @@ _NUMBER_CHARACTERS: Final = 40  # per item, besides its strings
 class ItemWrites:
     """Applies batches of item changes, all or none."""
 
-    def __init__(self, inventory: Inventory, ledger: Ledger) -> None:
+    def __init__(
+        self, inventory: Inventory, ledger: Ledger, capacity: Capacity | None = None
+    ) -> None:
         self._inventory, self._ledger = inventory, ledger
+        self._capacity = capacity or Capacity(inventory)
 
     def rejection(self, request: CreateItems | EditItems) -> Rejection | None:
         """Why the batch would be rejected now."""
@@ -64,7 +69,7 @@ class ItemWrites:
             return None
         written = {}
         for each in request.items:
-            written[each.item] = attributes = getattr(each, "attributes", NO_ITEM_ATTRIBUTES)
+            written[each.item] = attributes = attributes_of(each)
             if isinstance(request, EditItems):
                 values = {name: getattr(attributes, name) for name in getattr(each, "names", ())}
                 written[each.item] = replace(self._inventory[each.item].attributes, **values)
@@ -80,6 +85,8 @@ class ItemWrites:
             item = self._inventory.get(edit.item)
             if item is None:
                 return Rejection(UNKNOWN_ITEM, position)
+            if (seen := attributes_of(edit).if_revision) and seen != revision_of(item):
+                return Rejection(ITEM_CHANGED, position)
             stock = item.stock + (edit.restock or 0) if edit.stock is None else edit.stock
             if stock < 0:
                 return Rejection(OUT_OF_STOCK, position, item.stock)
@@ -91,7 +98,7 @@ class ItemWrites:
         self, index: int, stamp: int, request: CreateItems | EditItems, fingerprint: str
     ) -> Outcome:
         """Apply a batch that has no `rejection`."""
-        inventory, updates = self._inventory, []
+        inventory, updates, others = self._inventory, [], []
         if isinstance(request, CreateItems):
             items = [inventory.create(new) for new in request.items]
             keys = list_keys(items)  # a missing item is never cached
@@ -99,16 +106,20 @@ class ItemWrites:
             items = [inventory[edit.item] for edit in request.items]
             former_lists = list_keys(items)
             for item, edit in zip(items, request.items, strict=True):
-                before = item.stock
+                before, uses = item.stock, item.attributes.uses
                 inventory.edit(item, edit)
+                self._capacity.uses_changed(item, uses)
                 if edit.price is not None or item.stock != before:
                     updates.append(ItemUpdated(item.item, edit.price, item.stock - before or None))
-            keys = tuple(dict.fromkeys((*cache_keys(items), *former_lists)))
+            named = {item.item for item in items}
+            others = [item for item in self._capacity.adjust(items) if item.item not in named]
+            keys = tuple(dict.fromkeys((*cache_keys(items + others), *former_lists)))
         key = request.request_id
         for states in _rows(item.state() for item in items):
             action: ItemAction = CREATED if isinstance(request, CreateItems) else CHANGED
             self._add(index, stamp, ItemBatch(action, states), key, fingerprint)
             key = fingerprint = ""
+        self.record_changes(index, stamp, others)
         written = ItemsWritten(tuple(details_of(item, index) for item in items), repeated=False)
         return Outcome(written, keys, tuple(updates))
 

@@ -10,6 +10,7 @@ from typing import Final, Literal, cast
 
 from msgspec.structs import replace
 
+from emporium.catalog._capacity import Capacity
 from emporium.catalog._sale_rule import Basket, SaleRule, price_of
 from emporium.catalog._stock import move_stock, return_stock
 from emporium.catalog.cache_keys import cache_keys
@@ -57,16 +58,19 @@ _Append = Callable[[int, int, OrderChange, str, str], LedgerRecord]
 class Ordering:
     """Places, confirms, cancels and expires orders."""
 
-    def __init__(self, inventory: Inventory, ledger: Ledger, holds: Holds) -> None:
+    def __init__(
+        self, inventory: Inventory, ledger: Ledger, holds: Holds, capacity: Capacity | None = None
+    ) -> None:
         self.book = OrderBook(ledger)
         self._inventory, self._ledger, self._holds = inventory, ledger, holds
-        self._rule = SaleRule(inventory, self.book, holds)
+        self._capacity = capacity or Capacity(inventory)
+        self._rule = SaleRule(inventory, self.book, holds, self._capacity)
 
     def rejection(
         self, cart: PlaceOrder, side: str = BUY, *, sells_within_stock: bool = False, stamp: int = 0
     ) -> Rejection | None:
         """Why the order would be rejected at `stamp`, naming its first offending line."""
-        basket = self._rule.basket(cart)
+        basket = self._rule.basket(cart, stamp)
         return self._rule.rejection(
             cart, basket, side, stamp, sells_within_stock=sells_within_stock
         )
@@ -85,14 +89,12 @@ class Ordering:
         fact is StockTaken. `append` replaces `Ledger.add_event`, and `basket` saves computing
         it again."""
         inventory, hold_ms = self._inventory, 1000 * cart.hold_seconds
-        basket = basket or self._rule.basket(cart)
+        basket = basket or self._rule.basket(cart, stamp)
         customer, old, number = basket.customer, basket.old, self._ledger.orders + 1
         updates: tuple[ItemUpdated, ...] = ()
         if old and old.order.state != EXPIRED:
-            was = old.order.state
-            overdue = was == HELD and old.order.expires_at <= stamp
-            state: OrderStatus = EXPIRED if overdue else CANCELLED
-            updates = self._transition(index, stamp, old.placed, was, state, number)[1]
+            state: OrderStatus = EXPIRED if old.lapsed else CANCELLED
+            updates = self._transition(index, stamp, old.placed, old.order.state, state, number)[1]
         lines = [
             Line(item, units, price_of(inventory[item], old) if item in basket.ordered else 0)
             for item, units in basket.needed.items()
@@ -191,6 +193,8 @@ class Ordering:
             tuple(self.book._release_units(holds, self._holds)),  # noqa: SLF001 - not a released name
         )
         return_stock(self._inventory, self._holds, batch)
+        for hold in holds.values():
+            self._capacity.order_changed(hold, -1)
         self._ledger.add_event(index, stamp, batch)
         return [ItemUpdated(item, None, count) for item, count in batch.units]
 
@@ -242,6 +246,8 @@ class Ordering:
         added = move_stock(self._inventory, self._holds, change)
         if not added:
             return ()
+        if added > 0 or later_of(change).replaces:  # any other order has the current `uses`
+            self._capacity.order_changed(change, -added)
         return tuple([ItemUpdated(line.item, None, added * line.quantity) for line in change.lines])
 
 

@@ -17,6 +17,7 @@ from typing import Any
 
 from emporium.catalog import _overflow, audit_queries
 from emporium.catalog._archive_feed import ArchiveFeed
+from emporium.catalog._figures import figures_of
 from emporium.catalog.cache_keys import merged
 from emporium.catalog.expirer import Expirer
 from emporium.catalog.fingerprints import KeyedRequest
@@ -32,6 +33,7 @@ from emporium.contracts._extended import released_type
 from emporium.contracts._housekeeping import LimitRejections
 from emporium.contracts._ledger_rows import ROWS_LEVEL, RowTaken
 from emporium.contracts._plain_purchases import as_cart
+from emporium.contracts._reports import ReadFigures
 from emporium.contracts.activity import ReplicaResynced, StockChecked
 from emporium.contracts.catalog_requests import (
     BUY,
@@ -88,7 +90,7 @@ _MAX_USED_LINES = 4_096  # in undecided orders; the order group cannot count the
 
 ItemWrite = shop.CreateItems | shop.EditItems
 PushedWrite = RequestTake | shop.SubmitOrder
-Query = QueryItem | QueryTopic | shop.SearchItems | FindOutcome | AskLedgerLength
+Query = QueryItem | QueryTopic | shop.SearchItems | FindOutcome | AskLedgerLength | ReadFigures
 
 
 class CatalogService:
@@ -145,6 +147,7 @@ class CatalogService:
             QueryTopic: self._read,
             FindOutcome: self._read,
             AskLedgerLength: self._read,
+            ReadFigures: self._read,
             **dict.fromkeys(audit_queries.QUERIES, self._audit),
             AskCheckpoints: self._checkpoints,
             ExportItems: self._export,
@@ -282,7 +285,7 @@ class CatalogService:
         all orders in flight, since a rejection invalidates nothing."""
         state, under_way = self.state, self._under_way
         rule, stamp = state.ordering._rule, command.stamp  # noqa: SLF001 - not a released name
-        basket = rule.basket(cart)
+        basket = rule.basket(cart, stamp)
         rejected = rule.rejection(
             cart, basket, side, stamp, sells_within_stock=state.sells_within_stock
         )
@@ -522,7 +525,7 @@ class CatalogService:
     def _read(self, context: Context, request: Request) -> Steps:
         """Reply to a query when the state may be read at its level."""
         query: Query = request.payload
-        level = LINEARIZABLE if isinstance(query, FindOutcome | AskLedgerLength) else query.read
+        level = getattr(query, "read", LINEARIZABLE)
         problem = limits.level_problem(level)
         if problem is not None:
             return HeldReply(problem)
@@ -557,6 +560,8 @@ class CatalogService:
                 return ItemList(query.topic, tuple(views), applied, page[1])
             case FindOutcome(request_id=request_id):
                 return self._with_row(self.state.outcome(request_id)) or NoOutcome(request_id)
+            case ReadFigures(items=names):
+                return figures_of(self.state.inventory, names, applied)
             case AskLedgerLength():
                 return LedgerLength(self.state.ledger.length)
 

@@ -19,6 +19,7 @@ from collections.abc import Callable, Container, Iterator, Sequence
 from typing import Any
 
 from emporium.catalog import snapshots
+from emporium.catalog._capacity import Capacity
 from emporium.catalog._earlier_levels import EarlierLevels
 from emporium.catalog._overflow import Overflow, is_early
 from emporium.catalog._sale_rule import Basket
@@ -158,10 +159,18 @@ class CatalogState:
         it changes anything."""
         self.checkpoints.before_apply(index)
         try:
-            record = self.decode(command)
-            return self._handlers[type(record)](index, record)
+            return self._handle(index, self.decode(command))
         except wire.Unsupported as error:
             raise wire.Unsupported(f"log entry {index}: {error}") from None
+
+    def _handle(self, index: int, command: wire.Record) -> Outcome:
+        outcome = self._handlers[type(command)](index, command)
+        if not self._capacity.pending:
+            return outcome
+        items = self._capacity.adjust()
+        self._item_writes.record_changes(index, self.stamp, items)
+        keys = tuple(dict.fromkeys((*outcome.keys, *cache_keys(items))))
+        return Outcome(outcome.fact, keys, outcome.activity)
 
     def decode(self, command: str) -> wire.Record:
         """The record of a command that `apply` accepts. Raises Unsupported, also for a value
@@ -286,7 +295,7 @@ class CatalogState:
     def refusal(self, request: TakeStock) -> TakeRefused | None:
         """The refusal that a take would get now; None: it would be a sale."""
         cart = as_cart(request)
-        return as_refusal(self._rejection(cart, self._rule.basket(cart), request.side))
+        return as_refusal(self._rejection(cart, self._rule.basket(cart, self.stamp), request.side))
 
     def _rejection(self, cart: shop.PlaceOrder, basket: Basket, side: str) -> shop.Rejection | None:
         within = self.sells_within_stock
@@ -298,10 +307,12 @@ class CatalogState:
         return cache_keys([self.inventory[each] for each in self.inventory._with_used(name)])  # noqa: SLF001
 
     def _apply_level(self, index: int, command: SetLevel) -> Outcome:
-        had_events = self.has_events
+        had_events, had_counts = self.has_events, self._capacity.enabled
         self.level = max(self.level, levels.checked(command.level))
         if self.has_events and not had_events:
             self._item_writes.record_baseline(index, self.stamp)
+        if self._capacity.enabled and not had_counts:
+            self._capacity.count_ledger(self.ledger, self.holds)
         return Outcome(command)
 
     def _apply_migrated(self, index: int, command: MigratedCommand) -> Outcome:
@@ -340,7 +351,7 @@ class CatalogState:
     ) -> Outcome:
         """Decide a request under a new key. `cart` is the request as an order."""
         self._orders_seen += 1
-        basket = self._rule.basket(cart)
+        basket = self._rule.basket(cart, self.stamp)
         rejection = self._rejection(cart, basket, side)
         if rejection is None:
             # The row of a plain purchase is its own fingerprint.
@@ -381,7 +392,7 @@ class CatalogState:
 
     def _apply_batch(self, index: int, batch: shop.OrderBatch) -> Outcome:
         self._prefetch([_request_in(each) for each in batch.commands])
-        outcomes = [self._handlers[type(each)](index, each) for each in batch.commands]
+        outcomes = [self._handle(index, each) for each in batch.commands]
         return Outcome(
             tuple([outcome.fact for outcome in outcomes]),
             merged(key for outcome in outcomes for key in outcome.keys),
@@ -440,6 +451,7 @@ class CatalogState:
         if too_much and not self._earlier.waives(STOCK_LIMIT):
             return Outcome(TakeRefused(STOCK_LIMIT))
         self.inventory.change(item, request.price, request.restock)
+        self._capacity.adjust([item])
         updated = ItemUpdated(item.item, request.price, request.restock)
         if self.has_events:
             self._item_writes.record_changes(index, self.stamp, [item])
@@ -455,6 +467,7 @@ class CatalogState:
             pieces = restock.level - item.stock - item.held
             self.inventory.change(item, None, pieces)
             updates.append(ItemUpdated(item.item, None, pieces))
+        self._capacity.adjust(items)
         if self.has_events:
             self._item_writes.record_changes(index, self.stamp, items)
         keys = dict.fromkeys(key for item in items for key in cache_keys([item]))
@@ -505,9 +518,10 @@ class CatalogState:
         self.outcomes = Outcomes()
         self._earlier = EarlierLevels(self.ledger, self.refusals, self.outcomes)
         self.holds = Holds()
-        self.ordering = Ordering(self.inventory, self.ledger, self.holds)
+        self._capacity = Capacity(self.inventory, lambda: self.level)
+        self.ordering = Ordering(self.inventory, self.ledger, self.holds, self._capacity)
         self._rule = self.ordering._rule  # noqa: SLF001 - not a released name
-        self._item_writes = ItemWrites(self.inventory, self.ledger)
+        self._item_writes = ItemWrites(self.inventory, self.ledger, self._capacity)
         self.order_group = ""
         self.order_epoch = 0
         self.former_groups = []

@@ -15,7 +15,7 @@ from emporium.cli.options import Commands
 from emporium.cli.shop_output import order_document
 from emporium.cli.store_client import add_store_options, operator_of
 from emporium.client.http_client import CursorInvalidError, Event, NoAnswerError
-from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
+from emporium.contracts._attributes import LATER_SHOWN_ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
 from emporium.contracts.prices import format_price
 from emporium.local.errors import LocalError
 
@@ -92,6 +92,6 @@ def _as_text(event: Event, decimals: int) -> str:
         price = format_price(item.price, decimals)
         parts = [f"item {item.item}", f"price {price}", f"stock {item.stock}"]
         parts += [f"limit {item.limit_per_customer}"] if item.limit_per_customer else []
-        parts += map(" ".join, set_texts(item, LATER_ITEM_ATTRIBUTES).items())
+        parts += map(" ".join, set_texts(item, LATER_SHOWN_ITEM_ATTRIBUTES).items())
         parts += [item.title] if item.on_sale else ["not on sale", item.title]
     return f"{event.at or '-':24}  {event.type:15}  {', '.join(parts)}"

@@ -12,7 +12,7 @@ from emporium.cli.console import Console
 from emporium.client.catalog import ReadItem
 from emporium.client.orders import CONFIRMED, Order, order_from
 from emporium.contracts._attribute_kinds import json_values
-from emporium.contracts._attributes import ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
+from emporium.contracts._attributes import ORDER_ATTRIBUTES, SHOWN_ITEM_ATTRIBUTES
 from emporium.contracts._extended import item_values
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.prices import format_price
@@ -31,21 +31,25 @@ def print_items(
             str(each.stock),
             str(getattr(each, "held", 0)),
             format_price(each.price, decimals),
-            *texts_of(_values(each), ITEM_ATTRIBUTES),
+            *texts_of(_values(each), SHOWN_ITEM_ATTRIBUTES),
             *(getattr(each, name) for name in texts),
         )
         for each in items
     ]
     optional = {
         "limit" if name == "limit_per_customer" else name: text
-        for name, text in default_texts(ITEM_ATTRIBUTES).items()
+        for name, text in default_texts(SHOWN_ITEM_ATTRIBUTES).items()
     }
     header = ("item", "stock", "held", "price", *optional, *texts)
     _print_table(console, header, rows, {"held": "0"} | optional)
 
 
 def _values(item: ReadItem | InitialItem) -> dict[str, Any]:
-    return json_values(item, ITEM_ATTRIBUTES) if isinstance(item, ReadItem) else item_values(item)
+    return (
+        json_values(item, SHOWN_ITEM_ATTRIBUTES)
+        if isinstance(item, ReadItem)
+        else item_values(item)
+    )
 
 
 def print_item(console: Console, item: ReadItem, *, as_json: bool, decimals: int = 2) -> None:

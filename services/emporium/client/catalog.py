@@ -8,11 +8,15 @@ from typing import Any
 
 from emporium.client._attribute_fields import received, sent, with_fields
 from emporium.client.errors import StoreError
-from emporium.contracts._attributes import ITEM_ATTRIBUTES, LATER_ITEM_ATTRIBUTES
+from emporium.contracts._attributes import (
+    ITEM_ATTRIBUTES,
+    LATER_SHOWN_ITEM_ATTRIBUTES,
+    SHOWN_ITEM_ATTRIBUTES,
+)
 
 
 @dataclass(frozen=True, slots=True)
-@with_fields(LATER_ITEM_ATTRIBUTES, hash=False)
+@with_fields(LATER_SHOWN_ITEM_ATTRIBUTES, hash=False)
 class ReadItem:
     """An item as read. `price` is in cents; `cached`: it came from a copy, not from a catalog
     replica. `stock` can be bought now and excludes the `held` units."""
@@ -41,7 +45,7 @@ def item_from(fields: Mapping[str, Any], *, cached: bool = False) -> ReadItem:
             int(fields.get("commit_index", -1)),
             cached,
             int(fields.get("held", 0)),
-            **received(fields, ITEM_ATTRIBUTES),
+            **received(fields, SHOWN_ITEM_ATTRIBUTES),
         )
     except (KeyError, TypeError, ValueError) as error:
         raise StoreError(f"invalid item in the response {fields}: {error}") from error

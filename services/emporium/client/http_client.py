@@ -48,7 +48,7 @@ from emporium.client.outcomes import (
     Unknown,
 )
 from emporium.client.responses import KEY_HEADER, HttpAnswer
-from emporium.contracts._attributes import CART_ATTRIBUTES, ITEM_ATTRIBUTES
+from emporium.contracts._attributes import CART_ATTRIBUTES, EDIT_ATTRIBUTES, ITEM_ATTRIBUTES
 from emporium.ops.random_ids import new_request_id
 
 __all__ = [
@@ -425,7 +425,7 @@ class Client(FrontendPool):
         NoAnswerError, which has the request id, if the outcome is unknown."""
         fields = _given(price=price, restock=restock, stock=stock, title=title, topic=topic)
         attributes |= {"on_sale": on_sale, "limit_per_customer": limit_per_customer}
-        body = request_item(fields | keywords(attributes, ITEM_ATTRIBUTES))
+        body = request_item(fields | keywords(attributes, EDIT_ATTRIBUTES))
         path = f"/v1/items/{quote(item)}"
         return self._write("PATCH", path, body, f"item {item}", request_id, deadline_s)
 

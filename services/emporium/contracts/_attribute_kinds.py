@@ -82,6 +82,10 @@ class _Flag(Kind):
         return "yes" if value else "no"
 
 
+class _Switch(_Flag):
+    sparse = True
+
+
 class _Count(Kind):
     json_type = Annotated[int, Meta(ge=1, le=MAX_COUNT)]
     empty, metavar, hint = 0, "N", "; 0 for no limit"
@@ -90,6 +94,11 @@ class _Count(Kind):
         if not re.fullmatch("[0-9]{1,18}", text) or int(text) > MAX_COUNT:
             raise ValueError(f"must be an integer from 0 to {MAX_COUNT}")
         return int(text)
+
+
+class _Total(_Count):
+    json_type = Annotated[int, Meta(ge=1)]
+    sparse = True
 
 
 class _Label(Kind):
@@ -200,6 +209,12 @@ def time_text(stamp_ms: int) -> str:
 
 
 Flag = Annotated[bool, Meta(), _Flag()]
+Switch = Annotated[bool, Meta(), _Switch()]
+"""A flag that is off by default, and then absent from responses."""
+Total = Annotated[int, Meta(ge=0), _Total()]
+"""A number of units that the store counts."""
+Balances = Annotated[tuple[tuple[_Id, int], ...], Meta(), _Uses()]
+"""Like `Uses`, but of any sign and size."""
 Count = Annotated[int, Meta(ge=0, le=MAX_COUNT), _Count()]
 """A limit. 0 means none."""
 Label = Annotated[str, Meta(max_length=MAX_LABEL, pattern=f"^[^{NO_TEXT}]*\\Z"), _Label()]

@@ -10,25 +10,46 @@ from typing import Annotated, Final
 from emporium.contracts._attribute_kinds import (
     About,
     Attributes,
+    Balances,
     Count,
     Flag,
     Label,
     Number,
+    Switch,
     Time,
+    Total,
     Uses,
     declared,
     later,
 )
 
+CAPACITY_LEVEL: Final = 6
+"""The feature level that accounts for orders from before a change of `uses`."""
+
 
 class ItemAttributes(Attributes, frozen=True):
-    """What an operator may set on an item, besides its texts, price and stock."""
+    """What an operator or the store sets on an item, besides its texts, price and stock."""
 
     on_sale: Annotated[Flag, About("whether it can be bought", level=3)] = True
     limit_per_customer: Annotated[Count, About("maximum units per customer", level=3)] = 0
     uses: Annotated[Uses, About("the units of other items that each unit takes", level=5)] = ()
     sale_starts_at: Annotated[Time, About("when the sale starts", level=5, label="Sale starts")] = 0
     sale_ends_at: Annotated[Time, About("when the sale ends", level=5, label="Sale ends")] = 0
+    deduct_earlier_sales: Annotated[
+        Switch, About("whether its stock also covers orders from before it was used", level=6)
+    ] = False
+    uncounted_units: Annotated[
+        Total, About("units that earlier orders need, but have not taken", level=6, given=False)
+    ] = 0
+    deducted_units: Annotated[
+        Total, About("units that left the stock for earlier orders", level=6, given=False)
+    ] = 0
+    balances: Annotated[
+        Balances, About("see `catalog/_capacity.py`", level=6, given=False, shown=False)
+    ] = ()
+    if_revision: Annotated[
+        Label, About("change the item only at this `revision` of /v1/sales", level=6, shown=False)
+    ] = ""
 
 
 class OrderAttributes(Attributes, frozen=True):
@@ -43,10 +64,14 @@ class OrderAttributes(Attributes, frozen=True):
     used: tuple[tuple[int, int, int], ...] = ()  # only in the ledger: see `_used_items.py`
 
 
-ITEM_ATTRIBUTES: Final = declared(ItemAttributes)
+EDIT_ATTRIBUTES: Final = tuple(each for each in declared(ItemAttributes) if each.given)
+SHOWN_ITEM_ATTRIBUTES: Final = tuple(each for each in declared(ItemAttributes) if each.shown)
+ITEM_ATTRIBUTES: Final = tuple(each for each in EDIT_ATTRIBUTES if each.shown)
+"""Those that an operator sets. An edit also has conditions, and a response the store's counts."""
 ORDER_ATTRIBUTES: Final = tuple(each for each in declared(OrderAttributes) if each.shown)
 CART_ATTRIBUTES: Final = tuple(each for each in declared(OrderAttributes) if each.given)
 LATER_ITEM_ATTRIBUTES: Final = later(ITEM_ATTRIBUTES)
+LATER_SHOWN_ITEM_ATTRIBUTES: Final = later(SHOWN_ITEM_ATTRIBUTES)
 LATER_ORDER_ATTRIBUTES: Final = later(ORDER_ATTRIBUTES)
 LATER_CART_ATTRIBUTES: Final = later(CART_ATTRIBUTES)
 NO_ITEM_ATTRIBUTES: Final = ItemAttributes()

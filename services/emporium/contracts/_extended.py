@@ -23,6 +23,7 @@ from emporium.contracts._attributes import (
     NO_ITEM_ATTRIBUTES,
     NO_ORDER_ATTRIBUTES,
     ORDER_ATTRIBUTES,
+    SHOWN_ITEM_ATTRIBUTES,
     ItemAttributes,
     OrderAttributes,
 )
@@ -83,12 +84,17 @@ def extended(record: R, attributes: Attributes | None) -> R:
 
 def item_values(item: object) -> dict[str, Any]:
     """All attributes of an item in any form. Those that it lacks have their defaults."""
-    return _values(item, ITEM_ATTRIBUTES)
+    return _values(item, SHOWN_ITEM_ATTRIBUTES)
 
 
 def order_values(order: object) -> dict[str, Any]:
     """Like `item_values`, for a cart, an order or a change of an order."""
     return _values(order, ORDER_ATTRIBUTES)
+
+
+def attributes_of(item: object) -> ItemAttributes:
+    """The later attributes of an item or an edit."""
+    return getattr(item, "attributes", NO_ITEM_ATTRIBUTES)
 
 
 def later_of(order: object) -> OrderAttributes:
@@ -120,20 +126,19 @@ def split(values: Mapping[str, Any], kind: type[R]) -> tuple[dict[str, Any], R]:
 
 
 def editing(edit: shop.ItemEdit, values: Mapping[str, Any]) -> shop.ItemEdit:
-    """An edit that also sets these attributes."""
+    """An edit that also sets these attributes. `if_revision` is its condition instead."""
     own, later = split(values, ItemAttributes)
-    edit, names = replace(edit, **own), tuple(sorted(values.keys() - own.keys()))
-    return shop._ExtendedItemEdit(*astuple(edit), later, names) if names else edit  # type: ignore[call-arg]
+    edit, names = replace(edit, **own), tuple(sorted(values.keys() - {*own, "if_revision"}))
+    if not names and not later.if_revision:
+        return edit
+    return shop._ExtendedItemEdit(*astuple(edit), later, names)  # type: ignore[call-arg]
 
 
 def edited_values(edit: shop.ItemEdit) -> dict[str, Any]:
     """The attributes that an edit sets."""
     names = edit.names if isinstance(edit, shop._ExtendedItemEdit) else ()
-    return {
-        name: value
-        for name, value in item_values(edit).items()
-        if (value is not None if name in _OWN_FIELDS else name in names)
-    }
+    own = {n: v for n, v in item_values(edit).items() if n in _OWN_FIELDS and v is not None}
+    return own | {name: getattr(attributes_of(edit), name) for name in names}
 
 
 def without_resets(request: shop.EditItems) -> shop.EditItems:
@@ -144,7 +149,7 @@ def without_resets(request: shop.EditItems) -> shop.EditItems:
     for edit in request.items:
         values = dict(each for each in edited_values(edit).items() if each not in resets)
         released = shop.ItemEdit(*astuple(edit)[: len(shop.ItemEdit.__struct_fields__)])
-        edits.append(editing(released, values))
+        edits.append(editing(released, values | {"if_revision": attributes_of(edit).if_revision}))
     return batch_of(shop.EditItems(request.request_id, tuple(edits)))
 
 

@@ -9,6 +9,8 @@ from typing import Final, NamedTuple
 from emporium.contracts._attribute_kinds import time_text
 from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
 
+ITEM_CHANGED: Final = "item_changed"
+"""The reason for rejecting an edit whose `if_revision` is outdated."""
 _ONE_LEVEL: Final = "an item that is used cannot use others"
 
 

@@ -1,10 +1,12 @@
-"""Linearizable queries to the order group for the staff's pages, from feature level 5 on."""
+"""Linearizable queries for the staff's pages, from feature level 5 on."""
 
 from __future__ import annotations
 
 from typing import ClassVar, TypeAlias
 
+from emporium.contracts.catalog_requests import ItemDetails, _ExtendedItemDetails
 from emporium.contracts.events import OrderStatus, Part
+from emporium.contracts.shop_requests import OrderList
 from emporium.replication.wire import Int64, Record
 
 
@@ -69,4 +71,47 @@ class ListNewest(Record, frozen=True):
     forwarded: bool = False
 
 
-Report: TypeAlias = ReadSales | ReadHistory | ListNewest
+class ListOrdersAt(Record, frozen=True):
+    """Like ListOrders, as of the ledger row `position` with the hash `chain`, or with 0 of the
+    newest row. Responses: OrdersAt, CursorInvalid."""
+
+    min_level: ClassVar[int] = 6
+    after: Int64
+    limit: Int64
+    customer: str
+    position: Int64
+    chain: str
+    forwarded: bool = False
+
+
+class OrdersAt(OrderList, frozen=True):
+    """A page, and the position that it shows."""
+
+    position: Int64
+    chain: str
+
+
+Report: TypeAlias = ReadSales | ReadHistory | ListNewest | ListOrdersAt
+"""The queries to the order group."""
+
+
+class ReadFigures(Record, frozen=True):
+    """Ask the catalog for items and those that they use. Responses: FiguresReport, ItemMissing."""
+
+    min_level: ClassVar[int] = 6
+    items: tuple[str, ...]
+
+
+class ItemFigures(Part, frozen=True):
+    """An item, its confirmed units, and what its held and confirmed orders took of other items."""
+
+    view: ItemDetails | _ExtendedItemDetails
+    sold: Int64
+    taken: dict[str, int]
+    revision: str
+
+
+class FiguresReport(Record, frozen=True):
+    """Items at one instant."""
+
+    items: tuple[ItemFigures, ...]

@@ -6,9 +6,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+import msgspec
+
 from emporium.contracts import limits
 from emporium.contracts._attributes import ITEM_ATTRIBUTES
-from emporium.contracts._extended import later_of
+from emporium.contracts._extended import attributes_of, later_of
 from emporium.contracts.catalog_requests import MOST_STOCK
 from emporium.contracts.events import ItemState, Line
 from emporium.contracts.failures import Malformed
@@ -110,6 +112,7 @@ def _item_problems(item: ItemState | ItemEdit) -> Iterator[tuple[str, str]]:
             yield field, f"must be from {low} to {high}"
     if isinstance(item, ItemEdit) and item.stock is not None and item.restock is not None:
         yield "stock", "cannot be combined with restock"
-    for name in getattr(item, "names", ()):
+    later = msgspec.to_builtins(attributes_of(item))  # without the defaults
+    for name in getattr(item, "names", later):
         if not any(each.name == name for each in ITEM_ATTRIBUTES):
             yield name, "is not an attribute of an item"

@@ -11,6 +11,7 @@ from emporium.contracts._attributes import (
     ItemAttributes,
     OrderAttributes,
 )
+from emporium.contracts._item_rules import ITEM_CHANGED
 from emporium.contracts.catalog_requests import (
     REASONS,
     ItemDetails,
@@ -46,6 +47,7 @@ ALL_REASONS: Final = (
     *(PRICE_CHANGED, CUSTOMER_LIMIT, CUSTOMER_REQUIRED, NOT_ON_SALE, HOLD_LIMIT),
     *(ITEM_EXISTS, ITEM_LIMIT),
     *(_UNKNOWN_ORDER, _ORDER_STATE, _LINE_LIMIT, _INVALID_ITEM),
+    ITEM_CHANGED,
 )
 """Snapshots store a reason by its position here."""
 _TOO_EARLY, _TOO_LATE = 1, 2

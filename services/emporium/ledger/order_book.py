@@ -9,7 +9,8 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import OrderedDict
 from collections.abc import Container, Iterable, Iterator, Sequence
-from itertools import compress
+from itertools import compress, takewhile
+from math import inf
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -69,10 +70,10 @@ def first_page(records: Iterable[LedgerRecord], limit: int) -> tuple[list[Ledger
 
 
 class OrderBook:
-    """Queries by order number and by customer."""
+    """Queries by order number and by customer. States and `page` ignore the rows after `last`."""
 
-    def __init__(self, ledger: Ledger) -> None:
-        self._ledger = ledger
+    def __init__(self, ledger: Ledger, last: float = inf) -> None:
+        self._ledger, self._last = ledger, last
         self._units: OrderedDict[tuple[str, str], int] = OrderedDict()  # by customer and item
         # The newest row that states the total, for those in `_units` whose row an expiry has read.
         self._stating: dict[_Owner, int] = {}
@@ -93,7 +94,8 @@ class OrderBook:
         """The record that gave an order its current state."""
         change = order_change_of(placed)
         for slot in LATER_SLOTS[change.state]:
-            if found := self._ledger.find(event_keys.of_transition(change.number, slot=slot)):
+            found = self._ledger.find(event_keys.of_transition(change.number, slot=slot))
+            if found and found.number <= self._last:
                 return found
         batch = self._expired_in(change)
         return placed if batch is None else replace(batch, change=_expiry_of(placed))
@@ -112,7 +114,7 @@ class OrderBook:
         if isinstance(change, OrderChange) and change.state == HELD:
             for row in self._ledger.rows.matching_numbers(_of_expiries(change.number)):
                 batch, orders = self._batches.get(row) or self._batch(row)
-                if change.number in orders:
+                if change.number in orders and row <= self._last:
                     return batch
         return None
 
@@ -135,7 +137,7 @@ class OrderBook:
     def page(self, after: int, limit: int, customer: str = "") -> tuple[tuple[Order, ...], bool]:
         """The orders with numbers above `after`, and whether more follow."""
         found = self._placed_by(customer, after) if customer else self.placements(after, limit + 1)
-        page, more = first_page(found, limit)
+        page, more = first_page(takewhile(lambda row: row.number <= self._last, found), limit)
         return tuple(map(self._current, page)), more
 
     def placements(self, after: int, count: int) -> Iterator[LedgerRecord]:
@@ -306,7 +308,7 @@ class OrderBook:
         for row in self._ledger.rows.matching_numbers(_of_successor(number)):
             change = change_of(self._ledger.record(row))
             if isinstance(change, OrderChange) and later_of(change).replaces == number:
-                return change.number
+                return change.number if row <= self._last else 0
         return 0
 
     def _locate(self, number: int) -> int:

@@ -121,6 +121,7 @@ class OrderService:
             shop.ReadFeed: reads.read_current,
             _reports.ReadHistory: reads.read_current,
             _reports.ListNewest: reads.read_current,
+            _reports.ListOrdersAt: reads.read_current,
             _reports.ReadSales: reads._read_sales,  # noqa: SLF001 - not a released name
             shop.AwaitFeed: reads.await_feed,
             ReadOrder: self._lookups.read,

@@ -11,7 +11,9 @@ from typing import Any, Final
 
 from emporium.contracts._reports import (
     ListNewest,
+    ListOrdersAt,
     OrderHistory,
+    OrdersAt,
     ReadHistory,
     ReadSales,
     SalesReport,
@@ -19,7 +21,13 @@ from emporium.contracts._reports import (
 from emporium.contracts.catalog_requests import LedgerLength
 from emporium.contracts.limits import LOCAL, level_problem, text_problem
 from emporium.contracts.order_requests import OrderMissing
-from emporium.contracts.shop_requests import AwaitFeed, ListOrders, OrderList, ReadFeed
+from emporium.contracts.shop_requests import (
+    AwaitFeed,
+    CursorInvalid,
+    ListOrders,
+    OrderList,
+    ReadFeed,
+)
 from emporium.ledger._sales_tally import SalesTally
 from emporium.ledger.event_feed import read_feed
 from emporium.ledger.order_book import OrderBook
@@ -54,7 +62,7 @@ class StateReads:
         return HeldReply(self._found(query)) if answer.status == READY else unread(context, answer)
 
     def read_current(self, context: Context, request: Request) -> Steps:
-        """Reply to ListOrders, ListNewest, ReadHistory or ReadFeed linearizably."""
+        """Reply to a list of orders, ReadHistory or ReadFeed linearizably."""
         reply = yield from self._record_all(context, request)
         return reply or HeldReply(self._found(request.payload))
 
@@ -108,7 +116,9 @@ class StateReads:
         yield from self._lookups.wait(context, lambda: self._state.watermark != query.length, until)
         return HeldReply(LedgerLength(self._state.watermark))
 
-    def _found(self, query: ListOrders | ListNewest | ReadHistory | ReadFeed) -> object:
+    def _found(
+        self, query: ListOrders | ListOrdersAt | ListNewest | ReadHistory | ReadFeed
+    ) -> object:
         ledger = self._state.orders
         if isinstance(query, ReadFeed):
             return read_feed(ledger, query)
@@ -121,4 +131,14 @@ class StateReads:
         limit = query.limit if 0 < query.limit < PAGE_ORDERS else PAGE_ORDERS
         if isinstance(query, ListNewest):
             return OrderList(*book._newest(query.customer, query.before, limit), ledger.orders)  # noqa: SLF001
+        if isinstance(query, ListOrdersAt):
+            return self._orders_at(query, limit)
         return OrderList(*book.page(query.after, limit, query.customer), ledger.orders)
+
+    def _orders_at(self, query: ListOrdersAt, limit: int) -> OrdersAt | CursorInvalid:
+        ledger = self._state.orders
+        at = (query.position, query.chain) if query.position else (ledger.length, ledger.chain)
+        if not ledger.holds(*at):
+            return CursorInvalid()
+        page = OrderBook(ledger, at[0]).page(query.after, limit, query.customer)
+        return OrdersAt(*page, ledger.orders, *at)

@@ -23,7 +23,7 @@ def trial(tmp_path_factory):
     (copy / "tests").symlink_to(SERVICES / "tests")
     declaration = copy / "emporium/contracts/_attributes.py"
     text = declaration.read_text()
-    for lines, following in ((ITEM_LINES, "class OrderAttr"), (ORDER_LINES, "ITEM_ATTRIBUTES:")):
+    for lines, following in ((ITEM_LINES, "class OrderAttr"), (ORDER_LINES, "EDIT_ATTRIBUTES:")):
         text = text.replace(f"\n\n\n{following}", f"{lines}\n\n{following}", 1)
     declaration.write_text(text)
     settings = copy / "emporium/ops/config/setting_records.py"  # `up` has no option for snapshots

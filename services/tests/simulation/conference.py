@@ -41,7 +41,9 @@ class Attendee(Shopper):
         edits = [editing(shop.ItemEdit(n), self._attributes(n)) for n in dict.fromkeys(names)]
         if len(edits) == 1 and edits[0].item in TICKETS and self.world.chance(0.25):
             (other,) = {*TICKETS} - {edits[0].item}  # which it probably uses
-            edits.append(shop.ItemEdit(other, limit_per_customer=self._random.choice((0, 2, 3))))
+            limit = self._random.choice((0, 2, 3))
+            values = {"limit_per_customer": limit, "deduct_earlier_sales": limit < 3}
+            edits.append(editing(shop.ItemEdit(other), values))
         if edits:
             self._write(shop.EditItems(self._key(), tuple(edits)))
         else:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from emporium.contracts import shop_limits
+from emporium.contracts._extended import attributes_of
 from emporium.contracts.catalog_requests import BUY, QueryTopic
 from emporium.contracts.events import EXPIRED, ItemBatch
 from emporium.contracts.limits import LINEARIZABLE
@@ -32,7 +33,9 @@ def check_shop(store):
     events = [each for entry in entries for each in events_of(entry, _key(store, catalog, entry))]
     baseline = len(ITEMS) + len(old_sales(catalog.ledger))
     legacy = 0 if store.plan.starts_with_events else baseline
-    model = ShopModel(legacy=legacy, max_holds=shop_limits.MAX_OPEN_HOLDS)
+    model = ShopModel(
+        legacy=legacy, max_holds=shop_limits.MAX_OPEN_HOLDS, level_5=store.plan.level == 5
+    )
     finding = shop.check(
         store.recorder.calls(),
         events,
@@ -50,9 +53,11 @@ def check_shop(store):
 
 
 def _notable(model: ShopModel) -> Iterator[str]:
-    """A name for each use of feature level 5 in the feed."""
+    """A name for each use of feature levels 5 and 6 in the feed."""
     for before, event in enumerate(model.events):
         if not isinstance(order := event.subject, SeenOrder):
+            if attributes_of(order).deducted_units:
+                yield "earlier_sales_deducted"
             continue
         if order._used:
             yield f"used_items_{order.state if order.side == BUY else 'sold_back'}"

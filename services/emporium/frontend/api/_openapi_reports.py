@@ -31,11 +31,12 @@ def paths() -> Document:
     export = operation(
         "exportOrders",
         "List orders as CSV (read token)",
-        answers({200: rows | with_headers("Link")}, 401, 409),
+        answers({200: rows | with_headers("Link")}, 401, 409, 410),
         *("After", "Customer"),
         description="Only the first page has a header row. Follow `Link` and join the pages.",
         security=READER,
     )
+    export["parameters"].append(declared(_order_reports.AT))
     history = operation(
         "showOrderHistory",
         "Get the times at which an order changed its state (read token)",

@@ -6,28 +6,32 @@ Class names and docstrings are published in the OpenAPI document.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final
+from typing import Annotated, Final
 
 from flask import Blueprint
 from msgspec import Struct
 
-from emporium.contracts._reports import OrderHistory, ReadHistory
+from emporium.contracts._reports import ListOrdersAt, OrderHistory, OrdersAt, ReadHistory
 from emporium.contracts._spreadsheet import as_text
 from emporium.contracts.csv_table import csv_lines
 from emporium.contracts.events import OrderStatus
 from emporium.contracts.limits import LINEARIZABLE
 from emporium.contracts.order_requests import OrderMissing
 from emporium.contracts.prices import format_price
+from emporium.contracts.shop_requests import CursorInvalid
 from emporium.frontend.api import fields, responses
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.api.representations import order_of, timestamp
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.frontend.routing.order_reader import OrderReader
+from emporium.frontend.events import cursors
+from emporium.frontend.routing import feature_level
+from emporium.frontend.routing.order_reader import OrderReader, Page
 from emporium.frontend.routing.permits import single_permit
 from emporium.frontend.routing.reading import _LEADER_FIRST
 from emporium.http import access, web
 from emporium.http.loop_routes import async_route
 from emporium.http.replies import Reply, json_reply
+from emporium.http.validation import Parameter, string
 from emporium.ops import errors
 
 CSV_ROUTE: Final = "/v1/orders.csv"
@@ -35,6 +39,12 @@ CSV_TYPE: Final = "text/csv; charset=utf-8"
 COLUMNS: Final = (
     *("order", "placed_at", "state", "customer", "side"),
     *("item", "quantity", "price", "amount", "replaces", "replaced_by"),
+)
+AT: Final = Parameter[str](
+    "at",
+    "query",
+    Annotated[str, string(cursors.PATTERN, "must be the `at` value of a `Link` header")],
+    "The ledger position to show, from the `Link` header; by default the newest",
 )
 
 
@@ -57,18 +67,30 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     limits, reader = dependencies.limits, dependencies.reader
     orders = OrderReader(dependencies.cluster, reader)
 
+    async def page_at(at: cursors.Cursor, after: int, customer: str) -> tuple[OrdersAt | Page, str]:
+        """A page and its position, which is empty in a store that cannot return to it."""
+        query = ListOrdersAt(after, fields.MOST_ORDERS, customer, *at)
+        if not (at.position or feature_level.known_enabled(dependencies.cluster, query.min_level)):
+            return await orders.page(after, query.limit, LINEARIZABLE, customer), ""
+        found = await reader.ask_async("order", query, _LEADER_FIRST)
+        if isinstance(found, CursorInvalid):
+            raise cursors.CursorGone(at, "start the download again")
+        if not isinstance(found, OrdersAt):
+            raise errors.NotServing("unexpected response from the order replica")
+        return found, str(cursors.Cursor(found.position, found.chain))
+
     @routes.get(CSV_ROUTE)
     @async_route
     async def export_orders() -> Reply:
         access.require(limits, access.READ)
-        query = web.parameters("after", "customer")
+        query = web.parameters("after", "customer", AT.name)
         after, customer = fields.AFTER_ORDER.read(query), fields.CUSTOMER.read(query)
         async with single_permit():
-            page = await orders.page(after, fields.MOST_ORDERS, LINEARIZABLE, customer)
+            page, at = await page_at(cursors.Cursor.parse(AT.read(query)), after, customer)
         decimals = dependencies._price_decimals  # noqa: SLF001 - not a released name
         rows = [row for each in page.orders for row in _rows(order_of(each), decimals)]
         rest = str(page.orders[-1].number) if page.more else ""
-        link = web.link_to_rest(CSV_ROUTE, after=rest, customer=customer)
+        link = web.link_to_rest(CSV_ROUTE, after=rest, customer=customer, at=at)
         text = csv_lines(rows if after else [COLUMNS, *rows])
         return Reply(200, [("Content-Type", CSV_TYPE), *(NO_STORE | link).items()], text.encode())
 

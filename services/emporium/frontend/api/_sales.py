@@ -13,13 +13,20 @@ from msgspec import Meta, Struct
 
 from emporium.contracts._attribute_kinds import time_text
 from emporium.contracts._extended import item_values
-from emporium.contracts._reports import ReadSales, SalesReport
-from emporium.contracts.catalog_requests import ItemFound, ItemList, ItemView
+from emporium.contracts._reports import (
+    FiguresReport,
+    ItemFigures,
+    ReadFigures,
+    ReadSales,
+    SalesReport,
+)
+from emporium.contracts.catalog_requests import ItemFound, ItemList, ItemMissing, ItemView
 from emporium.contracts.limits import ITEM_ID
 from emporium.frontend.api import responses
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.api.representations import item_of
 from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.permits import single_permit
 from emporium.frontend.routing.reading import _LEADER_FIRST, Reader
 from emporium.http import access, web
@@ -81,11 +88,15 @@ class SalesSeries(Struct):
 
 
 class ItemSales(Struct):
-    """An item, with its units in confirmed orders, including those that other items used."""
+    """An item, with its units in confirmed orders, including those that other items used.
+    `taken` has the units of other items that its held and confirmed orders took. `revision` changes
+    with edits and restocks, but not with orders. Both are null below feature level 6."""
 
     item: responses.Item
     sold: int
     revenue: int | None
+    taken: dict[str, int] | None
+    revision: str | None
 
 
 class Sales(Struct):
@@ -125,7 +136,10 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             if not named and not whole:
                 names = list(dict.fromkeys([*(notable := (await report_on(())).notable), *names]))
                 del names[max(MIN_ITEMS, len(notable)) :]
-            views = await _with_used(reader, names, first)
+            is_exact = feature_level.known_enabled(dependencies.cluster, ReadFigures.min_level)
+            views = await (
+                _figures(reader, names) if is_exact else _with_used(reader, names, first)
+            )
             report = await report_on(views)
         return json_reply(
             _document(report, views.values(), all_items=whole and not named), 200, NO_STORE
@@ -140,6 +154,16 @@ async def _first_items(reader: Reader) -> tuple[dict[str, ItemView], bool]:
     if answer is None or not isinstance(answer.value, ItemList):
         raise errors.NotServing("the catalog returned no result")
     return {view.item: view for view in answer.value.items}, not answer.next
+
+
+async def _figures(reader: Reader, names: list[str]) -> dict[str, ItemFigures]:
+    """Like `_with_used`, at one instant."""
+    found = await reader.ask_async("catalog", ReadFigures(tuple(names)), _LEADER_FIRST)
+    if isinstance(found, ItemMissing):
+        raise errors.NotFound(f"there is no item {found.item}")
+    if not isinstance(found, FiguresReport):
+        raise errors.NotServing("the catalog returned no result")
+    return {each.view.item: each for each in found.items}
 
 
 async def _with_used(
@@ -161,12 +185,18 @@ async def _with_used(
     return views
 
 
-def _document(report: SalesReport, views: Iterable[ItemView], *, all_items: bool) -> Sales:
+def _document(
+    report: SalesReport, views: Iterable[ItemFigures | ItemView], *, all_items: bool
+) -> Sales:
     complete = report.counted == report.rows
     items = []
-    for view in views:
-        sold, revenue = report.items[view.item]
-        items.append(ItemSales(item_of(view), sold, revenue if complete else None))
+    for each in views:
+        if isinstance(each, ItemFigures):
+            entry = ItemSales(item_of(each.view), each.sold, None, each.taken, each.revision)
+        else:
+            entry = ItemSales(item_of(each), report.items[each.item][0], None, None, None)
+        entry.revenue = report.items[entry.item.item][1] if complete else None
+        items.append(entry)
     if not complete:
         return Sales(report.counted / report.rows, None, None, items, all_items)
     series = report.series

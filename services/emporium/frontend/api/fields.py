@@ -8,7 +8,7 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from emporium.contracts._attributes import ITEM_ATTRIBUTES, LATER_CART_ATTRIBUTES
+from emporium.contracts._attributes import EDIT_ATTRIBUTES, ITEM_ATTRIBUTES, LATER_CART_ATTRIBUTES
 from emporium.contracts.catalog_requests import BUY, MOST_STOCK
 from emporium.contracts.limits import (
     ITEM_ID,
@@ -146,7 +146,7 @@ class NewItems(Struct, forbid_unknown_fields=True):
     items: Annotated[list[NewItem], Meta(min_length=1, max_length=MAX_CREATED_ITEMS)]
 
 
-@with_fields(ITEM_ATTRIBUTES, "unset")
+@with_fields(EDIT_ATTRIBUTES, "unset")
 class ItemChange(Struct, forbid_unknown_fields=True):
     """New values for an item, with the price in cents. Either `restock` adds to the available stock
     (negative to reduce it) or `stock` replaces it. A null `limit_per_customer` removes the

@@ -235,7 +235,8 @@ def _orders() -> Document:
 
 
 def _settlement(name: str, summary: str, schema: Document) -> Document:
-    settled = answers({200: body("The order in the requested state", "Order")}, 401, 404, 409, 415)
+    order = body("The order in the requested state", "Order") | with_headers("Emporium-Changed")
+    settled = answers({200: order}, 401, 404, 409, 415)
     return {
         "post": operation(
             *(name, summary, settled, "Number", "OwnRequestId", "MaybeIdempotencyKey"),
@@ -283,6 +284,10 @@ def _headers() -> Document:
             "description": "Always `no`, to disable proxy buffering",
         },
         "Location": {"schema": text, "description": "The URL of the order or item"},
+        "Emporium-Changed": {
+            "schema": text | {"enum": ["true", "false"]},
+            "description": "`false` if the order had this state already, perhaps from an earlier attempt",
+        },
         "WWW-Authenticate": {"schema": text, "description": "The bearer token challenge"},
     }
 

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 
 from emporium.contracts import shop_requests as shop
 from emporium.contracts._attribute_kinds import time_text
+from emporium.contracts._item_rules import ITEM_CHANGED
 from emporium.contracts.catalog_requests import MOST_STOCK, OUT_OF_STOCK, STOCK_LIMIT, UNKNOWN_ITEM
 from emporium.contracts.events import CANCELLED
 from emporium.contracts.shop_requests import (
@@ -25,6 +26,14 @@ _NO_DETAILS: Final = _ExplainedRejection("")
 _WINDOW: Final = {"sale_starts_at": "start of the sale:", "sale_ends_at": "end of the sale:"}
 
 
+class _ItemChanged(errors.RequestError):
+    """The item no longer has the revision that the edit requires."""
+
+    status = 409
+    slug = "item-changed"
+    title = "Item has changed"
+
+
 class _Problem(NamedTuple):
     error: Callable[[str], errors.RequestError]
     detail: str
@@ -36,7 +45,9 @@ _PROBLEMS: Final = {
     OUT_OF_STOCK: _Problem(errors.OutOfStock, "item {item}: {value} in stock", "available"),
     STOCK_LIMIT: _Problem(errors.OutOfStock, f"item {{item}}: stock cannot exceed {MOST_STOCK}"),
     shop.PRICE_CHANGED: _Problem(
-        errors.PriceChanged, "item {item}: the price is now {value} cents", "price"
+        errors.PriceChanged,
+        "item {item}: the price is now {value} in the currency's smallest unit",
+        "price",
     ),
     shop.CUSTOMER_LIMIT: _Problem(
         errors.CustomerLimit, "item {item}: the limit is {value} per customer", "limit"
@@ -48,6 +59,7 @@ _PROBLEMS: Final = {
     shop.HOLD_LIMIT: _Problem(errors.HoldLimit, "the limit is {value} open holds", "limit"),
     shop.ITEM_EXISTS: _Problem(errors.ItemExists, "item {item} already exists"),
     shop.ITEM_LIMIT: _Problem(errors.ItemLimit, "the limit is {value} items per store", "limit"),
+    ITEM_CHANGED: _Problem(_ItemChanged, "item {item} has changed since that revision was read"),
     _UNKNOWN_ORDER: _Problem(
         errors.NotFound, "the order in `replaces` does not exist or has another idempotency key"
     ),

@@ -9,7 +9,7 @@ from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES, LATER_ORDER_ATTRIBUTES
+from emporium.contracts._attributes import LATER_ORDER_ATTRIBUTES, LATER_SHOWN_ITEM_ATTRIBUTES
 from emporium.contracts.events import OrderStatus
 from emporium.frontend.api._attribute_fields import with_fields
 from emporium.frontend.api.fields import Action, ReplicaId
@@ -20,7 +20,7 @@ Timestamp = Annotated[str, Meta(extra_json_schema={"format": "date-time"})]
 Conclusion = Annotated[bool | None, Meta(description="null if the comparison was inconclusive")]
 
 
-@with_fields(LATER_ITEM_ATTRIBUTES, "response")
+@with_fields(LATER_SHOWN_ITEM_ATTRIBUTES, "response")
 class Item(Struct):
     """An item, as of the catalog's log index `commit_index`. `stock` can be bought now, and
     excludes the `held` units."""

@@ -236,14 +236,15 @@ async def _settle_route(
                 )
     viewer = Viewer.of(dependencies.limits, header("Authorization"), key, proof)
     await next_pass()
-    order, timings = await _settle(dependencies, viewer, change, proof)
+    result, timings = await _settle(dependencies, viewer, change, proof)
     headers = write_headers(timings, dependencies.clock.now_ms() - started)
-    return encoded_reply(documents.encode_struct(viewer.view(order)), headers)
+    headers["Emporium-Changed"] = "false" if result.repeated else "true"
+    return encoded_reply(documents.encode_struct(viewer.view(result.order)), headers)
 
 
 async def _settle(
     dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder, named: str
-) -> tuple[Sale, dict[str, float]]:
+) -> tuple[OrderResult, dict[str, float]]:
     """Confirm or cancel an order, if the caller may and `named` is empty or the order's key."""
     async with single_permit():
         if named or viewer.scope < access.SELL:
@@ -270,7 +271,7 @@ async def _settle(
         elif isinstance(change, _ConditionalSettle) and order.side != SELL:
             detail = f"order {order.number} is {order.state}, not {change.if_state}"
         raise errors.WrongOrderState(detail).with_members(**members)
-    return order, timings
+    return outcome, timings
 
 
 async def _check_order(

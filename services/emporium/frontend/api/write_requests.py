@@ -9,7 +9,7 @@ from werkzeug.exceptions import RequestEntityTooLarge
 
 from emporium.contracts import shop_limits
 from emporium.contracts._attribute_kinds import InvalidValueError, json_values
-from emporium.contracts._attributes import ITEM_ATTRIBUTES, LATER_CART_ATTRIBUTES
+from emporium.contracts._attributes import EDIT_ATTRIBUTES, ITEM_ATTRIBUTES, LATER_CART_ATTRIBUTES
 from emporium.contracts._extended import batch_of, editing, with_item_values, with_order_values
 from emporium.contracts.catalog_requests import ChangeItem
 from emporium.contracts.events import ItemState
@@ -109,8 +109,10 @@ def _edit(item: str, change: fields.ItemChange, prefix: str) -> ItemEdit:
         for name, value in structs.asdict(change).items()
         if value is not UNSET and name != "item" and name not in attributes
     }
-    if not values and not attributes:
-        names = ", ".join(validation.field_names(fields.ItemChange))
+    if not values and attributes.keys() <= {"if_revision"}:
+        names = ", ".join(
+            n for n in validation.field_names(fields.ItemChange) if n != "if_revision"
+        )
         raise errors.BadRequest(f"{prefix}price", f"at least one of {names} is required")
     if {"stock", "restock"} <= values.keys():
         raise errors.BadRequest(f"{prefix}stock", f"{prefix}stock cannot be combined with restock")
@@ -119,7 +121,8 @@ def _edit(item: str, change: fields.ItemChange, prefix: str) -> ItemEdit:
 
 def _item_values(body: object, prefix: str) -> Document:
     try:
-        return json_values(body, ITEM_ATTRIBUTES)
+        is_edit = isinstance(body, fields.ItemChange)
+        return json_values(body, EDIT_ATTRIBUTES if is_edit else ITEM_ATTRIBUTES)
     except InvalidValueError as error:
         name, rule = error.args
         raise errors.BadRequest(prefix + name, f"{prefix}{name} {rule}") from None

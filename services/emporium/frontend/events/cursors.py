@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 from emporium.ops import errors
 
 PATTERN: Final = "^(0|[1-9][0-9]{0,15}-[0-9a-f]{32})?$"
+_REREAD: Final = "discard the state built from the feed and read it again without `after`"
 
 
 class Cursor(NamedTuple):
@@ -34,9 +35,8 @@ class CursorGone(errors.RequestError):
     slug = "cursor-invalid"
     title = "Cursor no longer valid"
 
-    def __init__(self, cursor: Cursor) -> None:
+    def __init__(self, cursor: Cursor, remedy: str = _REREAD) -> None:
         """Name the cursor and the remedy."""
         super().__init__(
-            f"cursor {cursor} is from another store or was invalidated by a restore;"
-            " discard the state built from the feed and read it again without `after`"
+            f"cursor {cursor} is from another store or was invalidated by a restore; {remedy}"
         )

@@ -12,7 +12,7 @@ from typing import Annotated, Final, Literal
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES, LATER_ORDER_ATTRIBUTES
+from emporium.contracts._attributes import LATER_ORDER_ATTRIBUTES, LATER_SHOWN_ITEM_ATTRIBUTES
 from emporium.contracts._used_items import as_ordered, used_lines
 from emporium.contracts.events import CHANGED, ItemState, OrderChange, OrderStatus
 from emporium.contracts.shop_requests import FeedEntry, FeedPage
@@ -52,7 +52,7 @@ class EventOrder(Struct):
     price: Cents | UnsetType = UNSET
 
 
-@with_fields(LATER_ITEM_ATTRIBUTES, "response")
+@with_fields(LATER_SHOWN_ITEM_ATTRIBUTES, "response")
 class EventItem(Struct):
     """An item as the event left it. `stock` and `held` are absolute values."""
 

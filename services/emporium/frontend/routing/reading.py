@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from math import inf
 
-from emporium.contracts._reports import ListNewest, ReadSales
+from emporium.contracts._reports import ListNewest, ListOrdersAt, ReadSales
 from emporium.contracts.cache_requests import LookupCache, SearchCache, item_key, topic_key
 from emporium.contracts.catalog_requests import (
     ItemFound,
@@ -233,4 +233,6 @@ class Reader:
 def _is_list(query: object) -> bool:
     if isinstance(query, ListOrders):
         return query.limit != 1
-    return isinstance(query, (SearchItems, QueryTopic, OrdersSince, ListNewest, ReadSales))
+    return isinstance(
+        query, (SearchItems, QueryTopic, OrdersSince, ListNewest, ListOrdersAt, ReadSales)
+    )

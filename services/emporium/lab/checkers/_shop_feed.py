@@ -19,7 +19,7 @@ from emporium.client import feed
 from emporium.client.http_client import Client, Order
 from emporium.client.orders import READ, RESTOCK, Line
 from emporium.contracts import shop_requests as requests
-from emporium.contracts._attributes import ITEM_ATTRIBUTES
+from emporium.contracts._attributes import SHOWN_ITEM_ATTRIBUTES
 from emporium.contracts._extended import with_item_values
 from emporium.contracts.catalog_requests import QueryItem, QueryTopic
 from emporium.contracts.events import CANCELLED, CONFIRMED, ItemState
@@ -231,7 +231,7 @@ def _item(fields: Fields) -> ItemState:
     """From a `ReadItem`, in which None stands for an attribute's default."""
     names = ItemState.__struct_fields__
     item = ItemState(**{name: fields[name] for name in names if fields.get(name) is not None})
-    given = [each for each in ITEM_ATTRIBUTES if fields.get(each.name) is not None]
+    given = [each for each in SHOWN_ITEM_ATTRIBUTES if fields.get(each.name) is not None]
     return with_item_values(item, {e.name: e.kind.from_json(fields[e.name]) for e in given})
 
 

@@ -44,6 +44,7 @@ from emporium.lab.checkers.shop_model import (
     ShopModel,
     _awaited_successor,
     _canonical,
+    _undeducted,
     as_cart,
     edited,
     quantities,
@@ -141,10 +142,17 @@ class _History:
                 automatic = subject.state == EXPIRED
             elif restock and (old := self._model.items.get(subject.item, position - 1)):
                 restocked = structs.replace(old, stock=restock.level - old.held)
-                automatic = old.stock + old.held < restock.below and subject == restocked
+                automatic = old.stock + old.held < restock.below and _undeducted(
+                    subject
+                ) == _undeducted(restocked)
             else:
                 automatic = False
-            if not automatic and position not in self._requested and not foreign(position):
+            if not (
+                automatic
+                or position in self._requested
+                or self._only_counts(position)
+                or foreign(position)
+            ):
                 yield f"event {position}: no request could have caused it: {event}"
 
     def linearize(self, start: int) -> Iterator[str]:
@@ -162,6 +170,14 @@ class _History:
                 yield f"{self._diagnosis(call, low)} (possible positions: {low} to {high}): {call}"
             else:
                 heapq.heappush(pending, (call.returned, position))
+
+    def _only_counts(self, position: int) -> bool:
+        """Whether the event changes only what the store counts and deducts for earlier orders."""
+        item = self._model.events[position - 1].subject
+        if not isinstance(item, ItemState):
+            return False
+        old = self._model.items.get(item.item, position - 1)
+        return old is not None and old != item and _undeducted(old) == _undeducted(item)
 
     def _first_fit(self, call: Call, positions: range) -> int | None:
         if isinstance(call.request, KeyedWrite) and (own := self._by_key[call.request.request_id]):
@@ -186,6 +202,8 @@ class _History:
             return "one idempotency key has several outcomes"
         outcome = next(iter(outcomes), None)
         positions = self._by_key[request.request_id]
+        own = len(request.items) if isinstance(request, CreateItems | EditItems) else 1
+        positions[own:] = [each for each in positions[own:] if not self._only_counts(each)]
         if isinstance(outcome, int):
             if outcome not in self._placed:
                 return "an acknowledged order is not in the feed"
@@ -234,13 +252,15 @@ class _History:
         for each in request.items:
             old = self._model.items.get(each.item, before)
             wanted = _canonical(each) if isinstance(each, ItemState) else old and edited(old, each)
-            if self._model.items.get(each.item, after) != wanted:
+            found = self._model.items.get(each.item, after)
+            if not (found and wanted and _undeducted(found) == _undeducted(wanted)):
                 return f"event {after} should leave {wanted}"
         return self._missed_rejection(request, before)
 
     def _missed_rejection(self, request: KeyedWrite, before: int) -> str:
         at, decided = self._model.events[before].at, self._model._decided_at(before)
-        rejection = next(self._model._rejections(request, decided, (at, at)), None)
+        placed = getattr(self._model.events[before].subject, "number", 0)
+        rejection = next(self._model._rejections(request, decided, (at, at), placed), None)
         if rejection is None or before < self._model.legacy:
             return ""
         return f"event {before + 1} should have been {rejection}"

@@ -109,6 +109,13 @@ def _canonical(item: ItemState) -> ItemState:
     return extended(item, _later(item))
 
 
+def _undeducted(item: ItemState) -> ItemState:
+    """The item without what the store has counted and deducted for earlier orders (6.11)."""
+    later = _later(item)
+    plain = structs.replace(later, uncounted_units=0, deducted_units=0, balances=())
+    return extended(structs.replace(item, stock=item.stock + later.deducted_units), plain)
+
+
 def _used_units(lines: tuple[CartLine, ...], uses: _Uses) -> Counter[str]:
     totals: Counter[str] = Counter()
     for line in lines:
@@ -132,10 +139,13 @@ def _awaited_successor(event: object) -> int:
 
 class ShopModel:
     """All states of one shop. The first `legacy` events describe the time before feature level 3,
-    when price changes and restocks had no events, so their prices and stock are not checked."""
+    when price changes and restocks had no events, so their prices and stock are not checked.
+    With `level_5`, a late payment may also keep its former `uses`, as it does at that level."""
 
-    def __init__(self, *, legacy: int = 0, max_holds: int = MAX_OPEN_HOLDS) -> None:
-        self.legacy = legacy
+    def __init__(
+        self, *, legacy: int = 0, max_holds: int = MAX_OPEN_HOLDS, level_5: bool = True
+    ) -> None:
+        self.legacy, self._level_5 = legacy, level_5
         self.events: list[Event] = []
         self.items: _Versions[str, ItemState] = _Versions()
         self.orders: _Versions[int, SeenOrder] = _Versions()
@@ -183,14 +193,23 @@ class ShopModel:
         return self._rejections(request, position, (earliest, latest))
 
     def _rejections(
-        self, request: KeyedWrite, position: int, times: tuple[float, float]
+        self, request: KeyedWrite, position: int, times: tuple[float, float], placed: int = 0
     ) -> Iterator[Rejection]:
-        """`times` are the earliest and the latest cluster time of the decision."""
+        """`times` are the earliest and the latest cluster time of the decision. `placed` is the
+        number of the resulting order, if there is one."""
         if isinstance(request, shop.CreateItems):
             return self._creation_rejections(request, position)
         if isinstance(request, shop.EditItems):
             return self._edit_rejections(request, position)
-        return self._order_rejections(*as_cart(request), position, times)
+        cart, side = as_cart(request)
+        options = (
+            [self._placements[placed][1]] if placed else self._possible_uses(cart, position, times)
+        )
+        return (
+            each
+            for uses in options
+            for each in self._order_rejections(cart, side, position, times, uses)
+        )
 
     def _decided_at(self, before: int) -> int:
         """The position that decided the event after `before`. A replacement can have two events."""
@@ -222,12 +241,14 @@ class ShopModel:
             raise IllegalEventError("a new order must be held or confirmed")
         cart = shop.PlaceOrder("", order.lines, order.customer, int(order.state == HELD))
         cart, decided = with_later(cart, replaces=order._replaces), self._decided_at(before)
-        for rejection in self._order_rejections(cart, order.side, decided, (event.at, event.at)):
+        times, seen = (event.at, event.at), quantities(order._used)
+        options = self._possible_uses(cart, decided, times)
+        uses = max(options, key=lambda each: _used_units(order.lines, each) == seen)
+        for rejection in self._order_rejections(cart, order.side, decided, times, uses):
             if before >= self.legacy or rejection.reason == UNKNOWN_ITEM:
                 raise IllegalEventError(f"the order should have got {rejection}")
         old = self.orders.get(order._replaces, before)
-        uses = self._uses(order.lines, old, before)
-        if quantities(order._used) != (used := _used_units(order.lines, uses)):
+        if seen != (used := _used_units(order.lines, uses)):
             raise IllegalEventError(f"the order should have used {dict(used)}")
         if old:
             if old.state not in RELEASED:
@@ -235,6 +256,17 @@ class ShopModel:
             linked = dataclasses.replace(old, _replaced_by=order.number)
             self.orders.put(old.number, before + 1, linked)
         self._placements[order.number] = event.key, uses
+
+    def _possible_uses(
+        self, cart: shop.PlaceOrder, position: int, times: tuple[float, float]
+    ) -> list[_Uses]:
+        """A hold that has run out has no `uses` to keep."""
+        old = self.orders.get(later_of(cart).replaces, position)
+        end = old.expires_at if old and old.state in (HELD, EXPIRED) else math.inf
+        sources = [None] * (old is not None and times[1] >= end) + [old] * (
+            self._level_5 or times[0] < end
+        )
+        return [self._uses(cart.lines, each, position) for each in sources]
 
     def _uses(self, lines: tuple[CartLine, ...], old: SeenOrder | None, position: int) -> _Uses:
         return {
@@ -280,7 +312,12 @@ class ShopModel:
                 self._units.put((order.customer, name), position, units + bought * quantity)
 
     def _order_rejections(
-        self, cart: shop.PlaceOrder, side: str, position: int, times: tuple[float, float]
+        self,
+        cart: shop.PlaceOrder,
+        side: str,
+        position: int,
+        times: tuple[float, float],
+        uses: _Uses,
     ) -> Iterator[Rejection]:
         old = self.orders.get(later_of(cart).replaces, position)
         if later_of(cart).replaces and (rejection := self._irreplaceable(cart, old)):
@@ -289,7 +326,7 @@ class ShopModel:
         holds = self._holds[position] - bool(old and old.state == HELD)
         if cart.hold_seconds and holds >= self._max_holds:
             yield Rejection(shop.HOLD_LIMIT, -1, self._max_holds)
-        ordered, uses = quantities(cart.lines), self._uses(cart.lines, old, position)
+        ordered = quantities(cart.lines)
         needed = ordered + _used_units(cart.lines, uses)
         customer = cart.customer or (old.customer if old else "")
         for index, line in enumerate(cart.lines):

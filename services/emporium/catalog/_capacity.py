@@ -1,0 +1,125 @@
+"""Accounts for orders that were placed before a change of `uses` (PROTOCOL 6.11).
+
+For an item T and an item H that it uses or has used, over the held and confirmed orders:
+
+    T.balances[H] = T.uses[H] * T.bought - (the units of H that those orders took for T)
+    H.uncounted_units + H.deducted_units = the sum of the positive balances for H
+
+A new order changes no balance. With `deduct_earlier_sales`, H has no stock while it has uncounted
+units. All three counts are attributes, so snapshots, digests and item events carry them.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Container, Iterable
+from typing import Final
+
+from emporium.catalog.inventory import Inventory, Item
+from emporium.contracts._attribute_kinds import MAX_USES
+from emporium.contracts._attributes import CAPACITY_LEVEL
+from emporium.contracts._extended import editing
+from emporium.contracts._used_items import uses_of
+from emporium.contracts.catalog_requests import SELL
+from emporium.contracts.events import CONFIRMED, HELD, OrderChange
+from emporium.contracts.shop_requests import ItemEdit
+from emporium.ledger._row_pages import records_of
+from emporium.ledger.records import change_of
+from emporium.ledger.sales import Ledger
+from emporium.replication.rows import PAGE_ROWS
+
+MAX_BALANCES: Final = 4 * MAX_USES
+"""Per item. Forgetting what it took of an item that it no longer uses can only overstate a later
+shortfall."""
+
+
+class Capacity:
+    """Collects what a command changes. The command ends with `adjust` if anything is `pending`."""
+
+    def __init__(self, inventory: Inventory, level: Callable[[], int] = lambda: 0) -> None:
+        self._inventory, self._level = inventory, level
+        self.pending: defaultdict[str, Counter[str]] = defaultdict(Counter)  # changes of balances
+
+    @property
+    def enabled(self) -> bool:
+        """Whether the store's feature level has these rules."""
+        return self._level() >= CAPACITY_LEVEL
+
+    def order_changed(self, order: OrderChange, sign: int) -> None:
+        """Note that an order took (1) or returned (-1) its units."""
+        if not self.enabled:
+            return
+        lacking = {(user, used): -units for user, used, units in uses_of(order)}
+        for line in order.lines:
+            attributes = self._inventory[line.item].attributes
+            if attributes.uncounted_units:
+                self.pending.setdefault(line.item, Counter())
+            for used, units in attributes.uses:
+                lacking[line.item, used] = lacking.get((line.item, used), 0) + units * line.quantity
+        for (user, used), units in lacking.items():
+            if units:
+                self.pending[user][used] += sign * units
+
+    def uses_changed(self, item: Item, former: tuple[tuple[str, int], ...]) -> None:
+        """Note that an item may have other `uses` now."""
+        if item.bought and former != item.attributes.uses and self.enabled:
+            changes = self.pending[item.item]
+            changes.update({used: units * item.bought for used, units in item.attributes.uses})
+            changes.subtract({used: units * item.bought for used, units in former})
+
+    def count_ledger(self, ledger: Ledger, open_holds: Container[int]) -> None:
+        """Note the orders of an upgraded store. This reads every row, so a store in which no item
+        has `uses` is treated as if none had ever had any."""
+        users = [item for item in self._inventory.all() if item.attributes.uses]
+        for item in users:
+            self.uses_changed(item, ())
+        read = 0
+        while users and (texts := ledger.rows.after(read, ledger.length, PAGE_ROWS)):
+            read += len(texts)
+            for order in map(change_of, records_of([each for each in texts if '"used":' in each])):
+                if isinstance(order, OrderChange) and order.side != SELL:
+                    is_open = order.state == HELD and order.number in open_holds
+                    sign = is_open + (order.state == CONFIRMED) - (order.previous == CONFIRMED)
+                    for user, used, units in uses_of(order):
+                        self.pending[user][used] -= sign * units
+
+    def adjust(self, written: Iterable[Item] = ()) -> list[Item]:
+        """Update the counts and deductions, also of the `written` items. Returns the items that
+        this has changed, which the caller must record and invalidate."""
+        inventory, changed = self._inventory, {}
+        gaps = Counter({item.item: 0 for item in written})  # the change of each shortfall
+        for name, changes in self.pending.items():
+            item = inventory[name]
+            gaps.setdefault(name, 0)
+            if (balances := _balances(item, changes)) != (former := item.attributes.balances):
+                gaps.update({used: units for used, units in balances if units > 0})
+                gaps.subtract({used: units for used, units in former if units > 0})
+                inventory.edit(item, editing(ItemEdit(name), {"balances": balances}))
+                changed[name] = item
+        self.pending.clear()
+        for name, added in gaps.items():
+            item = inventory[name]
+            before = item.attributes.deducted_units
+            gap = item.attributes.uncounted_units + before + added
+            deducted = min(gap, before + item.stock) if item.attributes.deduct_earlier_sales else 0
+            if added or deducted != before:
+                counts = {"uncounted_units": gap - deducted, "deducted_units": deducted}
+                inventory.edit(item, editing(ItemEdit(name, restock=before - deducted), counts))
+                changed[name] = item
+        return list(changed.values())
+
+
+def taken_by(item: Item) -> dict[str, int]:
+    """The units of other items that this item's held and confirmed orders have taken."""
+    taken = Counter({used: units * item.bought for used, units in item.attributes.uses})
+    taken.subtract(dict(item.attributes.balances))
+    return dict(+taken)
+
+
+def _balances(item: Item, changes: Counter[str]) -> tuple[tuple[str, int], ...]:
+    uses, totals = dict(item.attributes.uses), Counter(dict(item.attributes.balances))
+    totals.update(changes)
+    # The bound applies only when an order returns units that were forgotten.
+    bounded = {used: min(units, uses.get(used, 0) * item.bought) for used, units in totals.items()}
+    kept = sorted(filter(bounded.get, bounded), key=lambda used: (used not in uses, used))
+    return tuple(sorted((used, bounded[used]) for used in kept[:MAX_BALANCES]))

@@ -1,0 +1,41 @@
+"""What staff see of an item besides its fields."""
+
+from __future__ import annotations
+
+from emporium.catalog._capacity import taken_by
+from emporium.catalog.inventory import Inventory, Item, details_of, text_hash
+from emporium.contracts._attributes import ITEM_ATTRIBUTES
+from emporium.contracts._reports import FiguresReport, ItemFigures
+from emporium.contracts.catalog_requests import ItemMissing
+from emporium.ledger.json_text import dump
+
+
+def revision_of(item: Item) -> str:
+    """A hash of what staff have set, including the total supply. `apply` compares it, so it omits
+    defaults: a new attribute must not change it."""
+    supply = item.initial + item.restocked + item.attributes.deducted_units
+    values = {
+        each.name: value
+        for each in ITEM_ATTRIBUTES
+        if (value := getattr(item, each.name)) != each.default
+    }
+    return f"{text_hash(dump([item.title, item.topic, item.price, supply, values])):032x}"
+
+
+def figures_of(
+    inventory: Inventory, names: tuple[str, ...], index: int
+) -> FiguresReport | ItemMissing:
+    """The items at the log index `index`, and then those that they use."""
+    for name in names:
+        if inventory.get(name) is None:
+            return ItemMissing(name, index)
+    used = [each for name in names for each, _ in inventory[name].attributes.uses]
+    items = [inventory[name] for name in dict.fromkeys([*names, *used])]
+    return FiguresReport(
+        tuple(
+            ItemFigures(
+                details_of(item, index), item.bought - item.held, taken_by(item), revision_of(item)
+            )
+            for item in items
+        )
+    )
