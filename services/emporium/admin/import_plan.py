@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from typing import Any, Final, NamedTuple
 
 from emporium.admin._converted_ids import ConvertedIds
+from emporium.admin._earlier_sales import DEDUCT, notice
+from emporium.admin._rule_changes import CLOSES, rule_changes
 from emporium.client.catalog import ReadItem
 from emporium.contracts._attribute_kinds import json_values
 from emporium.contracts._attributes import ITEM_ATTRIBUTES, LATER_ITEM_ATTRIBUTES, ItemAttributes
@@ -21,7 +23,6 @@ from emporium.editions.item_files.drafts import MAX_LINES_SHOWN, ItemFile, ItemS
 from emporium.editions.item_files.reader import NO_STOCK
 from emporium.local.errors import LocalError
 
-_CLOSES: Final = "the import closes a running sale"
 _RETURNS: Final = (
     "--set-stock raises the stock of an item that has sales; if the file predates them, the sold"
     " units return to stock"
@@ -65,9 +66,12 @@ def plan_import(
     *,
     set_stock: bool,
     has_sales: Callable[[ReadItem], bool] = lambda _: True,
+    deduct: bool = False,
+    shortfall: Callable[[Mapping[str, Mapping[str, int]]], Counter[str]] = lambda _: Counter(),
 ) -> ImportPlan:
-    """`has_sales` is called only for items whose stock would rise. Raises LocalError if the file
-    cannot be imported completely."""
+    """`has_sales` is called only for items whose stock would rise or whose rules would change.
+    `shortfall` is `added_shortfall`. Raises LocalError if the file cannot be imported
+    completely."""
     if set_stock and not any("stock" in source.given for source in file.sources):
         raise LocalError(
             f"{file.name} has no stock for --set-stock", "pass --column stock=NAME or --stock N"
@@ -98,7 +102,7 @@ def plan_import(
         is_raised = before and values.get("stock", 0) > before.stock
         is_undecided = "status" in file.columns and "on_sale" not in source.given
         warnings = {
-            _CLOSES: before and values.get("on_sale") is False,
+            **dict.fromkeys(rule_changes(before, values, has_sales) if before else (), True),
             _RETURNS: before and is_raised and has_sales(before),
             _STAYS_CLOSED: before and not before.on_sale and is_undecided,
             NO_STOCK: not before and "stock" not in source.given,
@@ -111,9 +115,43 @@ def plan_import(
     for item_id, line in file.inactive.items():
         if item_id in unlisted and stored[item_id].on_sale:
             plan.writes.append(ItemWrite(item_id, {"on_sale": False}, stored[item_id]))
-            plan.warnings[_CLOSES].append(line)
+            plan.warnings[CLOSES].append(line)
     _check_rules(file, ids, plan.writes, stored)
+    changed = {
+        each.item: each.values["uses"] or {}
+        for each in plan.writes
+        if each.before and "uses" in each.values and (each.before.held or has_sales(each.before))
+    }
+    lines = {name: source.line for name, source in zip(ids, file.sources, strict=True)}
+    _plan_deductions(plan, lines, stored, shortfall(changed), deduct=deduct)
     return plan
+
+
+def _plan_deductions(
+    plan: ImportPlan,
+    lines: Mapping[str, int],
+    stored: Mapping[str, ReadItem],
+    added: Counter[str],
+    *,
+    deduct: bool,
+) -> None:
+    """Warn about the earlier orders of each item that the file's items use, and `deduct` them."""
+    written = {each.item: each.values for each in plan.writes}
+    users = defaultdict(list)
+    for name, line in lines.items():
+        for used in (
+            written.get(name, {}).get("uses", getattr(stored.get(name), "uses", None)) or ()
+        ):
+            users[used].append(line)
+    for used, where in users.items():
+        before, values = stored.get(used), written.get(used, {})
+        fields = asdict(before) if before else {"item": used}
+        if deduct and not (fields | values).get(DEDUCT):
+            values[DEDUCT] = True
+            if used not in written:
+                plan.writes.append(ItemWrite(used, values, before))
+        if text := notice(fields | values, added[used]):
+            plan.warnings[text] += where
 
 
 def _check_rules(

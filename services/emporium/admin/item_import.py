@@ -9,10 +9,11 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from functools import cache
+from functools import cache, partial
 from http import HTTPStatus
 from typing import Any, Final
 
+from emporium.admin._earlier_sales import added_shortfall
 from emporium.admin.import_plan import ImportPlan, ItemWrite, plan_import
 from emporium.client.http_client import Client, ReadItem, RejectedError, StoreError
 from emporium.editions.item_files.drafts import ItemFile
@@ -28,8 +29,11 @@ _AUDIT_S: Final = 5.0
 class ItemImport:
     """One import. `written` lists the acknowledged writes, also after an error."""
 
-    def __init__(self, client: Client, file: ItemFile, *, set_stock: bool = False) -> None:
-        self._client, self._file, self._set_stock = client, file, set_stock
+    def __init__(
+        self, client: Client, file: ItemFile, *, set_stock: bool = False, deduct: bool = False
+    ) -> None:
+        self._client = client
+        self._plan = partial(plan_import, file, set_stock=set_stock, deduct=deduct)
         self._batch_items = MAX_BATCH_ITEMS
         self.written: list[ItemWrite] = []
 
@@ -39,11 +43,11 @@ class ItemImport:
 
         def has_sales(item: ReadItem) -> bool:
             units = supplied().get(item.item)
-            return units is None or item.stock + item.held < units
+            deducted = getattr(item, "deducted_units", None) or 0
+            return units is None or item.stock + item.held < units + deducted
 
-        return plan_import(
-            self._file, self._stored(), set_stock=self._set_stock, has_sales=has_sales
-        )
+        shortfall = partial(added_shortfall, self._client)
+        return self._plan(self._stored(), has_sales=has_sales, shortfall=shortfall)
 
     def _stored(self) -> dict[str, ReadItem]:
         return {each.item: each for each in self._client.items()}
@@ -64,8 +68,7 @@ class ItemImport:
         """The pending writes after a conflict. A new comparison alone would also undo the sales
         and edits since the first one, without a warning."""
         stored, writes = self._stored(), []
-        plan = plan_import(self._file, stored, set_stock=self._set_stock)
-        fresh = {each.item: each for each in plan.writes}
+        fresh = {each.item: each for each in self._plan(stored).writes}
         for write in pending:
             now = stored.get(write.item)
             if now and not write.before:

@@ -19,7 +19,7 @@ from emporium.cli.store_client import (
     operator_of,
     token_hint,
 )
-from emporium.client.http_client import Line, OrderOutcome, Refused, Unknown
+from emporium.client.http_client import Line, Order, OrderOutcome, Refused, Unknown
 from emporium.client.responses import MALFORMED_STATUSES
 from emporium.contracts._attributes import LATER_CART_ATTRIBUTES
 from emporium.contracts.limits import ITEM_ID, LAST_NUMBER, QUANTITY_LIMIT
@@ -116,6 +116,11 @@ def settle(arguments: argparse.Namespace, console: Console) -> int:
         cancel = partial(store.cancel, if_state=vars(arguments).get("if_state"))
         action = store.confirm if arguments.command == "confirm" else cancel
         outcome = action(arguments.number, arguments.key or "")
+    if isinstance(outcome, Order) and (successor := getattr(outcome, "replaced_by", None)):
+        raise LocalError(
+            f"nothing was cancelled: order {outcome.number} was replaced by order {successor}",
+            f"see `emporium orders {successor}`",
+        )
     retry = "it is safe to repeat the command"
     return _report(outcome, retry, console, decimals, as_json=arguments.json)
 

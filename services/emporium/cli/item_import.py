@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from emporium.admin._earlier_sales import DEDUCT
 from emporium.admin.import_plan import ImportPlan, ItemWrite
 from emporium.admin.item_import import ItemImport
 from emporium.cli._amounts import decimals_of
@@ -43,6 +44,11 @@ def register(commands: Commands) -> None:
         action="store_true",
         help="also set the stock of existing items; held units count toward the file's stock",
     )
+    parser.add_argument(
+        "--deduct",
+        action="store_true",
+        help="deduct earlier sales from the stock of the items that the file's items use",
+    )
     add_item_options(parser)
     parser.add_argument(
         "--topic",
@@ -65,7 +71,8 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
             topic = arguments.topic or cluster.get("edition", "shop")
             file = read_item_file(arguments, topic, is_import=True, decimals=decimals)
             status.progress(f"Comparing {len(file.items):,} items with the store")
-            job = ItemImport(store, file, set_stock=arguments.set_stock)
+            deduct = vars(arguments).get("deduct", False)
+            job = ItemImport(store, file, set_stock=arguments.set_stock, deduct=deduct)
             plan = job.plan()
             _check_level(plan, cluster.get("feature_level", 1))
         finally:
@@ -74,7 +81,9 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
         status.line("\n".join(file.summary()))
         writes = plan.writes if arguments.dry_run else _apply(job, plan, status)
     created = sum(each.before is None for each in writes)
-    listed = sum(each.item not in file.inactive for each in writes)
+    unlisted = {each.item for each in writes if [*each.values] == [DEDUCT]}
+    unlisted = unlisted.difference(each.item for each in file.items) | file.inactive.keys()
+    listed = sum(each.item not in unlisted for each in writes)
     summary = {
         "dry_run": arguments.dry_run,
         "created": created,

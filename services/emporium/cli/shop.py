@@ -5,10 +5,12 @@ from __future__ import annotations
 import argparse
 import dataclasses
 import json
+import sys
 from collections import deque
 from typing import Any
 from urllib.parse import urlencode
 
+from emporium.admin._earlier_sales import DEDUCT, added_shortfall, notice
 from emporium.cli import shop_output
 from emporium.cli._amounts import amount, decimals_of, minor_units
 from emporium.cli._attribute_options import add_options, values_of
@@ -104,6 +106,11 @@ def register(commands: Commands) -> None:
     add.set_defaults(run=add_item)
     edit = commands.add_parser("edit-item", help="change an item, or start or stop selling it")
     _add_item_fields(edit, is_new=False)
+    edit.add_argument(
+        "--deduct",
+        action="store_true",
+        help="deduct earlier sales from the stock of the items in --uses",
+    )
     edit.set_defaults(run=edit_item)
 
 
@@ -248,13 +255,26 @@ def add_item(arguments: argparse.Namespace, console: Console) -> int:
 def edit_item(arguments: argparse.Namespace, console: Console) -> int:
     """Change an item, and print it."""
     fields = _item_fields(arguments)
+    uses, deduct = fields["uses"] or {}, vars(arguments).get("deduct")
+    if deduct and not uses:
+        raise CommandLineError("--deduct needs --uses; a used item has --deduct-earlier-sales")
     if all(value is None for value in fields.values()):
         options = ", ".join(f"--{name.replace('_', '-')}" for name in fields)
         raise CommandLineError(f"nothing to change; pass at least one of {options}")
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
         fields["price"] = minor_units(arguments.price, decimals)
-        item = item_from(store.change(arguments.item, **fields))
+        added = added_shortfall(store, {arguments.item: uses} if uses else {})
+        flag = {DEDUCT: True} if deduct else {}
+        notices = [notice(dataclasses.asdict(store.lookup(n)) | flag, added[n]) for n in uses]
+        if deduct:
+            edit = {name: value for name, value in fields.items() if value is not None}
+            others = [flag | {"item": name} for name in uses]
+            item = store.change_items([edit | {"item": arguments.item}, *others])[0]
+        else:
+            item = item_from(store.change(arguments.item, **fields))
+    for text in filter(None, [*notices, notice(dataclasses.asdict(item), 0)]):
+        Console(sys.stderr).line(f"warning: {text}")
     shop_output.print_item(console, item, as_json=arguments.json, decimals=decimals)
     return 0
 

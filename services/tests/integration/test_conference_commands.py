@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -44,15 +45,16 @@ def run(root: Path, capsys: pytest.CaptureFixture[str]) -> Run:
 
 def test_a_partial_refund_and_a_conditional_cancel(run: Run) -> None:
     """A stale cancellation leaves the paid order alone."""
-    run("buy", "pass:3")
+    first = json.loads(run("buy", "pass:3", "--json"))["number"]
     assert "hall" in run("buy", "pass", code=1)
-    assert json.loads(run("buy", "pass:2", "--replaces", 1, "--json"))["replaces"] == 1
-    run("cancel", 2, "--if-state", "held", code=1)
+    assert json.loads(run("buy", "pass:2", "--replaces", first, "--json"))["replaces"] == first
+    assert f"order {first + 1}" in run("cancel", first, code=1)
+    run("cancel", first + 1, "--if-state", "held", code=1)
     assert "replaced_by" in run("orders")
     assert "hall:2" in run("events")
     last = json.loads(run("events", "--json").splitlines()[-1])
     assert last["order"]["used"] == [{"item": "hall", "quantity": 2, "price": 0}]
-    run("cancel", 2, "--if-state", "confirmed")
+    run("cancel", first + 1, "--if-state", "confirmed")
 
 
 def test_a_repeated_option_adds_to_uses(run: Run) -> None:
@@ -80,3 +82,23 @@ def test_an_import_succeeds_wherever_its_batches_end(
     assert "'5:2" in exported.read_text()  # a spreadsheet would read a time of day
     for path in (root / "file", exported):
         assert json.loads(run("import", path, "--json"))["changes"] == []
+
+
+@pytest.mark.parametrize("command", ["edit-item", "import"])
+def test_a_late_uses_reports_earlier_sales_and_deducts_them_once(run, root, capsys, command):
+    """Sold and held units count, and the offer can be taken later."""
+    room, ticket = f"{command}-room", f"{command}-ticket"
+    for item in (room, ticket):
+        run("add-item", item, "--price=1", "--stock=400")
+    run("buy", f"{ticket}:100")
+    run("buy", f"{ticket}:37", "--hold=600")
+    (root / "late").write_text(f"sku,uses\n{ticket},{room}:1\n")
+    words = [str(root / "late")] if command == "import" else [ticket, f"--uses={room}:1"]
+    for _ in range(2):
+        assert main([command, *words, f"--data={root / 'data'}"]) == 0
+        assert re.search(f" 137 .*{room}.*--deduct", capsys.readouterr().err)
+    assert " 137 " in run("items", "--search", room)
+    for _ in range(2):
+        run(command, *words, "--deduct")
+        (item,) = json.loads(run("items", "--search", room, "--json"))
+        assert (item["stock"], item["uncounted_units"], item["deducted_units"]) == (263, None, 137)

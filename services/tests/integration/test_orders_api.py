@@ -431,9 +431,27 @@ def test_the_pages_of_the_csv_export_join_into_one_safe_file(api):
     headers = {"Authorization": f"Bearer {api.cluster.operator_token()}"}
     get = partial(requests.get, headers=headers, timeout=60)
     first = get(f"{api.url}/v1/orders.csv", params={"customer": customer})
+    oldest = int(first.text.splitlines()[1].partition(",")[0])
+    api(201, "POST orders", {"lines": [line(item, 1)], "replaces": oldest})  # after the first page
     second = get(api.url + first.links["next"]["url"])
     assert not second.links
     rows = list(csv.DictReader((first.text + second.text).splitlines()))
     assert len({row["order"] for row in rows}) == len(rows) == len(keys)
     includes(rows[-1], customer="'=A1;'@x,\"y\"", item=f"'{item}", price="1.50", amount="3.00")
     assert keys[0] not in first.text
+
+
+def test_only_one_of_two_colleagues_restocks_or_cancels(api):
+    """The second edit is rejected, and the second cancellation says that it changed nothing."""
+    item = api.item(stock=20)
+    revision = api(200, f"GET sales?items={item}")["items"][0]["revision"]
+    number = api(201, "POST orders", line(item, 1))["number"]
+    edit = {"restock": 5, "if_revision": revision}
+    includes(api(200, f"PATCH items/{item}", edit), stock=24, if_revision="absent")
+    includes(api(409, f"PATCH items/{item}", edit), reason="item_changed", item=item)
+    for invalid in ({"if_revision": revision}, {"deducted_units": 1}):
+        api(400, f"PATCH items/{item}", invalid)
+    headers = {"Authorization": f"Bearer {api.cluster.operator_token()}"}
+    url = f"{api.url}/v1/orders/{number}/cancel"
+    answers = [requests.post(url, headers=headers, timeout=60) for _ in range(2)]
+    assert [each.headers["Emporium-Changed"] for each in answers] == ["true", "false"]

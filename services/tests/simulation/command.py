@@ -61,12 +61,13 @@ EXPECTED = (
     # feature level 5
     " level_5_after_upgrade used_items_held used_items_confirmed used_items_cancelled"
     " used_items_expired used_items_sold_back used_item_out_of_stock used_item_customer_limit"
-    " settled_after_edit_of_uses"
-    " earlier_sales_deducted rejected_invalid_item replaced_held replaced_confirmed"
+    " settled_after_edit_of_uses rejected_invalid_item replaced_held replaced_confirmed"
     " replaced_expired replaced_overdue transfers replacements_retried replacements_by_key"
     " second_successors_rejected rejected_unknown_order cancel_if_held_got_cancelled"
     " cancel_if_held_got_confirmed cancel_if_confirmed_got_cancelled cancel_if_confirmed_got_held"
     " too_early too_early_small_limits too_late"
+    # feature level 6
+    " started_at_level_5 earlier_sales_deducted"
 ).split()
 PER_MODE = (
     "group_formed campaign_started leadership_began leadership_open log_truncated"

@@ -286,7 +286,7 @@ def _headers() -> Document:
         "Location": {"schema": text, "description": "The URL of the order or item"},
         "Emporium-Changed": {
             "schema": text | {"enum": ["true", "false"]},
-            "description": "`false` if the order had this state already, perhaps from an earlier attempt",
+            "description": "`false` if an earlier request or attempt gave the order this state",
         },
         "WWW-Authenticate": {"schema": text, "description": "The bearer token challenge"},
     }

@@ -97,3 +97,25 @@ def test_only_our_own_empty_column_removes_uses(name: str, values: list[object])
     """Another shop's empty column must not detach tickets from their hall."""
     plan = plan_import(read(f"sku,price,{name}\npass,0,", is_import=True), STORED, set_stock=False)
     assert [each.values for each in plan.writes] == values
+
+
+@pytest.mark.parametrize(
+    ("name", "cell", "without_sales"),
+    [
+        ("sale_starts_at", "2020-01-01T00:00:00Z", False),
+        ("sale_starts_at", "2998-01-01T00:00:00Z", True),  # closes the sale
+        ("sale_ends_at", "2998-01-01T00:00:00Z", False),
+        ("uses", "hall:2", False),
+        ("limit_per_customer", "3", False),
+        ("on_sale", "false", True),
+        *[(name, "", True) for name in ("sale_ends_at", "uses", "limit_per_customer")],
+    ],
+)
+def test_every_changed_rule_of_an_item_with_sales_has_a_warning(name, cell, without_sales):
+    """Dropping a rule or closing a sale has one in any case."""
+    ticket = replace(STORED["pass"], limit_per_customer=2, sale_ends_at="2999-01-01T00:00:00.000Z")
+    file = read(f"sku,{name}\npass,{cell}", is_import=True)
+    stored = STORED | {"pass": ticket}
+    assert [2] in plan_import(file, stored, set_stock=False).warnings.values()
+    unsold = plan_import(file, stored, set_stock=False, has_sales=lambda _: False)
+    assert bool(unsold.warnings) == without_sales

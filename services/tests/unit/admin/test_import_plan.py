@@ -158,9 +158,9 @@ def test_a_similar_id_can_be_added(stored, rows):
 
 
 @pytest.mark.parametrize(
-    ("is_open", "cell", "lines"), [(True, "no", [2]), (True, "", []), (False, "yes", [])]
+    ("is_open", "cell", "lines"), [(True, "no", [2]), (True, "", []), (False, "yes", [2])]
 )
-def test_closing_a_sale_has_a_warning(is_open, cell, lines):
+def test_closing_or_opening_a_sale_has_a_warning(is_open, cell, lines):
     """An old export can predate the opening."""
     stored = replace(KITE, on_sale=is_open)
     assert warned(f"sku,on_sale\nk,{cell}", stored, set_stock=False) == lines

@@ -157,6 +157,8 @@ def of_carts_and_items(edition: str) -> None:
     shop.store.sales.append(CART)
     shop.store.longest_page = 1
     ask(shop.client, "exportOrders")
+    shop.connections.rule = lambda *_: CursorInvalid()
+    ask(shop.client, "exportOrders", f"at=1-{'0' * 32}")
     for name, failure in (
         ("createItems", TakeConflict()),
         ("changeItems", TakeConflict()),

@@ -4,6 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from emporium.catalog.state_machine import CatalogState, data_set
+from emporium.contracts import shop_limits
 from emporium.contracts import shop_requests as requests
 from emporium.contracts._extended import (
     batch_of,
@@ -13,6 +14,7 @@ from emporium.contracts._extended import (
     with_order_values,
 )
 from emporium.contracts._used_items import used_lines
+from emporium.contracts.cache_requests import item_key
 from emporium.contracts.events import ItemState, OrderChange
 from emporium.contracts.failures import Overloaded
 from emporium.contracts.order_requests import Purchase, PurchaseConflict
@@ -279,6 +281,47 @@ def test_an_order_has_one_successor(shop, state):
     assert shop.states() == ["expired" if state == "expired" else "cancelled", "confirmed"]
     assert (successors(shop), shop.units("hall")) == ([2, 0], (2, 0))
     assert links(shop.ask(confirm(1)).order) == (0, 2)
+
+
+def test_a_swap_invalidates_the_returned_items(shop):
+    """The new order has neither the ticket nor its hall."""
+    shop.ask(cart(("early", 1)))
+    outcomes, apply = [], shop.state.apply
+    shop.state.apply = lambda *entry: outcomes.append(apply(*entry)) or outcomes[-1]
+    shop.ask(replacing(1, ("a", 1)))
+    assert {*map(item_key, ("a", "early", "hall"))} <= {*outcomes[-1].keys}
+
+
+def test_a_growing_line_takes_the_current_uses(shop):
+    """For all of its units."""
+    shop.ask(cart(("early", 1)))
+    change(shop, early={"uses": (("a", 2),)})
+    shop.ask(replacing(1, ("early", 2)))
+    assert (shop.units("hall"), shop.units("a")) == ((3, 0), (1, 0))
+
+
+def test_a_sale_back_cannot_be_replaced(shop):
+    """Its units may have been sold again."""
+    shop.ask(Purchase("a", 2, "sell", key(), forwarded=False))
+    assert shop.ask(replacing(1, ("a", 1))).reason == "order_state"
+    assert shop.units("a") == (7, 0)
+
+
+def test_a_lowered_limit_applies_only_to_an_increase(shop):
+    """A customer above the limit can keep or return units."""
+    shop.ask(cart(("a", 4), customer="c"))
+    shop.operate(edit("a", limit_per_customer=1))
+    assert lines(shop.ask(replacing(1, ("a", 4)))) == [("a", 4, 100)]
+    assert lines(shop.ask(replacing(2, ("a", 3)))) == [("a", 3, 100)]
+    assert shop.ask(replacing(3, ("a", 4))).reason == "customer_limit"
+
+
+def test_a_hold_can_be_extended_at_the_hold_limit(shop, monkeypatch):
+    """The replaced hold makes room for its successor."""
+    monkeypatch.setattr(shop_limits, "MAX_OPEN_HOLDS", 1)
+    shop.ask(cart(("a", 1), hold_seconds=60))
+    assert shop.ask(cart(("a", 1), hold_seconds=60)).reason == "hold_limit"
+    assert shop.ask(replacing(1, ("a", 1), hold_seconds=600)).order.state == "held"
 
 
 def test_a_cancelled_order_cannot_be_replaced(shop):

@@ -1,0 +1,55 @@
+"""Predicts how many units the earlier orders of items will lack after a change of `uses`."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from emporium.client.http_client import Client, StoreError
+
+DEDUCT: Final = "deduct_earlier_sales"
+_PAGE_ITEMS: Final = 25  # the limit of /v1/sales
+
+
+def added_shortfall(client: Client, uses: Mapping[str, Mapping[str, int]]) -> Counter[str]:
+    """By used item, how many more units are lacking once existing items have these `uses`. Below
+    feature level 6, it assumes that none are lacking now. Raises StoreError."""
+    added: Counter[str] = Counter()
+    for entry in _sales(client, list(uses)):
+        item = entry["item"]
+        ordered = entry["sold"] + item["held"]
+        before, after = (
+            Counter({used: units * ordered for used, units in each.items()})
+            for each in (item.get("uses", {}), uses[item["item"]])
+        )
+        taken = before if entry.get("taken") is None else Counter(entry["taken"])
+        added.update(after - taken)
+        added.subtract(before - taken)
+    return added
+
+
+def notice(used: Mapping[str, Any], added: int) -> str:
+    """What staff must know about a used item with these fields and its `added_shortfall`, if
+    anything."""
+    returned = 0 if used.get(DEDUCT) else used.get("deducted_units") or 0
+    name, stock = used["item"], used["stock"] + returned
+    lacking = (used.get("uncounted_units") or 0) + returned + added
+    if lacking <= 0:
+        return ""
+    text = f"earlier orders have not taken {lacking:,} of the units of {name} that they need"
+    if lacking > stock:
+        text += f", so it is oversold by {lacking - stock:,}"
+    if used.get(DEDUCT):
+        return f"{text}; the store deducts them from its stock"
+    command = f"emporium edit-item {name} --deduct-earlier-sales"
+    return f"{text}; they can be sold again until you pass --deduct or run `{command}`"
+
+
+def _sales(client: Client, names: list[str]) -> Iterator[dict[str, Any]]:
+    for start in range(0, len(names), _PAGE_ITEMS):
+        page = names[start : start + _PAGE_ITEMS]
+        report = client.get(f"/v1/sales?items={','.join(page)}")
+        if "items" not in report:
+            raise StoreError(f"cannot count the earlier orders: {report.get('detail')}")
+        yield from report["items"][: len(page)]

@@ -1,0 +1,39 @@
+"""The warnings of an import about the sale rules that it changes."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, Final
+
+from emporium.client.catalog import ReadItem
+from emporium.contracts._attribute_kinds import time_text
+from emporium.contracts._attributes import ITEM_ATTRIBUTES
+
+CLOSES: Final = "the import closes a running sale"
+_OPENS: Final = "the import opens a sale"
+
+
+def rule_changes(
+    before: ReadItem, values: Mapping[str, Any], has_sales: Callable[[ReadItem], bool]
+) -> Iterator[str]:
+    """Warn if the sale opens or closes, a rule is dropped, or one changes after orders."""
+    changed = [each.name for each in ITEM_ATTRIBUTES if each.name in values]
+    if not changed:
+        return
+    old = {each.name: getattr(before, each.name) for each in ITEM_ATTRIBUTES}
+    if toggles := _is_open(old) != _is_open({**old, **values}):
+        yield CLOSES if _is_open(old) else _OPENS
+    for name in changed:
+        if toggles and name == "on_sale":
+            continue
+        if not values[name]:
+            yield f"the import clears {name}"
+        elif before.held or has_sales(before):
+            yield f"the import changes {name} of an item with sales or holds"
+
+
+def _is_open(item: Mapping[str, Any]) -> bool:
+    now = time_text(int(1000 * time.time()))  # this format sorts by time
+    start, end = item["sale_starts_at"], item["sale_ends_at"]
+    return bool(item["on_sale"]) and (not start or start <= now) and (not end or now < end)
