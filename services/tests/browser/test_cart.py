@@ -297,3 +297,19 @@ def test_a_cart_moves_and_does_not_stay_behind(browser: Browser, store: RunningS
         page.goto(store.address)
         browsing.ready(page)
         assert page.locator(".cart-lines li").count() == 0
+
+
+def test_a_moved_confirmation_waits_for_the_visitor(browser: Browser, store: RunningStore) -> None:
+    """It never reached the first frontend."""
+    with shopping(browser, store, "intent") as page:
+        fill_cart(page, "intent-a")
+        page.locator(HOLD).click()
+        page.route(f"{store.address}v1/orders/*/confirm?*", lambda route: route.abort())
+        page.locator(f'{RECEIPT} [name="confirm"]').click()
+        with killed(store, "frontend-0"):
+            page.wait_for_url(store.addresses[1])
+        page.wait_for_selector('.resumed [data-state="held"]')
+        assert last_order(store)["state"] == "held"
+        page.locator("#tab-mine").click()
+        page.locator(f'{MINE} [name="confirm"]').click()
+        order_is(page, "confirmed", MINE)

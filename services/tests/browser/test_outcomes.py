@@ -119,7 +119,7 @@ def test_a_resumed_purchase_is_shown_without_its_card(
 
 
 def test_all_purchases_move_to_another_frontend(browser: Browser, fake: FakeFrontend) -> None:
-    """Finished ones stay listed, an open one resumes, and one from a foreign link stays unsent."""
+    """Finished ones stay listed, and an open one is sent only when the visitor repeats it."""
     other = FakeFrontend()
     linked = {"key": "a" * 32, "item": "3", "quantity": 1, "side": "buy", "at": now_ms()}
     with serve(other) as second, serve(fake) as first:
@@ -130,6 +130,9 @@ def test_all_purchases_move_to_another_frontend(browser: Browser, fake: FakeFron
             fake.dead = True
             page.locator(BUY).first.click()
             page.wait_for_url(second)
+            page.locator("#tab-mine").click()
+            page.locator('#view-mine [name="retry"]').first.click()
+            page.locator("#tab-shop").click()
             ordered(page, 1, CARD)
             page.locator(BUY).first.click()
             says(page, ".question", "1")

@@ -327,5 +327,7 @@ def test_a_change_moves_to_the_next_frontend(browser: Browser, tmp_path: Any) ->
             restock(page)
             page.wait_for_url(f"{store.addresses[1]}?view=item&id={item}")
             staff.sign_in(page, store.token("manage"))
-            reaches(page, NOTICE, "done")
+            press(page, "Review")
+            agree(page)
             figures_are(page, Remaining="20")
+        assert store.get(f"v1/items/{item}", 1)["stock"] == 20

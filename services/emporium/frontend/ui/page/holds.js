@@ -3,7 +3,8 @@
 // Only a response of the store changes an order's `status`; the countdown never does. A confirmation
 // or cancellation is stored as the purchase's `intent` before it is sent, and is retried until the
 // store reports a state. `trouble` is the last error. The status `missing` means that the store no
-// longer has the order, as after a restore.
+// longer has the order, as after a restore. `interrupted` is an intent from another frontend, which
+// only the visitor can repeat.
 
 import { cartsEnabled, hasScope, withToken } from "./access.js";
 import { call, isProblem } from "./api.js";
@@ -25,6 +26,9 @@ export const mayCancel = ({ status, side, lines }) =>
   ["held", "confirmed"].includes(status) &&
   side === "buy" &&
   (Boolean(lines) || (cartsEnabled() && hasScope("sell")));
+
+export const isInterrupted = ({ interrupted, status }) =>
+  interrupted === "cancel" ? ["held", "confirmed"].includes(status) : interrupted === "confirm" && status === "held";
 
 /** Stores changes to an order, except a state that a faster response has already superseded. */
 function update(key, changes) {
@@ -99,7 +103,7 @@ async function pursue(key) {
 
 /** `intent` is "confirm" or "cancel". */
 export function settle(key, intent) {
-  if (!purchaseOf(key)?.intent) update(key, { intent, trouble: null });
+  if (!purchaseOf(key)?.intent) update(key, { intent, trouble: null, interrupted: null });
 }
 
 export async function followHolds() {
@@ -108,7 +112,7 @@ export async function followHolds() {
   pursueAll();
   for (;;) {
     // A cart that was found by its key has no state yet.
-    if (!document.hidden) await readAll(({ status, lines }) => status === "held" || (lines && !status));
+    if (!document.hidden) await readAll((each) => each.status === "held" || (each.lines && !each.status) || isInterrupted(each));
     await pause(POLL_MS);
   }
 }

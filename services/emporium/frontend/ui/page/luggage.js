@@ -1,10 +1,13 @@
-// Purchases and the cart go along when the page moves to another frontend. Without the proof that
-// this page sent them, it only asks for their outcomes.
+// Purchases and the cart go along when the page moves to another frontend. Anyone can write such a
+// link, so the new page only asks for their outcomes. The visitor can repeat each under its key.
 
+import { newKey } from "./api.js";
+import { linesOf } from "./attempts.js";
 import { cart, isLocked, saveCart } from "./cart.js";
 import { isBehind } from "./holds.js";
-import { pack } from "./moving.js";
+import { isKey, pack } from "./moving.js";
 import { keep, purchaseOf, purchases } from "./purchases.js";
+import { readItem } from "./search.js";
 
 /** A copy that stayed here could be ordered again. A locked cart ends with its purchase. */
 function leaveCart() {
@@ -15,7 +18,7 @@ function leaveCart() {
 function isNews(purchase) {
   const known = purchaseOf(purchase.key);
   if (!known || known.state === "open" || isBehind(known, purchase)) return true;
-  return Boolean(purchase.intent) && !isBehind(purchase, known);
+  return Boolean(purchase.interrupted) && !isBehind(purchase, known);
 }
 
 export function luggage() {
@@ -25,19 +28,41 @@ export function luggage() {
   return pack({ open, closed, cart });
 }
 
+const untitled = ({ item, quantity, price, limited }) =>
+  ({ item: String(item), quantity: Number(quantity), price, limited, title: `item ${item}` });
+
 /** Only what a retry must repeat, and no title that the link's author chose. */
-function unproven({ key, side, at, lines, customer, holdSeconds, ...plain }) {
-  const line = ({ item, quantity, price }) => ({ item, quantity, price, title: `item ${item}` });
-  const wanted = lines?.length ? { lines: lines.map(line), customer, holdSeconds } : line(plain);
-  return { ...wanted, key, side, at, foreign: true };
+function requestOf({ key, side, at, lines, customer, holdSeconds, cartId, ...plain }) {
+  const wanted = lines?.length ? { lines: lines.map(untitled), customer, holdSeconds, cartId } : untitled(plain);
+  return { ...wanted, key, side, at, tries: 0, foreign: true };
 }
 
-export function unpack({ open, closed = [], cart: moved }, proven) {
-  const ordered = purchases().some(({ cartId }) => cartId === moved?.id);
-  if (proven) closed.filter(isNews).forEach(keep);
-  for (const each of open) {
-    if (!/^[0-9a-f]{32}$/.test(each.key) || purchaseOf(each.key)) continue;
-    keep({ ...(proven ? each : unproven(each)), tries: 0, state: "open" });
+/** An `intent` would be sent, so it becomes a reminder. `number` is part of URLs. */
+function finished(purchase) {
+  const { number, status, total, expiresAt, rejection, resumed, intent } = purchase;
+  const reason = /^\w{1,32}$/.exec(rejection?.reason ?? "")?.[0] ?? "rejected";
+  if (!Number.isInteger(number)) return { ...requestOf(purchase), state: "refused", rejection: { reason }, resumed };
+  const interrupted = intent ?? purchase.interrupted;
+  return { ...requestOf(purchase), state: "order", number, status, total, expiresAt, interrupted, resumed: Boolean(resumed || intent) };
+}
+
+async function readTitles() {
+  const arrived = () => purchases().filter(({ foreign }) => foreign);
+  for (const id of new Set([...cart.lines, ...arrived().flatMap(linesOf)].map(({ item }) => item))) {
+    const { title } = await readItem(id).catch(() => ({}));
+    const lacksTitle = (line) => title && line.item === id && line.title !== title;
+    const titled = (line) => (lacksTitle(line) ? { ...line, title } : line);
+    if (cart.lines.some(lacksTitle)) saveCart({ lines: cart.lines.map(titled) });
+    for (const each of arrived()) if (linesOf(each).some(lacksTitle)) keep({ ...titled(each), lines: each.lines?.map(titled) });
   }
-  if (proven && moved?.lines.length && !ordered) saveCart(moved);
+}
+
+export function unpack({ open, closed = [], cart: moved }, sameSite) {
+  const ordered = purchases().some(({ cartId }) => cartId && cartId === moved?.id);
+  if (sameSite) closed.filter(({ key }) => isKey(key)).map(finished).filter(isNews).forEach(keep);
+  for (const each of open) if (isKey(each.key) && !purchaseOf(each.key)) keep({ ...requestOf(each), state: "open" });
+  if (sameSite && moved?.lines.length && !ordered) {
+    saveCart({ id: isKey(moved.id) ? moved.id : newKey(), customer: String(moved.customer ?? ""), lines: moved.lines.map(untitled) });
+  }
+  readTitles();
 }

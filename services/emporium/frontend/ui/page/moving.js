@@ -1,12 +1,16 @@
 // Carries unfinished work to another frontend, whose page has its own storage. It travels in the
-// fragment, which isn't sent. A cookie proves that this page wrote it; another site's link could
-// otherwise act here. Tokens stay behind, because the browser may record the URL in its history.
+// fragment, which isn't sent. Tokens stay behind, because the browser may record the URL in its history.
+//
+// Nothing that arrives may cause a write without the visitor's consent. The cookie only rules out
+// unrelated sites: a page on another port or subdomain can set it too.
 
 import { newKey } from "./api.js";
 
 const PROOF = "emporium-moved";
 
 const proofInCookie = () => document.cookie.match(`(?:^|; )${PROOF}=([0-9a-f]{32})`)?.[1];
+
+export const isKey = (key) => typeof key === "string" && /^[0-9a-f]{32}$/.test(key);
 
 /** The fragment that carries these fields. */
 export function pack(fields) {
@@ -15,7 +19,7 @@ export function pack(fields) {
   return `moved=${encodeURIComponent(JSON.stringify({ proof, ...fields }))}`;
 }
 
-/** Calls `take(fields, proven)` if this page's URL carries any. */
+/** Calls `take(fields, sameSite)` if this page's URL carries any. */
 export function arrive(take) {
   const fragment = location.hash.slice(1);
   if (!fragment.startsWith("moved=")) return;

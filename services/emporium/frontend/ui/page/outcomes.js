@@ -3,6 +3,7 @@
 import { mayOrder } from "./access.js";
 import { linesOf } from "./attempts.js";
 import { arrange, clockTime, count, duration, make, plural, set, write } from "./dom.js";
+import { isInterrupted } from "./holds.js";
 import { on } from "./model.js";
 import { money, totalOf } from "./money.js";
 import { acknowledge, purchases, repeats } from "./purchases.js";
@@ -27,6 +28,7 @@ export function titleOf(purchase) {
 function orderText(purchase) {
   const { number, status, intent, trouble, total, ms } = purchase;
   if (intent) return `${INTENTS[intent]} order ${number}${trouble ? `: ${trouble}. Retrying` : ""}…`;
+  if (isInterrupted(purchase)) return `${INTENTS[purchase.interrupted]} order ${number} was interrupted. You can repeat it under “My orders”.`;
   const note = trouble ? ` (${trouble})` : "";
   if (status in STATES) return `Order ${number} ${STATES[status]}${note}`;
   if (purchase.holdSeconds) return `Order ${number} ${status ? "is confirmed" : "placed"}${note}`;

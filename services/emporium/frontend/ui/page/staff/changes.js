@@ -2,19 +2,30 @@
 // sent, and repeated until the store decides it, also after a reload or at another frontend.
 //
 // A change: {scope, method, path, body, doing, done, key, at}. `doing` and `done` are for the notice.
-// A confirmation or cancellation also has the `orderKey` that names its order.
+// A confirmation or cancellation also has the `orderKey` that names its order. A `foreign` change
+// came in a link, and is not sent until the staff have reviewed it.
 
 import { callAs, hasScope } from "../access.js";
 import { isProblem, isTransient, newKey, storageName, withQuery } from "../api.js";
 import { byId, capitalized, make, pause, report, set, write } from "../dom.js";
 import { arrive, pack } from "../moving.js";
+import { foreignChange, review } from "./moved.js";
 import { linkTo, urlOf } from "./navigation.js";
+import { button } from "./parts.js";
 
 const STORED = storageName("change");
 const RETRY_MS = 500;
 const GIVE_UP_MS = 10 * 60 * 1000; // a change must not surprise anyone long afterwards
 
 let pending = null;
+
+const reviewing = button("Review", async () => {
+  const change = pending;
+  if (!(await review(change)) || pending !== change) return;
+  keep({ ...change, foreign: false });
+  byId("notice").focus();
+  pursue(pending, false);
+}, null);
 
 function keep(change) {
   pending = change;
@@ -30,7 +41,8 @@ export function notify(state, text, ...more) {
   const notice = byId("notice");
   report(notice.querySelector("p"), state, text);
   notice.querySelector("p").append(...more);
-  write(notice.querySelector("button"), pending ? "Stop retrying" : "Dismiss");
+  reviewing.hidden = !(pending?.foreign && state === "unknown");
+  write(notice.querySelector("button.quiet"), pending ? (pending.foreign ? "Discard" : "Stop retrying") : "Dismiss");
 }
 
 export const clearNotice = () => pending || notify(null, "");
@@ -79,6 +91,7 @@ async function pursue(change, isFirst) {
   for (let first = isFirst; pending === change; first = false) {
     if (Date.now() - change.at > GIVE_UP_MS) giveUp();
     else if (!hasScope(change.scope)) notify("retrying", `${change.doing}… Sign in to continue.`);
+    else if (change.foreign) notify("unknown", `${change.doing} was interrupted.`);
     else {
       try {
         const data = await send(change);
@@ -124,16 +137,16 @@ export function startChanges() {
     byId("page").focus({ preventScroll: true });
     return clearNotice();
   };
-  byId("notice").append(make("p", { role: "status" }), make("button", { type: "button", class: "quiet", click }));
+  byId("notice").append(make("p", { role: "status" }), reviewing, button("", click));
   try {
     keep(JSON.parse(sessionStorage.getItem(STORED)));
   } catch (error) {
     // Without storage there is nothing to resume.
   }
   const { hash } = location;
-  arrive(({ change, open }, proven) => {
+  arrive(({ change, open }, sameSite) => {
     if (open) location.replace(urlOf("cluster") + hash); // earlier releases send purchases to "/"
-    else if (proven && change) keep(change);
+    else if (sameSite && change && !pending) keep(foreignChange(change));
   });
   if (pending) pursue(pending, false);
 }

@@ -35,7 +35,7 @@ function simple(label, input, hint, { problem = () => "", ...conversions } = {})
 }
 
 function price() {
-  const { currency } = model.cluster;
+  const { currency } = model.cluster ?? {};
   const input = make("input", { name: "price", required: "", inputmode: "decimal" });
   const rule = `Enter an amount from 0 to ${plainMoney(MAX_PRICE)}, such as ${plainMoney(12500)}, without thousands separators.`;
   const problem = (text) => ((parseMoney(text) ?? Infinity) > MAX_PRICE ? rule : "");
@@ -46,7 +46,7 @@ function price() {
 const number = (label, attributes, hint) =>
   simple(label, integerInput({ max: MAX_STOCK, ...attributes }), hint, {
     parse: (text) => (text ? Number(text) : null),
-    describe: (value) => (value ? count(value) : "none"),
+    describe: (value) => (value || value === attributes.min ? count(value) : "none"),
   });
 
 /** A time as `datetime-local` holds it: in the viewer's zone, with seconds only if it has any. */
