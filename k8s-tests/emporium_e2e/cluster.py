@@ -40,6 +40,7 @@ NEXT_IMAGES: Final = ROOT / "output" / "images" / "next.tar"
 NEXT_TAG: Final = "next-message-version"
 PREVIOUS_RELEASE: Final = "b93e8d8"
 SHOP_RELEASE: Final = "92a41824"
+NEWEST_RELEASE: Final = "5968580d"
 NODES: Final = 3
 ZONE: Final = "topology.kubernetes.io/zone"
 CONTEXT, KIND, OWN = "context", "kind", "own"

@@ -20,8 +20,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 from emporium_e2e import session as e2e
 from emporium_e2e.cluster import (
     CONTEXT,
+    NEWEST_RELEASE,
     PREVIOUS_RELEASE,
-    SHOP_RELEASE,
     Cluster,
     build_release_images,
 )
@@ -108,7 +108,7 @@ def cluster(settings: Settings, steps: Steps, request: pytest.FixtureRequest) ->
         with ThreadPoolExecutor(1) as pool:
             if upgrades and chosen.kind != CONTEXT and not settings.names:
                 # Fills the cache during the first tests. The upgrade test repeats a failed build.
-                for release in (PREVIOUS_RELEASE, SHOP_RELEASE):
+                for release in (PREVIOUS_RELEASE, NEWEST_RELEASE):
                     pool.submit(build_release_images, release)
             yield chosen
     finally:

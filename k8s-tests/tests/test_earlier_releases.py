@@ -7,6 +7,7 @@ import shlex
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import pytest
@@ -22,6 +23,7 @@ from emporium_e2e.checked_load import HELD_ITEM
 from emporium_e2e.client import ASK_S, wait_until
 from emporium_e2e.cluster import (
     CONTEXT,
+    NEWEST_RELEASE,
     PREVIOUS_RELEASE,
     SHOP_RELEASE,
     Cluster,
@@ -175,7 +177,7 @@ def upgrade_and_fence(store: Shop, steps: Steps) -> None:
         assert replica_status(store, "incarnation") == incarnations
 
 
-def upgrade_with_open_holds(store: Shop, steps: Steps) -> None:
+def upgrade_with_open_holds(release: str, level: int, store: Shop, steps: Steps) -> None:
     """Each release confirms a hold of the other, and a hold survives the finalization."""
 
     def hold(customer: str) -> Order:
@@ -192,27 +194,30 @@ def upgrade_with_open_holds(store: Shop, steps: Steps) -> None:
         client.create_item(HELD_ITEM, price=100, stock=6, limit_per_customer=2)
     with store.evidence_of_failure(), checked_load(store, NEW_IMAGES):
         incarnations, held = replica_status(store, "incarnation"), hold("before")
-        with steps.step(f"upgrade from {SHOP_RELEASE}"):
+        with steps.step(f"upgrade from {release}"):
             upgrade_reusing_values(store)
             wait_for_tags(store, VERSION)
         confirm(held)
         with store.open_store("manage") as staff:
-            staff.change(HELD_ITEM, title="Renamed with the token that the upgrade added")
+            staff.change(HELD_ITEM, title="Renamed with the manage token")
         held = hold("after")
-        with steps.step(f"roll back to {SHOP_RELEASE}"):
+        with steps.step(f"roll back to {release}"):
             store.helm.rollback(wait_s=ROLL_S)
-            wait_for_tags(store, SHOP_RELEASE)
+            wait_for_tags(store, release)
         confirm(held)
         held = hold("last")
-        with steps.step(f"upgrade from {SHOP_RELEASE} again, and finalize"):
+        with steps.step(f"upgrade from {release} again, and finalize"):
             store.helm.upgrade(NEW_IMAGES, wait_s=ROLL_S)
             wait_for_tags(store, VERSION)
-            finalize(store, from_level=4)
+            finalize(store, from_level=level)
         confirm(held)
         assert replica_status(store, "incarnation") == incarnations
 
 
-UPGRADES = {ROLLING: upgrade_and_fence, SHOP_RELEASE: upgrade_with_open_holds}
+UPGRADES: dict[str, Callable[[Shop, Steps], None]] = {
+    ROLLING: upgrade_and_fence,
+    NEWEST_RELEASE: partial(upgrade_with_open_holds, NEWEST_RELEASE, 5),
+}
 
 
 @pytest.fixture(scope="module")
@@ -238,6 +243,16 @@ def test_rolling_upgrade_and_rollback(
 ) -> None:
     """No purchase fails, the history is linearizable, and every replica keeps its journal."""
     upgrades[release]()
+
+
+@pytest.mark.usefixtures("full")
+def test_rolling_upgrade_that_skips_a_release(cluster: Cluster, steps: Steps) -> None:
+    """The upgrade from 0.2.0 also adds the manage token."""
+    import_images(SHOP_RELEASE, cluster, steps)
+    with installed(SHOP_RELEASE, cluster, steps) as store:
+        upgrade_with_open_holds(SHOP_RELEASE, 4, store, steps)
+        with store.evidence_of_failure():
+            expect_holds_and_feed(store)
 
 
 def expect_holds_and_feed(shop: Shop) -> None:

@@ -173,6 +173,21 @@ def test_an_environment_of_0_2_0_archives_only_when_asked(checkout, stand_in, tm
     assert buckets(stand_in) == []
 
 
+@pytest.mark.long
+def test_an_environment_of_0_3_0_is_unchanged(checkout, stand_in, tmp_path):
+    """It keeps its archive, and an apply changes at most the record of the variables."""
+    old = Checkout(copy(tmp_path / "old", releases.checkout("5968580d")), checkout.environment)
+    for each in (old, checkout):
+        each.write("terraform/terraform.tfvars", RANGE + "install_store=false")
+        each.terraform("init")
+    old.terraform("apply", "-auto-approve")
+    checkout.write("terraform/terraform.tfstate", old.terraform("state", "pull"))
+    checkout.terraform("plan", "-out=plan")
+    assert set(checkout.changes("plan")) <= {"terraform_data.inputs"}
+    checkout.terraform("destroy", "-auto-approve", "-var=keep_data=false")
+    assert buckets(stand_in) == []
+
+
 def test_a_request_that_is_sent_again_gets_its_first_response(stand_in) -> None:
     """AWS's SDKs resend a request whose response was lost, with the same token."""
     create = ("eks", "create-addon", "--cluster-name", "a", "--addon-name", "coredns")

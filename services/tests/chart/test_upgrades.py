@@ -24,7 +24,7 @@ def immutable_fields(documents):
     }
 
 
-@pytest.fixture(params=["c35b047", "b93e8d8", "92a41824"])
+@pytest.fixture(params=["c35b047", "b93e8d8", "92a41824", "5968580d"])
 def released(request):
     """The chart of a release."""
     return checkout(request.param) / "charts" / "emporium"

@@ -121,8 +121,11 @@ def test_up_serves_old_data(fixture, kind, tmp_path):
 @pytest.mark.parametrize(
     ("fixture", "kind"),
     [
-        ("92a41824-shop", "store"),
-        pytest.param("92a41824-finalized", "backup", marks=pytest.mark.acceptance),
+        ("5968580d-hall", "store"),
+        pytest.param("5968580d-hall", "archive", marks=pytest.mark.acceptance),
+        pytest.param("5968580d-hall", "placed", marks=pytest.mark.long),
+        pytest.param("92a41824-shop", "store", marks=pytest.mark.long),
+        pytest.param("92a41824-finalized", "backup", marks=pytest.mark.long),
         pytest.param("92a41824-finalized", "store", marks=pytest.mark.long),
         pytest.param("92a41824-shop", "placed", marks=pytest.mark.long),
     ],
@@ -130,9 +133,11 @@ def test_up_serves_old_data(fixture, kind, tmp_path):
 def test_a_released_shop_continues_its_sale(fixture, kind, tmp_path, run):
     """Orders, rejections, items and a feed cursor are unchanged, and holds and limits work."""
     calls, root = unpack(fixture, tmp_path)["calls"], tmp_path / kind
-    if kind == "backup":
+    if kind in ("backup", "archive"):
         root = tmp_path / "restored"
-        run(root, "restore", tmp_path / "backup")
+        run(root, "restore", tmp_path / kind)
+    if kind == "archive":  # it has only the ledger, and so no rejections
+        calls = [call for call in calls if call[-2] < 300]
     reads = {path: response for method, path, *_, response in calls if method == "GET"}
     held = reads["/v1/orders?customer=Zoë"]["orders"][-1]
     cart = {"lines": held["lines"], "customer": held["customer"]}
@@ -149,13 +154,14 @@ def test_a_released_shop_continues_its_sale(fixture, kind, tmp_path, run):
             ("confirmed", "cancelled"),
             (None, "confirmed"),
         ]
+        run(root, "upgrade", "finalize", "--wait", "30")
         run(root, "verify", "--all")
 
 
-@pytest.mark.parametrize("fixture", ["migrated", "shop", "finalized"])
-def test_backups_4_and_6_restore_the_state_of_their_store(fixture, tmp_path, run):
+@pytest.mark.parametrize("fixture", ["92a41824-migrated", "92a41824-shop", "92a41824-finalized", "5968580d-hall"])
+def test_a_released_backup_restores_the_state_of_its_store(fixture, tmp_path, run):
     """The restored catalog has the digest that the release computed."""
-    expected = unpack(f"92a41824-{fixture}", tmp_path)["replicas"]["catalog-0"]
+    expected = unpack(fixture, tmp_path)["replicas"]["catalog-0"]
     run(tmp_path / "store", "verify", "--all")
     run(tmp_path / "new", "restore", tmp_path / "backup")
     state = state_at_start(tmp_path / "new/replicas/catalog-0", "catalog")

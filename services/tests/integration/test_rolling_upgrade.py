@@ -26,6 +26,7 @@ from tests.support.up_process import run_apart
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(600)]
 
 WAIT_S = 60.0
+LEVELS = {"92a41824": 4, "5968580d": 5}
 
 
 def released(commit):
@@ -189,8 +190,8 @@ def verify(store):
     run_here("verify", "--all", "--data", str(store.folder.root))
 
 
-@pytest.mark.parametrize("release", ["92a41824"])
-def test_a_shop_upgrades_and_rolls_back_under_load(old_store, tmp_path, capsys):
+@pytest.mark.parametrize("release", ["5968580d", pytest.param("92a41824", marks=pytest.mark.long)])
+def test_a_shop_upgrades_and_rolls_back_under_load(old_store, release, tmp_path, capsys):
     """Holds, limits and a feed cursor survive, and every mixture of processes settles carts. The
     second upgrade is finalized with a hold open, which locks the old code out."""
     send = level_3.sender(old_store)
@@ -209,7 +210,7 @@ def test_a_shop_upgrades_and_rolls_back_under_load(old_store, tmp_path, capsys):
                 for action in ("confirm", "cancel"):
                     level_3.call(send, f"POST /v1/orders/{number}/{action}", body={})
                 level_3.call(send, "PATCH /v1/items/poster", body={"title": f"No. {number}"})
-        assert set(operator.reported("feature_level")) == {4}
+        assert set(operator.reported("feature_level")) == {LEVELS[release]}
         number = level_3.call(send, "POST /v1/orders", 201, cart)["number"]
         operator.roll(operator.names[::-1], SERVE)
         operator.finalize()

@@ -2,15 +2,22 @@
 
 import re
 
+import pytest
+
 from tests.fixtures.record_layouts import layouts
 from tests.support.old_data import FIXTURES
 
 
-def test_no_released_record_has_changed():
+@pytest.mark.parametrize("release", ["92a41824", "5968580d"])
+def test_no_released_record_has_changed(release):
     """Even a field with a default changes the hashes of stored rows. Add a new record instead."""
-    lines = (FIXTURES / "92a41824-layouts.txt").read_text().splitlines()
+    lines = (FIXTURES / f"{release}-layouts.txt").read_text().splitlines()
     released, current = dict(line.split(" ", 1) for line in lines), layouts()
     assert "ItemState" in released
+    for name in released.keys() & {"ItemAttributes", "OrderAttributes"}:
+        # Attributes at their default are not encoded, so further ones may be appended.
+        fields, _, options = released.pop(name).rpartition(")")
+        assert re.fullmatch(rf"{re.escape(fields)}(, [^,]+=[^,]+)*\){options}", current[name])
     added = "|".join(current.keys() - released.keys())
     # A field may accept further classes, which changes the encoding of no released value.
     widened = re.compile(rf"\|(?:{added})\b|\b(?:{added})\|")

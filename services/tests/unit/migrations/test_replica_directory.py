@@ -60,6 +60,7 @@ def replicas(fixture, root):
         ("92a41824-migrated", {8}),
         ("92a41824-shop", {10}),
         ("92a41824-finalized", {10}),
+        ("5968580d-hall", {11}),
     ],
 )
 def test_golden_logs_give_the_released_digests(fixture, formats, tmp_path):
