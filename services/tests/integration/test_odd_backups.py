@@ -113,7 +113,7 @@ def test_a_wrong_file_has_a_plain_error(run: Run, tmp_path: Path, store: StoreFo
         "number": first + order + "5\n",
     }
     changes: dict[str, dict[str, object]] = {
-        "newer": {"version": 9},
+        "newer": {"version": 99},
         "older": {"version": 2},
         "null": {"replicas": None},
         "edition": {"edition": "garden"},

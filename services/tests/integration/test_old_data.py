@@ -158,7 +158,9 @@ def test_a_released_shop_continues_its_sale(fixture, kind, tmp_path, run):
         run(root, "verify", "--all")
 
 
-@pytest.mark.parametrize("fixture", ["92a41824-migrated", "92a41824-shop", "92a41824-finalized", "5968580d-hall"])
+@pytest.mark.parametrize(
+    "fixture", ["92a41824-migrated", "92a41824-shop", "92a41824-finalized", "5968580d-hall"]
+)
 def test_a_released_backup_restores_the_state_of_its_store(fixture, tmp_path, run):
     """The restored catalog has the digest that the release computed."""
     expected = unpack(fixture, tmp_path)["replicas"]["catalog-0"]

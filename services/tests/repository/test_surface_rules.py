@@ -50,10 +50,10 @@ class Sample:
             path.write_text(text)
         importlib.invalidate_caches()
 
-    def undeclared(self, unpromised=frozenset()):
+    def undeclared(self):
         """The new names that fail the surface test."""
-        known = self.released | snapshot.with_parents(unpromised)
-        return python_api.undeclared(self.directory, known, self.declared, {"port", "timeout_ms"})
+        settings = {"port", "timeout_ms"}
+        return python_api.undeclared(self.directory, self.released, self.declared, settings)
 
     def lost(self):
         """The released names that fail the surface test."""
@@ -196,12 +196,3 @@ def test_declared_modules_and_programs_are_recorded(sample):
     assert sample.undeclared() == entries("sample.job: helper")
     expected = entries("sample.facts: Sold(item)\nsample.job: __main__")
     assert snapshot.leaves(sample.recorded()) == expected
-
-
-def test_unpromised_names_may_stay_or_disappear(sample):
-    """They excuse no other name."""
-    sample.write(old=OLD + "    stays: int\n    new: int")
-    assert sample.undeclared(entries("sample.old: Cart(stays gone)")) == entries(
-        "sample.old: Cart(new)"
-    )
-    assert not sample.lost()

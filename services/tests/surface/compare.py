@@ -48,6 +48,6 @@ def declared():
 
 def undeclared():
     """The new public Python names outside the declared API."""
-    known = {e for e in promised() | snapshot.read(snapshot.UNPROMISED) if e[0] == "python"}
+    known = {e for e in promised() if e[0] == "python"}
     settings = {name for record in RECORDS.values() for name in settings_of(record)}
     return python_api.undeclared(SERVICES / PACKAGE, known, declared(), settings)

@@ -15,7 +15,6 @@ from pathlib import Path
 SNAPSHOT = Path(__file__).with_name("snapshot.txt")
 API = Path(__file__).with_name("api.txt")
 RELEASED = Path(__file__).with_name("released.txt")
-UNPROMISED = Path(__file__).with_name("unpromised.txt")
 UNAVAILABLE = Path(__file__).with_name("unavailable.txt")
 HEADER = "# The public surface. `make surface` adds to this file; see docs/CONTRIBUTING.md.\n"
 

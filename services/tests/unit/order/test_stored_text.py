@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium.contracts._ledger_rows import LedgerRows, RecordRows, RowTaken
+from emporium.contracts._ledger_rows import ROWS_LEVEL, LedgerRows, RecordRows, RowTaken
 from emporium.contracts.catalog_requests import FindOutcome, StockTaken, TakeDecided
 from emporium.contracts.order_requests import Purchase
 from emporium.ledger.sales import first_chain, row_for_new_group
@@ -12,7 +12,7 @@ from emporium.replication.messages import SetLevel
 from tests.support.restarts import restarted
 from tests.support.wired_shop import WiredShop, cancel, cart, edit, key
 
-OLDER_LEVEL = levels.NEWEST - 1
+OLDER_LEVEL = ROWS_LEVEL - 1
 
 
 def trade(store):
@@ -63,15 +63,15 @@ def test_a_row_whose_text_was_altered_is_a_mismatch():
     assert store.order_state.watermark == length
 
 
-@pytest.mark.parametrize("level", [OLDER_LEVEL, levels.NEWEST])
-def test_only_the_newest_level_uses_text(level):
+@pytest.mark.parametrize("level", [OLDER_LEVEL, ROWS_LEVEL, levels.NEWEST])
+def test_rows_are_text_from_level_5(level):
     """Release 0.2.0 must be able to read every message and entry until the upgrade is final."""
     store = WiredShop(level=level)
     trade(store)
     commands = {type(wire.decode(each)) for each in store.orders.log}
     found = store.operate(FindOutcome(store.state.ledger.record(2).request_id))
-    assert (RecordRows in commands) == (level == levels.NEWEST)
-    assert type(found) is (RowTaken if level == levels.NEWEST else StockTaken)
+    assert (RecordRows in commands) == (level >= ROWS_LEVEL)
+    assert type(found) is (RowTaken if level >= ROWS_LEVEL else StockTaken)
     assert texts(store.order_state) == texts(store.state)
 
 
