@@ -25,6 +25,7 @@ from emporium.ops.config.setting_kinds import ADDRESSES
 from emporium.ops.errors import FatalError
 from emporium.ops.files import JOURNAL, REJOIN
 from emporium.ops.telemetry.scrape import read_status
+from emporium.storage._decimals_file import record_decimals
 from emporium.storage.data_folder import DataFolder, locked, set_aside
 from emporium.storage.journal import RESTORED_ROWS
 from emporium.storage.restore import _has_old, place, placed_backup
@@ -99,6 +100,7 @@ def _restore(given: argparse.Namespace) -> str:
         if _has_old(data):  # a journal that never joined a group
             shutil.rmtree(set_aside(data))
         table = found.table.replace(data / f"{RESTORED_ROWS}.new")
+        record_decimals(data, given.price_decimals)
         place(data, replace(found.backup.catalog, group=_OWN), table)
     return found.summary()
 

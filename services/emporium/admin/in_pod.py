@@ -39,7 +39,8 @@ except ImportError as error:
 
 ENDS = frozenset({signal.SIGTERM, signal.SIGINT})
 SUFFIX = ".backup"
-COPIED = ("mark", HIGH_WATER_MARK, JOURNAL, f"{JOURNAL}-wal", POISONED)
+_DECIMALS = "price-decimals"  # `DECIMALS_FILE`, which older images lack
+COPIED = ("mark", HIGH_WATER_MARK, JOURNAL, f"{JOURNAL}-wal", POISONED, _DECIMALS)
 """`mark` is the durability marker of a journal that is not migrated yet."""
 
 
@@ -81,6 +82,8 @@ def main(arguments: list[str]) -> int:
             case ["place"]:
                 lines = io.TextIOWrapper(sys.stdin.buffer, "utf-8", newline="\n")
                 print(*place_restore([folder], lines, keys_of_rows))
+                # The caller has compared the new state with the setting that the start will record.
+                (folder / _DECIMALS).unlink(missing_ok=True)
             case ["newest"]:
                 found = max(folder.glob(f"*{SUFFIX}"), default=None)
                 if found is None:

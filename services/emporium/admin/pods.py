@@ -13,6 +13,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import statistics
 import subprocess
 import tarfile
 import tempfile
@@ -33,6 +34,7 @@ from emporium.migrations import backups
 from emporium.migrations.offline import read_any_journal
 from emporium.ops._paths import exists
 from emporium.ops.errors import JournalError
+from emporium.storage._decimals_file import stored_decimals
 from emporium.storage.backup import backup_lines
 from emporium.storage.data_folder import RESTORE, use_up
 from emporium.storage.restore import placed_lines
@@ -317,10 +319,11 @@ def pull(pods: Source, folder: StoreFolder) -> Iterator[str]:
         store[f"{role}_mode"] = _setting(statefulset, "MODE")
         if dialect := _dialect(statefulset):
             store["dialect"] = dialect
-        store |= decimals_record(_decimals(statefulset))
+        configured = _decimals(statefulset)
     folder.make()
-    made = f"{pods.namespace}/{pods.store}, {time.strftime('%Y-%m-%d %H:%M:%S')}"
-    write_json(folder.store_file, {**store, "made": made})
+    store["made"] = f"{pods.namespace}/{pods.store}, {time.strftime('%Y-%m-%d %H:%M:%S')}"
+    write_json(folder.store_file, store | decimals_record(configured))
+    recorded: list[int] = []
     # Orders first: the catalog's ledger, read later, then includes them all.
     for name in (
         f"{role}-{number}" for role in ("order", "catalog") for number in range(store[role])
@@ -334,6 +337,13 @@ def pull(pods: Source, folder: StoreFolder) -> Iterator[str]:
         report, _ = read_any_journal(target)
         state = f"intact, up to entry {report.last_index}" if report.group else "empty journal"
         yield f"{name}: {'; '.join(report.problems) or state}"
+        try:
+            if report.group and (decimals := stored_decimals(target)) is not None:
+                recorded.append(decimals)
+        except JournalError as error:
+            yield f"{name}: {error}"
+    if recorded:  # the StatefulSets may have a changed value, which their new pods reject
+        write_json(folder.store_file, store | decimals_record(statistics.mode(recorded)))
 
 
 def _mark_unless_lost(pods: Source, name: str, target: Path, error: LocalError) -> str:

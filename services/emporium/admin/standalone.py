@@ -26,7 +26,9 @@ from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.ops.config.csv_directory import csv_directory, output_directory
 from emporium.ops.config.settings import ReplicaSettings
+from emporium.ops.errors import JournalError
 from emporium.ops.files import JOURNAL, replace_file
+from emporium.storage._decimals_file import DECIMALS_FILE, stored_decimals
 
 DEFAULT_ROOT: Final = Path("data")
 SERVICE_FILE: Final = "service.json"
@@ -51,7 +53,9 @@ def prepare_directory(settings: ReplicaSettings, like: str) -> None:
         return
     last = _record(data)
     recorded, decimals = last._price_decimals, settings.price_decimals  # noqa: SLF001
-    if last.name and recorded != decimals and (data / JOURNAL).exists():
+    # The replica checks the value itself once it has recorded it, which 0.3.0 did not.
+    unrecorded = (data / JOURNAL).exists() and not (data / DECIMALS_FILE).exists()
+    if last.name and recorded != decimals and unrecorded:
         raise LocalError(
             f"the prices in {data} have {recorded} decimal places, not {decimals}",
             f"pass --price-decimals {recorded}, or choose another directory",
@@ -143,7 +147,7 @@ def find_standalone(root: Path) -> StandaloneFolder | None:
         expected.update(voters)
         editions.add(record.edition)
         like = like or record.like
-        if decimals == DEFAULT_DECIMALS:
+        if voters and decimals == DEFAULT_DECIMALS:
             decimals = record._price_decimals  # noqa: SLF001
     if not directories:
         return None
@@ -168,4 +172,9 @@ def _identify(data: Path) -> tuple[ServiceRecord, list[str]]:
     voters = {incarnation: f"{group['role']}-{n}" for n, incarnation in voters_at_end(log)}
     record.name = voters.get(log.report.incarnation, record.name)
     record.edition = group["edition"]
+    try:
+        if (decimals := stored_decimals(data)) is not None:
+            record._price_decimals = decimals  # noqa: SLF001
+    except JournalError as error:
+        raise LocalError(str(error)) from None
     return record, list(voters.values())

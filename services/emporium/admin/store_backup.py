@@ -55,6 +55,7 @@ from emporium.order.state_machine import OrderState
 from emporium.replication import unsupported
 from emporium.replication.policies import policy_of
 from emporium.replication.wire import Unsupported
+from emporium.storage._decimals_file import record_decimals
 from emporium.storage.backup import (
     VERSIONS,
     Backup,
@@ -472,6 +473,8 @@ def _replace_groups(folder: StoreFolder, backup: StoreBackup, progress: Progress
         done: list[str] = []
         for role, commit in commits.items():
             done += commit() + retire(folder.removed(role, backup.replicas[role]))
+            for number in range(backup.replicas[role]):
+                record_decimals(folder.replica(f"{role}-{number}"), backup._price_decimals)  # noqa: SLF001
         return done
 
 

@@ -20,6 +20,7 @@ from dataclasses import replace
 
 from emporium.contracts.edition import SHOP
 from emporium.contracts.failures import LevelTooLow
+from emporium.net._decimals_proof import PricedCredentials
 from emporium.net.connector import Connector
 from emporium.net.faults import FaultTable
 from emporium.net.frames import Answered, Ask, Peer
@@ -275,7 +276,8 @@ def credentials_from(settings: CommonSettings) -> Credentials:
     if settings.edition == SHOP:
         # Frontends enforce access, so a frontend started without the edition must not connect.
         secrets = tuple(f"{SHOP}\n{secret}" for secret in secrets or ("",))
-    return credentials_of(secrets, files)
+    plain = credentials_of(secrets, files)
+    return PricedCredentials(plain.secrets, plain.certificates, decimals=settings.price_decimals)
 
 
 def build_connections(

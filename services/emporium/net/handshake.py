@@ -14,6 +14,7 @@ import ssl
 from collections.abc import Generator
 
 from emporium.net import frames
+from emporium.net._decimals_proof import proven_secret, secrets_for
 from emporium.net.certificates import check_certificate
 from emporium.net.faults import FaultTable
 from emporium.net.frames import FrameError, Peer
@@ -85,14 +86,14 @@ class Handshake:
 
     def _accept(self) -> Generator[int, None, Stream]:
         yield from self._encrypt()
-        versions, secrets = self._credentials.allowed_versions(), self._credentials.secrets
+        versions = self._credentials.allowed_versions()
         nonce = random_secrets.token_hex(frames.NONCE_BYTES)
         challenge = frames.challenge_of(versions, self._own, nonce)
         self._send(challenge)
         body = yield from self._receive()
         try:
             introduction = frames.plain_record(body, frames.Introduction, versions)
-            secret = frames.choose_secret(secrets, challenge, introduction)
+            secret = proven_secret(self._credentials, challenge, introduction)
             peer = Peer(introduction.role, introduction.replica)
             check_certificate(self.connection, peer)
         except FrameError as error:
@@ -105,7 +106,7 @@ class Handshake:
 
     def _connect(self, expected: Peer) -> Generator[int, None, Stream]:
         yield from self._encrypt()
-        versions, secrets = self._credentials.allowed_versions(), self._credentials.secrets
+        versions = self._credentials.allowed_versions()
         body = yield from self._receive()
         challenge = frames.plain_record(body, frames.Challenge, versions)
         if (challenge.role, challenge.replica) != (expected.role, expected.replica):
@@ -114,6 +115,8 @@ class Handshake:
             )
         check_certificate(self.connection, expected)
         nonce = random_secrets.token_hex(frames.NONCE_BYTES)
+        offered = frames.Versions(challenge.newest, challenge.oldest)
+        secrets = secrets_for(self._credentials, frames.choose_version(versions, offered))
         introduction = frames.introduce(secrets, challenge, versions, self._own, nonce)
         self._send(introduction)
         body = yield from self._receive()

@@ -61,6 +61,7 @@ from emporium.replication.rows import NoTable, RowTable
 from emporium.replication.settings import CoreSettings
 from emporium.replication.state_machine import StateMachine
 from emporium.replication.wire import Unsupported
+from emporium.storage._decimals_file import keep_decimals
 from emporium.storage.data_folder import AMNESIAC, DataFolder, Opened
 from emporium.storage.failing_journal import failing_journal
 from emporium.storage.journal import Journal
@@ -435,10 +436,12 @@ def _assemble(
     try:
         own = _core_settings(settings, folder, opened, data)
         core = Core(own, machine, opened.durable, SYSTEM.now_ms(), LeaseManager)
+        has_group = opened.durable.bootstrap is not None
+        keep_decimals(folder.folder, settings.price_decimals, has_group=has_group)
     except ValueError as error:
         folder.close()
         raise errors.SettingsError(f"{settings.name}: {error}") from error
-    except Unsupported:
+    except (Unsupported, errors.EmporiumError):
         folder.close()
         raise
     _warn_of_lease(core)

@@ -20,6 +20,7 @@ from emporium.admin.pods import waiting_pod
 from emporium.cli import main as cli
 from emporium.local.folder import StoreFolder
 from emporium.ops.files import JOURNAL
+from emporium.storage._decimals_file import record_decimals, stored_decimals
 from emporium.storage.data_folder import FolderLock
 from emporium.storage.restore import placed_backup
 from tests.support import chart, pod_security
@@ -372,3 +373,17 @@ def test_price_decimals_go_with_the_data(root: Path, tmp_path: Path, run: Run) -
         path.write_text(text, encoding="utf-8")
     assert "priceDecimals=0" in run(*pods("place", tmp_path / "restored", ACCEPT))
     assert "scale" not in (root / "calls").read_text("utf-8")
+
+
+def test_volumes_decide_the_price_decimals(root: Path, tmp_path: Path, run: Run) -> None:
+    """A stalled rollout does not mislabel a backup, and a placed state drops the former value."""
+    run(*pods("pull", tmp_path / "euro"))
+    run("backup", tmp_path / "file", "--data", tmp_path / "euro")
+    run("restore", tmp_path / "file", "--data", tmp_path / "restored")
+    volumes = list((root / "volumes").iterdir())
+    for volume in volumes:
+        record_decimals(volume, 0)
+    run(*pods("pull", tmp_path / "yen"))
+    assert json.loads((tmp_path / "yen/store.json").read_text())["price_decimals"] == 0
+    run(*pods("place", tmp_path / "restored", ACCEPT))
+    assert {stored_decimals(volume) for volume in volumes} == {None}

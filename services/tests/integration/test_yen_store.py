@@ -9,9 +9,12 @@ import pytest
 
 from emporium.cli import up_arguments
 from emporium.cli.main import build_parser, main
+from emporium.lab.cluster.local import LocalCluster, temporary_plan
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
-from emporium.local.launcher import Launcher
+from emporium.local.launcher import SERVE, Launcher
+from emporium.local.readiness import status_of, wait_until_answers
+from tests.support.old_data import unpack
 from tests.support.up_process import Up, config_text
 from tests.support.waiting import eventually
 
@@ -63,6 +66,37 @@ def test_prices_stay_in_whole_yen(tmp_path: Path, capsys: pytest.CaptureFixture[
         assert settings_of(each)["PRICE_DECIMALS"] == "0"
         with pytest.raises(LocalError, match="--price-decimals"):
             settings_of(each, "--price-decimals", "2")
+
+
+@pytest.mark.acceptance
+def test_a_process_with_other_decimal_places_stays_out(tmp_path: Path) -> None:
+    """The store is of 0.3.0, which did not record them. Correcting the setting is enough."""
+    unpack("5968580d-hall", tmp_path)
+    counts, yen = {"frontend": 1, "catalog": 1, "order": 1}, (("PRICE_DECIMALS", "0"),)
+    plan = temporary_plan(counts, edition="shop", cache_mode="off", settings=yen)
+    launcher = Launcher(StoreFolder(tmp_path / "store"), plan)
+
+    def start_without_the_setting(name: str) -> None:
+        launcher.command = ("env", "-u", "EMPORIUM_PRICE_DECIMALS", *SERVE)
+        launcher.start(name)
+        launcher.command = SERVE
+        eventually(lambda: "PRICE_DECIMALS" in launcher.log_tail(name), "the reason is logged")
+
+    try:
+        launcher.prepare()
+        launcher.start_all()
+        wait_until_answers(launcher, 60)
+        for name in ("frontend-0", "catalog-0"):
+            LocalCluster(launcher).kill(name)
+            start_without_the_setting(name)
+            assert not (status_of(plan.endpoint(name)) or {}).get("serving")
+        eventually(lambda: launcher.state("catalog-0") == "dead", "the replica exits")
+        LocalCluster(launcher).kill("frontend-0")
+        for name in ("frontend-0", "catalog-0"):
+            launcher.start(name)
+        wait_until_answers(launcher, 60)
+    finally:
+        launcher.stop(grace_s=0)
 
 
 def test_course_editions_have_two_decimal_places(tmp_path: Path) -> None:

@@ -1,0 +1,56 @@
+"""Keeps processes apart that disagree on the decimal places of prices.
+
+Like the shop edition, the value is part of the secret that a handshake proves. Older message
+versions lack it, so that a store of 0.3.0 can be upgraded and rolled back one process at a time.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from dataclasses import dataclass
+from typing import Final
+
+from emporium.contracts._price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS
+from emporium.net import frames
+from emporium.net.streams import Credentials
+
+DECIMALS_VERSION: Final = 10
+
+
+@dataclass(frozen=True, slots=True)
+class PricedCredentials(Credentials):
+    """Credentials with the process's decimal places. Plain credentials imply the default."""
+
+    decimals: int = DEFAULT_DECIMALS
+
+
+def secrets_for(own: Credentials, version: int, decimals: int | None = None) -> tuple[bytes, ...]:
+    """The secrets to prove at a message version, by default with the process's own value."""
+    decimals = _decimals(own) if decimals is None else decimals
+    if version < DECIMALS_VERSION or decimals == DEFAULT_DECIMALS:
+        return own.secrets
+    return tuple(b"%d decimals\n%b" % (decimals, secret) for secret in own.secrets)
+
+
+def proven_secret(
+    own: Credentials, challenge: frames.Challenge, peer: frames.Introduction
+) -> bytes:
+    """`frames.choose_secret`, whose FrameError tells other decimal places from a wrong secret."""
+    try:
+        return frames.choose_secret(secrets_for(own, peer.version), challenge, peer)
+    except frames.FrameError:
+        for decimals in range(MAX_DECIMALS + 1):
+            with contextlib.suppress(frames.FrameError):
+                frames.choose_secret(secrets_for(own, peer.version, decimals), challenge, peer)
+                break
+        else:
+            raise
+    raise frames.FrameError(
+        f"EMPORIUM_PRICE_DECIMALS is {decimals} at {peer.role[:20]}-{peer.replica}, but"
+        f" {_decimals(own)} at {challenge.role}-{challenge.replica}; every process needs the value"
+        " that the store was created with"
+    )
+
+
+def _decimals(own: Credentials) -> int:
+    return own.decimals if isinstance(own, PricedCredentials) else DEFAULT_DECIMALS

@@ -1,0 +1,55 @@
+"""The file in a replica's directory that records the decimal places of its prices.
+
+The bootstrap entry cannot hold them: it never changes, and 0.3.0 formed groups without them. That
+release ignores this file, so it needs no feature level.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+from emporium.contracts._price_decimals import MAX_DECIMALS
+from emporium.ops._paths import exists
+from emporium.ops.errors import JournalError, SettingsError
+from emporium.ops.files import RESTORE, replace_file
+
+DECIMALS_FILE: Final = "price-decimals"
+
+
+def stored_decimals(directory: Path) -> int | None:
+    """The recorded value, if any. Raises JournalError."""
+    path = directory / DECIMALS_FILE
+    try:
+        text = path.read_text("utf-8", "replace").strip()
+    except FileNotFoundError:
+        return None
+    except OSError as error:
+        raise JournalError(f"cannot read {path}: {error}") from error
+    if text not in map(str, range(MAX_DECIMALS + 1)):
+        raise JournalError(f"{path} must hold a digit from 0 to {MAX_DECIMALS}, not {text[:20]!r}")
+    return int(text)
+
+
+def record_decimals(directory: Path, decimals: int) -> None:
+    """Write the value durably. Raises JournalError."""
+    try:
+        replace_file(directory / DECIMALS_FILE, f"{decimals}\n")
+    except OSError as error:
+        raise JournalError(f"cannot write {directory / DECIMALS_FILE}: {error}") from error
+
+
+def keep_decimals(directory: Path, decimals: int, *, has_group: bool) -> None:
+    """Check or record a starting replica's setting. Without a group or a placed backup it has no
+    prices, so a setting that its peers rejected can still be corrected.
+
+    Raises SettingsError and JournalError."""
+    stored = stored_decimals(directory) if has_group or exists(directory / RESTORE) else None
+    if stored is None:
+        record_decimals(directory, decimals)
+    elif stored != decimals:
+        raise SettingsError(
+            f"EMPORIUM_PRICE_DECIMALS is {decimals}, but the stored prices have {stored} decimal"
+            f" places ({directory / DECIMALS_FILE}), and a change would alter every amount;"
+            f" set it to {stored} (--price-decimals, or priceDecimals in the chart)"
+        )

@@ -1,0 +1,45 @@
+"""Processes connect only if they agree on the decimal places of prices."""
+
+import socket
+
+import pytest
+
+from emporium.net._decimals_proof import PricedCredentials
+from emporium.net.faults import FaultTable
+from emporium.net.frames import FrameError, Peer, Versions
+from emporium.net.handshake import Handshake
+from emporium.net.streams import Credentials
+
+YEN, EURO = (PricedCredentials((b"secret",), decimals=each) for each in (0, 2))
+ROTATING = PricedCredentials((b"new", b"secret"), decimals=0)
+RELEASED = Credentials((b"secret",), versions=Versions(9, 3))
+
+
+def connect(acceptor, connector):
+    """Run both sides of a handshake."""
+    catalog, (left, right) = Peer("catalog", 0), socket.socketpair()
+    with left, right:
+        sides = (
+            Handshake(left, catalog, acceptor, FaultTable("catalog-0")),
+            Handshake(right, Peer("order", 0), connector, FaultTable("order-0"), catalog),
+        )
+        for stream in [side.advance() for side in sides * 2][2:]:
+            stream.close("done")
+            stream.release()
+
+
+@pytest.mark.parametrize("other", [YEN, ROTATING, RELEASED])
+def test_a_yen_store_connects_during_a_rotation_or_an_upgrade(other):
+    """Release 0.3.0 does not state its value."""
+    connect(YEN, other)
+    connect(other, YEN)
+
+
+@pytest.mark.parametrize(
+    ("other", "reason"), [(EURO, "PRICE_DECIMALS"), (Credentials((b"other",)), "secret")]
+)
+def test_a_rejection_names_its_cause(other, reason):
+    """Either side may have the wrong value."""
+    for sides in ((YEN, other), (other, YEN)):
+        with pytest.raises(FrameError, match=reason):
+            connect(*sides)
