@@ -277,7 +277,6 @@ def test_restore_over_a_running_replica(folder: StoreFolder, run: Run, tmp_path:
         ("", "JSON"),
         ("{}", "emporium backup"),
         ('{"format": "emporium-store-backup", "version": 99}', "version 99"),
-        ('{"format": "emporium-store-backup", "version": 99}', "version 99"),
         ('{"format": "emporium-store-backup", "version": 2}', "edition, made, replicas"),
     ],
 )

@@ -136,8 +136,10 @@ def test_a_released_shop_continues_its_sale(fixture, kind, tmp_path, run):
     if kind in ("backup", "archive"):
         root = tmp_path / "restored"
         run(root, "restore", tmp_path / kind)
-    if kind == "archive":  # it has only the ledger, and so no rejections
-        calls = [call for call in calls if call[-2] < 300]
+    if kind == "archive":  # the ledger has no rejections, and no responses to item writes
+        calls = [
+            call for call in calls if call[-2] < 300 and (call[0] == "GET" or "orders" in call[1])
+        ]
     reads = {path: response for method, path, *_, response in calls if method == "GET"}
     held = reads["/v1/orders?customer=Zoë"]["orders"][-1]
     cart = {"lines": held["lines"], "customer": held["customer"]}
