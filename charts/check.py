@@ -32,6 +32,7 @@ import yaml
 import alerts
 import schema
 import texts
+from emporium.editions.item_files.columns import FIELDS
 from emporium_tools import programs
 from emporium_tools.built import built_tool
 from emporium_tools.checks import run_checks
@@ -111,7 +112,7 @@ def compare(path: Path, wanted: str) -> None:
 def values_schema() -> str:
     """The schema that values.yaml and its comments give. Raises ToolError."""
     try:
-        return schema.generate(CHART / "values.yaml")
+        return schema.generate(CHART / "values.yaml", {"itemField": {"enum": FIELDS}})
     except schema.ValuesError as error:
         raise ToolError(str(error)) from error
 

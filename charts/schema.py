@@ -38,8 +38,8 @@ class ValuesError(Exception):
     """`values.yaml` says too little or something else than it should; the text names the value."""
 
 
-def generate(values: Path) -> str:
-    """The schema's text. Raises ValuesError."""
+def generate(values: Path, definitions: Schema | None = None) -> str:
+    """The schema's text, with further `definitions` for `$ref`. Raises ValuesError."""
     text = values.read_text("utf-8")
     if text.count(ROOT_MARK) != 2:  # noqa: PLR2004 - before and after
         raise ValuesError(
@@ -47,7 +47,8 @@ def generate(values: Path) -> str:
         )
     _, block, _ = text.split(ROOT_MARK)
     root = _parsed(re.sub(r"(?m)^# ?", "", block), "@schema.root")
-    generator = Generator(text, root.get("definitions", {}), root.pop("optional", ()))
+    root["definitions"] = root.get("definitions", {}) | (definitions or {})
+    generator = Generator(text, root["definitions"], root.pop("optional", ()))
     made = generator.object(yaml.compose(text), "")
     made["properties"] |= root.pop("properties", {})
     return json.dumps({"$schema": DRAFT} | root | made, indent=2) + "\n"

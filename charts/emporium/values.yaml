@@ -107,7 +107,7 @@ mode: primary-backup
 # -- Initial catalog (`--set-file items=FILE`; see docs/ITEMS.md), used only when the catalog group
 # forms. Empty uses the edition's items
 items: ""
-# @schema {propertyNames: {enum: [id, title, price, stock, topic, on_sale, limit_per_customer]}}
+# @schema {propertyNames: {$ref: "#/definitions/itemField"}}
 # -- Nonstandard column names in `items`, such as `{price: Retail EUR}`
 itemsColumns: {}
 # @schema {type: [integer, "null"], minimum: 0, maximum: 1000000000}
