@@ -66,6 +66,21 @@ def add_item_options(parser: argparse.ArgumentParser) -> None:
         help="read the item file as if it lacked this column; repeatable (default: none)",
     )
     parser.add_argument(
+        "--sheet",
+        metavar="NAME",
+        help="read this sheet of a workbook (default: the first visible sheet with a header row)",
+    )
+    parser.add_argument(
+        "--strict",
+        action="store_true",
+        help="load nothing if a column or sheet of the item file is not used (default: warn)",
+    )
+    parser.add_argument(
+        "--round-prices",
+        action="store_true",
+        help="round prices that have too many decimal places, half up (default: reject them)",
+    )
+    parser.add_argument(
         "--apply-discounts",
         action="store_true",
         help="also apply sale prices and discounts that have dates, or that accompany a list price"
@@ -124,6 +139,9 @@ def read_item_file(
         skip_invalid=getattr(arguments, "skip_invalid", False),
         apply_discounts=getattr(arguments, "apply_discounts", False),
         ignored_columns=tuple(getattr(arguments, "ignore_column", ())),
+        strict=getattr(arguments, "strict", False),
+        sheet=getattr(arguments, "sheet", None) or "",
+        round_prices=getattr(arguments, "round_prices", False),
         _price_decimals=decimals,
     )
     try:

@@ -48,7 +48,10 @@ from emporium.ops.config.setting_kinds import PREFIX
 from emporium.ops.files import FORMAT_1_MARKER
 
 _DECIMALS = "PRICE_DECIMALS"
-_FILE_OPTIONS = "column ignore-column apply-discounts skip-invalid decimal-mark encoding".split()
+_FILE_OPTIONS = (
+    "column ignore-column sheet strict round-prices apply-discounts skip-invalid decimal-mark"
+    " encoding".split()
+)
 
 
 @dataclass(frozen=True, slots=True)

@@ -26,10 +26,10 @@ class FileError(ValueError):
     """An item file or a config file is invalid. The message names the file, line and field."""
 
 
-def read_text(path: str | Path, encoding: str = "") -> tuple[str, str]:
+def read_text(path: str | Path, encoding: str = "", *, option: str = "") -> tuple[str, str]:
     """The file's text with Unix line ends, and a warning if its encoding had to be assumed.
 
-    Raises FileError."""
+    Messages name the `option` that sets the encoding. Raises FileError."""
     try:
         data = Path(path).read_bytes()
     except OSError as error:
@@ -44,12 +44,13 @@ def read_text(path: str | Path, encoding: str = "") -> tuple[str, str]:
     except UnicodeDecodeError as error:
         line = _normalized(data[: error.start].decode(known or "utf-8", "replace")).count("\n") + 1
         position = error.start
+    advice = f"{_ADVICE}, or name its encoding with {option}" if option else _ADVICE
     text = data.decode("cp1252", "replace")
     if known or _NOT_WESTERN.search(data) or "\ufffd" in text:
-        raise FileError(f"{path}:{line}: the text is not valid {known or 'UTF-8'}; {_ADVICE}")
+        raise FileError(f"{path}:{line}: the text is not valid {known or 'UTF-8'}; {advice}")
     sample = text[max(position - 15, 0) : position + 15]
     warning = f"line {line} is not UTF-8, so the file was read as Windows-1252: {sample!r}"
-    return _normalized(text), f"{warning}. If that looks wrong, {_ADVICE}"
+    return _normalized(text), f"{warning}. If that looks wrong, {advice}"
 
 
 def _evident_encoding(data: bytes) -> str:

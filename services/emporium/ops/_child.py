@@ -7,9 +7,10 @@ import sys
 from typing import BinaryIO
 
 
-def run_script(path: str, source: BinaryIO) -> tuple[int, bytes, str]:
+def run_script(path: str, source: BinaryIO, *arguments: str) -> tuple[int, bytes, str]:
     """The exit status (negative for a signal), output and error output of a script that reads
     `source` as its standard input. Raises OSError."""
-    command = [sys.executable, "-P", path]  # -P: the script's neighbors must not shadow modules
+    # -P: the script's neighbors must not shadow modules
+    command = [sys.executable, "-P", path, *arguments]
     done = subprocess.run(command, stdin=source, capture_output=True, check=False)  # noqa: S603
     return done.returncode, done.stdout, done.stderr.decode(errors="replace")

@@ -6,13 +6,14 @@ by the same rules.
 | module | job |
 |---|---|
 | `reader` | detects the format, validates the items |
-| `drafts` | the records that the modules share |
+| `drafts`, `_options` | the records that the modules share |
 | `init_lines` | `init,number,stock,cost,topic,title` |
 | `sheet`, `columns` | the header and rows of a CSV file; which column holds which field |
 | `plain_table`, `shopify`, `woocommerce`, `shop_values` | the kinds of CSV file |
-| `_foreign_columns` | which columns only resemble `uses` and the sale window |
+| `_foreign_columns` | which columns only resemble an attribute |
 | `_column_names` | the kind of price that a column's name suggests |
-| `_offers` | the rules of all tables, from `_prices`, `_status` and `_ignored` |
+| `_offers` | the rules of all tables, from `_prices` and `_status` |
+| `_unused` | the message about the columns and sheets that nothing has read |
 | `_variants` | the products and variants of a plain table |
 | `_currency` | the warning for a currency with other decimal places |
 | `_invalid_rows` | the report of invalid rows |

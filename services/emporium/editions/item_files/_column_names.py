@@ -29,6 +29,7 @@ _PRICE: Final = re.compile(
 _ABOUT_A_PRICE: Final = re.compile(
     r"\b(type|mode|show|hide|id|code|rules?|measure|currency|date|enabled|includes)\b"
 )
+_DISCOUNT: Final = re.compile(r"\b(discount|reduction|rabatt|remise|descuento|sconto|off)\b")
 _NEUTRAL: Final = "price prix precio product item variant unit online web in de".split()
 # (role, words, whether the name must also mention a price). The first match counts.
 _ROLES: Final = tuple(
@@ -91,6 +92,11 @@ def price_role(name: str) -> str:
         role for role, named, needs in _ROLES if (is_price or not needs) and named.search(words)
     )
     return next(matches, "")
+
+
+def is_reduction(name: str) -> bool:
+    """Whether the name is that of a sale price or a discount."""
+    return price_role(name) == "sale" or bool(_DISCOUNT.search(words_of(name)))
 
 
 def is_plain_sale(name: str, price_name: str) -> bool:

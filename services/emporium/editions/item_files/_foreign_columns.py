@@ -1,56 +1,75 @@
-"""Tells `uses` and the sale window from other shops' columns with similar names."""
+"""Tells the columns of an item's attributes from other shops' columns with the same names."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
 from emporium.contracts._attribute_kinds import Attribute
-from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES
+from emporium.contracts._attributes import ITEM_ATTRIBUTES
 from emporium.contracts._spreadsheet import unescaped
-from emporium.editions.item_files._column_names import is_nonzero, price_role, words_of
-from emporium.editions.item_files.columns import key_of
+from emporium.editions.item_files._column_names import is_nonzero, is_reduction, price_role
+from emporium.editions.item_files.columns import SALE_RULES, fields_in, key_of, may_mean_discounted
 
-_TIME: Final = "2030-05-04T10:00:00+02:00"
-_EXAMPLES: Final = {"uses": "hall:1", "sale_starts_at": _TIME, "sale_ends_at": _TIME}
-_BY_KEY: Final = {key_of(e.name): e for e in LATER_ITEM_ATTRIBUTES if e.name in _EXAMPLES}
-_DISCOUNT: Final = re.compile(r"\b(discount|reduction|rabatt|remise|descuento|sconto|off)\b")
-
-
-def foreign_columns(
-    header: Sequence[str], values: Callable[[int], Sequence[str]]
-) -> Iterator[tuple[int, str]]:
-    """Each such column that is not ours, with advice unless it is empty."""
-    similar = {at: each for at, name in enumerate(header) if (each := _BY_KEY.get(key_of(name)))}
-    # Beside a reduced price, "sale" means the reduction.
-    has_reductions = bool(similar) and any(
-        (price_role(name) == "sale" or _DISCOUNT.search(words_of(name)))
-        and any(map(is_nonzero, values(at)))
-        for at, name in enumerate(header)
-        if at not in similar
-    )
-    for at, each in similar.items():
-        texts = list(filter(None, values(at)))
-        valid = sum(_is_valid(each, text) for text in texts)
-        is_exact, is_time = header[at] == each.name, each.name != "uses"
-        if is_time and has_reductions:
-            is_ours = False
-        elif is_exact:
-            is_ours = is_time or valid > 0 or not texts
-        else:
-            is_ours = valid > 0 and 2 * valid >= len(texts)
-        if not is_ours:
-            advice = (
-                f"if it means {each.meaning}, write values such as {_EXAMPLES[each.name]} and"
-                f' pass --column {each.name}="{header[at]}"'
-            )
-            yield at, advice if texts else ""
+WINDOW: Final = ("sale_starts_at", "sale_ends_at")
+_BY_KEY: Final = {
+    key: each for each in ITEM_ATTRIBUTES for key in " ".join(SALE_RULES[each.name]).split()
+}
+_Values = Callable[[int], Sequence[str]]
 
 
-def _is_valid(attribute: Attribute, text: str) -> bool:
+def attribute_named(name: str) -> Attribute | None:
+    """The attribute that has this name or label."""
+    return _BY_KEY.get(key_of(name))
+
+
+def is_valid(attribute: Attribute, text: str) -> bool:
+    """Whether the text is a value of the attribute."""
     try:
         attribute.kind.parse(unescaped(text))
     except ValueError:
         return False
     return True
+
+
+def foreign_columns(
+    header: Sequence[str], values: _Values, chosen: Mapping[str, str]
+) -> Iterator[int]:
+    """The columns that are named like an attribute, but may mean something else."""
+    similar = {at: each for at, name in enumerate(header) if (each := attribute_named(name))}
+    reductions = [at for at, name in enumerate(header) if is_reduction(name)]
+    for at, each in similar.items():
+        name, texts = header[at], list(filter(None, values(at)))
+        valid = sum(is_valid(each, text) for text in texts)
+        is_clear = 0 < valid == len(texts) and [*similar.values()].count(each) == 1
+        if each.name in WINDOW and (reduced := _rows_with_amounts(reductions, values)):
+            # The times can be those of the reductions, unless another row has a time too.
+            timed = {row for row, text in enumerate(values(at)) if text}
+            is_ours = bool(timed - reduced) and (valid > 0 if name == each.name else is_clear)
+        elif may_mean_discounted(name):
+            is_ours = is_clear and not reductions and "reference" not in map(price_role, header)
+        elif key_of(name) not in SALE_RULES[each.name][0].split():  # a label
+            is_ours = is_clear
+        elif each.name == "uses":
+            if valid < len(texts):
+                valid = max(valid, _count_ids(texts, header, values, chosen))
+            is_ours = (valid > 0 or not texts) if name == "uses" else 0 < len(texts) <= 2 * valid
+        else:
+            is_ours = each.name not in WINDOW or name == each.name or 0 < len(texts) <= 2 * valid
+        if not is_ours:
+            yield at
+
+
+def _rows_with_amounts(columns: list[int], values: _Values) -> set[int]:
+    return {row for at in columns for row, text in enumerate(values(at)) if is_nonzero(text)}
+
+
+def _count_ids(
+    texts: list[str], header: Sequence[str], values: _Values, chosen: Mapping[str, str]
+) -> int:
+    """How many of the texts consist of the file's items and numbers, as "hall x2" does."""
+    naming = (at for at, name in enumerate(header) if fields_in([name], chosen) & {"id", "title"})
+    ids = {text.casefold() for at in naming for text in values(at)}
+    words = ({text} & ids or {*re.findall(r"[\w.-]+", text)} for text in map(str.casefold, texts))
+    return sum(bool(each & ids) and not "".join(each - ids).strip("x0123456789") for each in words)

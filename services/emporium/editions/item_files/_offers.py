@@ -5,13 +5,15 @@ from __future__ import annotations
 import html
 import html.entities
 import re
+import shlex
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
-from emporium.editions.item_files._column_names import is_nonzero, price_role
-from emporium.editions.item_files._ignored import warn_about_unused
+from emporium.editions.item_files._column_names import is_nonzero, is_reduction
+from emporium.editions.item_files._foreign_columns import WINDOW
 from emporium.editions.item_files._prices import Prices
 from emporium.editions.item_files._status import SOLD_OUT, UNKNOWN, Status, word_of
+from emporium.editions.item_files.columns import may_mean_discounted
 from emporium.editions.item_files.drafts import CellError, Draft, FileCell
 from emporium.editions.item_files.ids import ids_of
 from emporium.editions.item_files.sheet import Sheet, SheetRow
@@ -30,12 +32,15 @@ class Offers:
         published = (sheet.keys.get(key) for key in ("published", "publishedononlinestore"))
         self._published = [at for at in published if is_shop and at in sheet.unused()]
         self._status = Status(sheet)
-        is_guessed = "on_sale" in sheet.fields and "on_sale" not in sheet.options.columns
-        if is_guessed and "sale" in map(price_role, sheet.header):
-            sheet.report.warnings[
-                "on_sale says whether an item can be bought; if it means discounted, pass"
-                " --ignore-column on_sale"
-            ] = []
+        sheet.used.update(self._published)
+        has_reductions = any(map(is_reduction, sheet.header))
+        for field in ("on_sale", *WINDOW):
+            name = "" if field in sheet.options.columns else sheet.report.columns.get(field)
+            if name and (has_reductions or may_mean_discounted(name)):
+                sheet.report.warnings[
+                    f"{name} decides whether an item can be bought; if it is about a discount,"
+                    f" pass --ignore-column {shlex.quote(name)}"
+                ] = []
 
     def drafts(
         self, rows: Iterable[SheetRow], draft_of: Callable[[SheetRow], Draft | None]
@@ -48,7 +53,6 @@ class Offers:
                     yield draft
             except CellError as error:
                 invalid[row.line] = error
-        warn_about_unused(self._sheet)
 
     def skips(self, row: SheetRow, product: SheetRow, *names: str, is_parent: bool = True) -> bool:
         """Whether the row is inactive, which is then reported under the ids of its `names`. The
@@ -89,12 +93,8 @@ class Offers:
         if product is not row and not draft.on_sale.text:
             inherited = sheet.field(product, "on_sale").text
             draft = draft._replace(on_sale=draft.on_sale.holding(inherited))
-        if is_parent and draft.attributes:
-            cells = (
-                (each, cell.holding(cell.text or sheet.field(product, each.name).text))
-                for each, cell in draft.attributes
-            )
-            draft = draft._replace(attributes=tuple(cells))
+        if is_parent:
+            draft = self.with_rules_of(product, draft)
         stock = draft.stock
         says_so = not stock.text.isdigit() and word_of(stock.text) in _NO_STOCK
         if cell := stock if says_so else self._status.find("sold out", row, row):
@@ -103,6 +103,17 @@ class Offers:
                 sheet.report.warnings[cause].append(row.line)
             draft = draft._replace(sold_out=True)
         return draft
+
+    def with_rules_of(self, parent: SheetRow, draft: Draft) -> Draft:
+        """The draft with its parent's attributes, where it has none of its own."""
+
+        def filled(field: str, cell: FileCell) -> FileCell:
+            return cell.holding(cell.text or self._sheet.field(parent, field).text)
+
+        return draft._replace(
+            limit_per_customer=filled("limit_per_customer", draft.limit_per_customer),
+            attributes=tuple((each, filled(each.name, cell)) for each, cell in draft.attributes),
+        )
 
 
 def without_entities(text: str) -> str:

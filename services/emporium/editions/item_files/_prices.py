@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from decimal import ROUND_HALF_UP, Decimal
+from functools import partial
 from typing import Final
 
 from emporium.editions.item_files._column_names import (
@@ -12,6 +13,7 @@ from emporium.editions.item_files._column_names import (
     price_role,
     words_of,
 )
+from emporium.editions.item_files._foreign_columns import attribute_named
 from emporium.editions.item_files._status import truth_of
 from emporium.editions.item_files.amounts import CURRENCY, price_of, readings
 from emporium.editions.item_files.drafts import NO_CELL, CellError, Draft, FileCell
@@ -52,6 +54,7 @@ class Prices:
         self._sale_is_price = False
         if self._regular is not None:
             self._find_columns(self._regular)
+            sheet.used.add(self._regular)
 
     def _find_columns(self, price: int) -> None:
         sheet = self._sheet
@@ -87,7 +90,9 @@ class Prices:
         if self._sales or self._discounts:
             self._dates = self._named(_SCHEDULE)
             self._flags = self._named(_FLAG) if self._sales else []
-            sheet.used.update(self._sales, self._discounts, self._dates, self._flags)
+            dates = (at for at in self._dates if not attribute_named(sheet.header[at]))
+            modes = self._modes if self._discounts else ()
+            sheet.used.update(self._sales, self._discounts, dates, self._flags, modes)
         if reducing and self._regular is not None:
             sales = [f"{sheet.header[at]}, or " for at in reducing if at in self._sales]
             less = [f", less {sheet.header[at]}" for at in reducing if at in self._discounts]
@@ -134,6 +139,9 @@ class Prices:
                     mode = self._first((row, parent), self._modes).text
                     unit = _unit_of(discount.text) or _unit_of(mode) or named
                     adjustments.append((unit, discount))
+        if self._dates and not sale and all(kind == "surcharge" for kind, _ in adjustments):
+            # Without a reduction, a date must mean something else.
+            sheet.used -= {x for x in self._dates if _NONZERO_DIGIT.search(sheet.cell(row, x).text)}
         return draft._replace(price=price, adjustments=tuple(adjustments))
 
     def _first(self, rows: tuple[SheetRow, ...], indexes: list[int]) -> FileCell:
@@ -172,6 +180,12 @@ class Prices:
             )
 
 
+def is_money(name: str) -> bool:
+    """Whether a column of this name can be part of a price."""
+    words = words_of(name)
+    return bool(price_role(name) or _DISCOUNT.fullmatch(words) or _SURCHARGE.fullmatch(words))
+
+
 def _unit_of(text: str) -> str:
     words = words_of(text)
     if re.search(rf"\b({_PERCENT})\b", words):
@@ -183,12 +197,14 @@ def _unit_of(text: str) -> str:
     )
 
 
-def charged(draft: Draft, mark: str, decimals: int) -> int:
+def charged(draft: Draft, mark: str, decimals: int, *, rounds: bool = False) -> int:
     """The price in minor units after its adjustments, rounded half up. Raises CellError."""
-    cents = price_of(draft.price, mark, decimals)
+    amount = partial(price_of, mark=mark, decimals=decimals, rounds=rounds)
+    cents = amount(draft.price)
     for kind, cell in draft.adjustments:
         if kind == "regular":
-            if cents > round(max(readings(cell.text).values()).scaleb(decimals)):
+            regular = max(readings(cell.text).values()).scaleb(decimals)
+            if cents > regular.to_integral_value(ROUND_HALF_UP):
                 raise CellError(
                     draft.price,
                     f"{draft.price.text!r} is higher than {cell.text!r} in {cell.column}; correct"
@@ -196,9 +212,9 @@ def charged(draft: Draft, mark: str, decimals: int) -> int:
                 )
         elif kind == "surcharge":
             sign = -1 if cell.text.startswith("-") else 1
-            cents += sign * price_of(cell.holding(cell.text.removeprefix("-")), mark, decimals)
+            cents += sign * amount(cell.holding(cell.text.removeprefix("-")))
         elif kind == "amount":
-            cents -= price_of(cell, mark, decimals)
+            cents -= amount(cell)
         elif kind == "percent":
             left = cents * (100 - _percent(cell)) / 100
             cents = int(left.to_integral_value(ROUND_HALF_UP))

@@ -57,6 +57,11 @@ class Variants:
         keys = sheet.keys.keys() & {*_GROUP, *_PARENT, *_SIZE_OR_COLOR}
         if keys or self._options or self._kind is not None:
             self._find_products(rows)
+        # Looking for variants does not use a column, unless it links rows or extends titles.
+        sheet.used -= {sheet.keys[key] for key in keys} - {*sheet.fields.values()}
+        links = (self._group, *map(sheet.keys.get, _PARENT)) if self._products else ()
+        options = self._options if "title" in sheet.fields else ()
+        sheet.used.update(at for at in (self._kind, *links, *options) if at is not None)
 
     def _holds_kinds(self, index: int | None) -> bool:
         if index is None:
@@ -164,6 +169,13 @@ class Variants:
     def attributes(self, row: SheetRow) -> list[str]:
         """The row's values in columns such as `Size`, which can tell variants apart."""
         return [self._sheet.cell(row, index).text for index in self._attributes]
+
+    def differences(self, rows: list[SheetRow]) -> list[list[str]]:
+        """Each row's values in those of these columns in which the rows differ."""
+        cell = self._sheet.cell
+        differ = [at for at in self._attributes if len({cell(row, at).text for row in rows}) > 1]
+        self._sheet.used.update(differ)
+        return [[text for at in differ if (text := cell(row, at).text)] for row in rows]
 
 
 def _spaced(text: str) -> str:

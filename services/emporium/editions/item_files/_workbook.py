@@ -7,11 +7,14 @@ import re
 from collections.abc import Iterator, Mapping
 from decimal import Decimal
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from emporium.editions.item_files import _workbook_script as script
-from emporium.editions.item_files.amounts import readings
-from emporium.editions.item_files.columns import fields_in
+from emporium.editions.item_files._column_names import words_of
+from emporium.editions.item_files._options import ReadOptions
+from emporium.editions.item_files._prices import is_money
+from emporium.editions.item_files.amounts import _AROUND, readings
+from emporium.editions.item_files.columns import _LOCAL_STOCK, fields_in
 from emporium.editions.text_files import FileError, read_text
 from emporium.ops._child import run_script
 
@@ -23,29 +26,41 @@ _MAX_HEADER_ROW: Final = 60  # among the rows with values; the reader gives up e
 _BREAKS: Final = re.compile(r"[\t\r\n][ \t\r\n]*")
 _ERROR: Final = re.compile(r"#N/A|#[A-Z/0]+[!?]|Err:[0-9]+")
 _LIKE_THOUSANDS: Final = re.compile(r"[1-9][0-9]{0,2}[.,][0-9]{3}")
+_WITH_UNIT: Final = re.compile(rf"(?s)({script.NUMBER}){script.UNIT_MARK}(.*)")
 _ADVICE: Final = "save only the table of items as .xlsx, .ods or CSV UTF-8, without a password"
 
 
-def read_table(
-    path: str | Path, encoding: str = "", columns: Mapping[str, str] | None = None
-) -> tuple[str, str]:
-    """Like `read_text`, but a workbook gives its first visible sheet that has values. `columns` is
-    the user's choice of columns. Raises FileError."""
+class Table(NamedTuple):
+    """The text of a file, or of one of its sheets."""
+
+    text: str
+    warning: str
+    others: dict[str, bool]  # whether each other sheet with values is visible
+    sheet: str = ""
+    has_header: bool = False  # or needs none, as init lines do
+
+
+def read_table(path: str | Path, options: ReadOptions) -> Table:
+    """A workbook gives the chosen sheet, or its first visible sheet that has values. Raises
+    FileError."""
     try:
-        output = _sheet_of(Path(path))
+        output = _sheet_of(Path(path), options.sheet)
     except OSError as error:
         raise FileError(f"{path}: {error.strerror or error}") from None
     if not output:
-        return read_text(path, encoding)
+        text, warning = read_text(path, options.encoding, option="--encoding")
+        if options.sheet:
+            raise FileError(f"{path}: --sheet applies only to an .xlsx or .ods workbook")
+        return Table(text, warning, {})
     rows = map(json.loads, output.splitlines())
-    name, others, first_column = next(rows)
-    table = _Table(first_column, columns or {})
-    text = "".join(table.line(number, row) for number, row in enumerate(rows, 1))
-    ignored = [f"read the sheet {name!r} and ignored {_some([*map(repr, others)])}"]
-    return text, "; ".join([*(ignored if others else ()), *table.warnings()])
+    name, others, first_column, merged = next(rows)
+    lines = _Lines(first_column, options.columns)
+    text = "".join(lines.line(number, row) for number, row in enumerate(rows, 1))
+    has_header = len(lines.fields) > 1 or '"init"\t' in text
+    return Table(text, "; ".join(lines.warnings(merged)), others, name, has_header)
 
 
-def _sheet_of(path: Path) -> bytes:
+def _sheet_of(path: Path, sheet: str) -> bytes:
     """The script's output; empty if the file is not a workbook."""
     if not path.is_file():  # a pipe can be read only once
         return b""
@@ -56,9 +71,11 @@ def _sheet_of(path: Path) -> bytes:
             raise FileError(f"{path}: this is an .xls or an encrypted workbook; {_ADVICE}")
         if start != _ZIP:
             return b""
-        status, output, errors = run_script(script.__file__, file)
+        status, output, errors = run_script(script.__file__, file, sheet)
     if status == 0:
         return output
+    if status == script.NO_SUCH_SHEET:
+        raise FileError(f"{path}: {errors}")
     last_line = errors.strip().rpartition("\n")[2]
     if status == script.REJECTED:
         cause = errors
@@ -72,13 +89,14 @@ def _sheet_of(path: Path) -> bytes:
     raise FileError(f"{path}: {cause}; {_ADVICE}")
 
 
-class _Table:
+class _Lines:
     """Formats the rows in order, and collects the cells that deserve a warning."""
 
     def __init__(self, first_column: int, chosen: Mapping[str, str]) -> None:
         self._first_column, self._chosen = first_column, chosen
-        self._fields: dict[int, set[str]] = {}  # by column, once the header has been seen
+        self.fields: dict[int, set[str]] = {}  # by column, once the header has been seen
         self._header_attempts = _MAX_HEADER_ROW
+        self._header_row = 0
         self._errors: list[str] = []
         self._ambiguous: list[str] = []
 
@@ -87,14 +105,35 @@ class _Table:
             "" if value == "" else self._cell(number, index, value)
             for index, value in enumerate(row)
         ]
-        if len(self._fields) <= 1 and self._header_attempts and any(cells):
+        if self._header_attempts and any(cells):
             self._header_attempts -= 1
-            names = {index: each for index, each in enumerate(row) if isinstance(each, str)}
-            found = {index: fields_in([name], self._chosen) for index, name in names.items()}
-            self._fields = {index: fields for index, fields in found.items() if fields}
+            names = {at: each for at, each in enumerate(row) if each and isinstance(each, str)}
+            found = {at: fields for at, name in names.items() if (fields := self._fields_of(name))}
+            exact = fields_in([*names.values()], self._chosen)
+            is_header = "price" in exact and exact & {"id", "title"}
+            if is_header or len(found) > len(self.fields):
+                self.fields, self._header_row = found, number
+            if is_header:
+                self._header_attempts = 0
         return "\t".join(cells) + "\n"
 
-    def warnings(self) -> Iterator[str]:
+    def _fields_of(self, name: str) -> set[str]:
+        if fields := fields_in([name], self._chosen):
+            return fields
+        if is_money(name):
+            return {"price"}
+        return {"stock"} if _LOCAL_STOCK.fullmatch(words_of(name)) else set()
+
+    def warnings(self, merged: list[script.Merged]) -> Iterator[str]:
+        if shared := [
+            f"{_column_name(at)}{top + 1}:{_column_name(at)}{bottom + 1}"
+            for top, bottom, at in merged
+            if top >= self._header_row and "stock" in self.fields.get(at - self._first_column, ())
+        ]:
+            yield (
+                f"each row gets the whole stock of the merged cells {_some(shared)} (to share a"
+                " stock, add a column `uses`)"
+            )
         if self._errors:
             yield f"formulas without a result are read as text: {_some(self._errors)}"
         if self._ambiguous:
@@ -104,7 +143,11 @@ class _Table:
             )
 
     def _cell(self, number: int, index: int, value: object) -> str:
-        fields = self._fields.get(index, set())
+        fields = self.fields.get(index, set())
+        if isinstance(value, str) and (amount := _WITH_UNIT.fullmatch(value)):
+            text, unit = self._cell(number, index, float(amount[1])), amount[2].strip()
+            is_currency = "price" in fields and _AROUND.fullmatch(unit)
+            return f"{text} {unit}" if is_currency else text
         if isinstance(value, bool):
             return str(value).upper()
         if isinstance(value, int | float):

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from decimal import Decimal
+from decimal import ROUND_HALF_UP, Decimal
 from typing import Final
 
 from emporium.contracts._price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS, price_rule
@@ -103,7 +103,9 @@ def check_one_currency(prices: Iterable[FileCell]) -> None:
             )
 
 
-def price_of(cell: FileCell, mark: str, decimals: int = DEFAULT_DECIMALS) -> int:
+def price_of(
+    cell: FileCell, mark: str, decimals: int = DEFAULT_DECIMALS, *, rounds: bool = False
+) -> int:
     """The price in minor units. Raises CellError."""
     if decimals == DEFAULT_DECIMALS and _PLAIN_PRICE.fullmatch(cell.text):
         return text_as_cents(cell.text)
@@ -115,6 +117,8 @@ def price_of(cell: FileCell, mark: str, decimals: int = DEFAULT_DECIMALS) -> int
     elif len(values) > 1 and decimals == MAX_DECIMALS and "." in cell.text:
         values = {min(values)}  # 1.250 dinars, as an export writes them
     cents = _only(cell, values).scaleb(decimals)
+    if rounds:
+        cents = (cents + _FLOAT_NOISE).to_integral_value(ROUND_HALF_UP)
     if not _is_whole(cents) or not 0 <= cents <= LARGEST_CENTS:
         unit = None if readings(cell.text) else _UNIT.fullmatch(cell.text)
         raise CellError(

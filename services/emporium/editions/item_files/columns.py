@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES
+from emporium.contracts._attributes import ITEM_ATTRIBUTES
 from emporium.editions.item_files._column_names import (
     MEASURE,
     NOT_MONEY,
@@ -21,12 +21,16 @@ Synonyms = Mapping[str, Sequence[str]]
 """For each field, ranks of space-separated column keys. The first rank with a match wins, and two
 matches in one rank are ambiguous."""
 
+_OTHER_NAMES: Final = {"limit_per_customer": "maxpercustomer maximumpercustomer"}
+_SHORT_LABELS: Final = {"limit_per_customer": "limit"}  # in the tables of commands
 SALE_RULES: Final[Synonyms] = {
-    "on_sale": ("onsale",),
-    "limit_per_customer": ("limitpercustomer maxpercustomer maximumpercustomer",),
-    **{each.name: (each.name.replace("_", ""),) for each in LATER_ITEM_ATTRIBUTES},
+    each.name: (
+        f"{each.name.replace('_', '')} {_OTHER_NAMES.get(each.name, '')}",
+        f"{words_of(each.label).replace(' ', '')} {_SHORT_LABELS.get(each.name, '')}",
+    )
+    for each in ITEM_ATTRIBUTES
 }
-"""Optional columns of every kind of table."""
+"""Optional columns of every kind of table: each attribute's names, and then its labels."""
 SYNONYMS: Final[Synonyms] = {
     "id": (
         "sku variantsku itemsku productsku sellersku skunumber",

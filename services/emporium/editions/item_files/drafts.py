@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
@@ -13,24 +12,9 @@ from emporium.editions.item_files import _invalid_rows
 from emporium.editions.item_files._draft import NO_CELL as NO_CELL  # noqa: PLC0414 - released here
 from emporium.editions.item_files._draft import Draft as Draft  # noqa: PLC0414 - released here
 from emporium.editions.item_files._draft import FileCell as FileCell  # noqa: PLC0414 - released here
+from emporium.editions.item_files._options import ReadOptions as ReadOptions  # noqa: PLC0414
 
 MAX_LINES_SHOWN: Final = 20
-
-
-@dataclass(frozen=True, slots=True)
-class ReadOptions:
-    """What the user says about a file."""
-
-    topic: str = "items"  # of items that have none
-    columns: Mapping[str, str] = field(default_factory=dict)  # field -> column name
-    stock: int | None = None  # replaces the stock of every item
-    decimal_mark: str = ""  # "." or ","; empty: as the file's other numbers show
-    encoding: str = ""  # empty: detected
-    is_import: bool = False  # into a running store, whose items need no price column
-    skip_invalid: bool = False  # load the valid rows of a file that has invalid ones
-    apply_discounts: bool = False  # also those with dates, and beside a chosen price column
-    ignored_columns: tuple[str, ...] = ()
-    _price_decimals: int = 2  # of the store
 
 
 class CellError(ValueError):

@@ -55,8 +55,9 @@ class _Table:
         """The source of the row's id."""
         item = self._sheet.field(row, "id")
         header = self._sheet.header
-        if not item.text and self._is_ours and (header[0], header[-1]) == ("name", "id"):
-            item = self._sheet.cell(row, 0)  # a row added to an export that protects its ids
+        if self._is_ours and (header[0], header[-1]) == ("name", "id"):
+            name = self._sheet.column(row, "name")  # an export that protects its ids has both
+            item = item if item.text else name
         if item.text.strip().lower() in {"", "-", "n/a"} and "title" in self._sheet.fields:
             title = self._named(row)
             return title.holding(title.text.strip() or self._titles[row.line])
@@ -69,14 +70,9 @@ class _Table:
             namesakes[self._titles[row.line]].append(row)
         for title, rows in namesakes.items():
             if title and len(rows) > 1:
-                attributes = [self._variants.attributes(row) for row in rows]
-                differ = [len(set(column)) > 1 for column in zip(*attributes, strict=True)]
-                for row, values in zip(rows, attributes, strict=True):
-                    added = [
-                        text for text, used in zip(values, differ, strict=True) if used and text
-                    ]
+                for row, added in zip(rows, self._variants.differences(rows), strict=True):
                     if not added and self._variants.product(row) is not row:
-                        added = [self._sheet.field(row, "id").text]
+                        added.append(self._sheet.field(row, "id").text)
                     self._titles[row.line] = with_options(title, list(filter(None, added)))
 
     def _draft(self, row: SheetRow) -> Draft | None:

@@ -6,6 +6,7 @@ from __future__ import annotations
 import csv
 from collections import Counter
 from collections.abc import Iterator
+from dataclasses import replace
 from itertools import islice
 from pathlib import Path
 from typing import Final
@@ -13,6 +14,7 @@ from typing import Final
 from emporium.contracts import shop_limits
 from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
 from emporium.contracts._item_rules import first_problem
+from emporium.contracts._price_decimals import price_rule
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.limits import ITEM_ID, LONGEST_TITLE, LONGEST_TOPIC
 from emporium.contracts.text import RULE, in_a_line, is_text
@@ -28,6 +30,7 @@ from emporium.editions.item_files import (
     shopify,
     woocommerce,
 )
+from emporium.editions.item_files._unused import Unused
 from emporium.editions.item_files.columns import fields_in
 from emporium.editions.item_files.drafts import (
     CellError,
@@ -44,29 +47,48 @@ from emporium.editions.text_files import FileError
 MAX_ITEMS: Final = 100_000
 MAX_TITLE_ROWS: Final = 50
 NO_STOCK: Final = "missing stock is read as 0; see --stock N and --column stock=NAME"
+_MAX_SHEETS: Final = 10  # that are searched for a header; each takes a process
 _EMPTY_ROW: Final = f'{SEPARATORS}" \r'
 
 
 def read(path: str | Path, options: ReadOptions) -> ItemFile:
     """Read an item file. Raises FileError."""
-    text, warning = _workbook.read_table(path, options.encoding, options.columns)
+    first = _workbook.read_table(path, options)
     try:
-        result = parse(text, str(path), options)
-    except FileError as error:
-        raise FileError(f"{error}\n{in_a_line(warning)}" if warning else str(error)) from None
-    if warning:
-        result.warnings[warning] = []
-    return result
+        return _read(first, str(path), options)
+    except FileError:
+        if not (first.has_header or options.sheet):  # such as a cover sheet
+            for sheet in islice(filter(first.others.get, first.others), _MAX_SHEETS - 1):
+                if (table := _workbook.read_table(path, replace(options, sheet=sheet))).has_header:
+                    return _read(table, str(path), options)
+        raise
 
 
 def parse(text: str, name: str, options: ReadOptions) -> ItemFile:
     """Read the text of an item file, which errors call `name`. Raises FileError."""
+    return _read(_workbook.Table(text, "", {}), name, options)
+
+
+def _read(table: _workbook.Table, name: str, options: ReadOptions) -> ItemFile:
+    unused = Unused(table.sheet, () if options.sheet else [*table.others])
+    try:
+        report = _parse(table.text, name, options, unused)
+    except FileError as error:
+        lines = (str(error), in_a_line(table.warning), unused.message())
+        raise FileError("\n".join(filter(None, lines))) from None
+    if options.strict and unused.message():
+        raise FileError(f"{name}: {unused.message()}\nnothing was loaded, because of --strict")
+    report.warnings.update({each: [] for each in (table.warning, unused.message()) if each})
+    return report
+
+
+def _parse(text: str, name: str, options: ReadOptions, unused: Unused) -> ItemFile:
     csv.field_size_limit(max(csv.field_size_limit(), MAX_CELL_CHARACTERS))
     report = ItemFile(name)
     lines = text.removeprefix("\ufeff").split("\n")
     limit = shop_limits.MAX_ITEMS if options.is_import else MAX_ITEMS
     try:
-        drafts = list(islice(_drafts(lines, options, report), limit + 1))
+        drafts = list(islice(_drafts(lines, options, report, unused), limit + 1))
         items = dict(_validated(drafts, limit, options, report))
         report.items = _consistent(items, options, report)
     except CellError as error:
@@ -96,7 +118,9 @@ def _rejection(report: ItemFile) -> str:
     return "\n".join(map(in_a_line, lines))
 
 
-def _drafts(lines: list[str], options: ReadOptions, report: ItemFile) -> Iterator[Draft]:
+def _drafts(
+    lines: list[str], options: ReadOptions, report: ItemFile, unused: Unused
+) -> Iterator[Draft]:
     """Find the first init line or header. Without either, the row that is most like a header is
     used, so that the error names the missing column."""
     filled = (index for index, line in enumerate(lines) if line.strip().strip(_EMPTY_ROW))
@@ -116,11 +140,11 @@ def _drafts(lines: list[str], options: ReadOptions, report: ItemFile) -> Iterato
             except CellError:  # a title row, or the wrong separator
                 continue
             if "price" in fields and fields & {"id", "title"}:
-                return _table(lines, start, separator, options, report)
+                return _table(_sheet(lines, start, separator, options, report), unused)
             if len(fields) > best[0]:
                 best = (len(fields), start, separator)
     if best[0]:
-        return _table(lines, best[1], best[2], options, report)
+        return _table(_sheet(lines, best[1], best[2], options, report), unused)
     if not starts:
         return iter(())
     raise CellError(
@@ -130,16 +154,19 @@ def _drafts(lines: list[str], options: ReadOptions, report: ItemFile) -> Iterato
     )
 
 
-def _table(
+def _sheet(
     lines: list[str], start: int, separator: str, options: ReadOptions, report: ItemFile
-) -> Iterator[Draft]:
+) -> Sheet:
     for number, line in enumerate(lines[:start], 1):
         if line.strip(_EMPTY_ROW):
             report.skipped["above the header"].append(number)
-    sheet = Sheet(rows_of(lines, start, separator), separator, options, report)
-    if shopify.recognizes(sheet):
-        return shopify.drafts(sheet)
-    return woocommerce.drafts(sheet) if woocommerce.recognizes(sheet) else plain_table.drafts(sheet)
+    return Sheet(rows_of(lines, start, separator), separator, options, report)
+
+
+def _table(sheet: Sheet, unused: Unused) -> Iterator[Draft]:
+    kind = next((shop for shop in (shopify, woocommerce) if shop.recognizes(sheet)), plain_table)
+    yield from kind.drafts(sheet)
+    unused.add_columns(sheet)
 
 
 def _validated(
@@ -150,7 +177,6 @@ def _validated(
     amounts.check_one_currency(draft.price for draft in drafts)
     numbers = (cell.text for draft in drafts for cell in (draft.price, draft.stock))
     mark = options.decimal_mark or amounts.decimal_mark(numbers)
-    decimals = options._price_decimals  # noqa: SLF001
     first_lines: dict[str, int] = {}
     titles: dict[int, str] = {}
     for draft in drafts:
@@ -161,7 +187,7 @@ def _validated(
             item = InitialItem(
                 draft.item.text,
                 quantity or 0,
-                _prices.charged(draft, mark, decimals) if draft.price.column else 0,
+                _price(draft, options, mark, report) if draft.price.column else 0,
                 _text(draft.topic.holding(draft.topic.text or options.topic), LONGEST_TOPIC),
                 _text(draft.title, LONGEST_TITLE),
                 sale_rules.on_sale_of(draft.on_sale),
@@ -214,6 +240,19 @@ def _check_id(item: FileCell, first_lines: dict[str, int]) -> None:
         )
     if (first := first_lines.setdefault(item.text, item.line)) != item.line:
         raise CellError(item, f"duplicate id {item.text} (also on line {first})")
+
+
+def _price(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> int:
+    decimals = options._price_decimals  # noqa: SLF001
+    try:
+        return _prices.charged(draft, mark, decimals)
+    except CellError as error:
+        rounded = _prices.charged(draft, mark, decimals, rounds=True)  # raises any other error
+        if not options.round_prices:
+            cause = f"{error.cell.text!r} {price_rule(decimals)}; --round-prices rounds it"
+            raise CellError(error.cell, cause) from None
+    report.warnings["the price is rounded"].append(draft.item.line)
+    return rounded
 
 
 def _quantity(draft: Draft, options: ReadOptions, mark: str) -> int | None:

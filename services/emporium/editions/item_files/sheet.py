@@ -9,12 +9,16 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES
+from emporium.editions.item_files._column_names import is_nonzero
 from emporium.editions.item_files._foreign_columns import foreign_columns
+from emporium.editions.item_files._workbook_script import MAX_ROWS
 from emporium.editions.item_files.amounts import could_be_one_number, readings
 from emporium.editions.item_files.columns import (
     SYNONYMS,
     Synonyms,
+    fields_in,
     key_of,
+    may_mean_discounted,
     positions,
 )
 from emporium.editions.item_files.drafts import (
@@ -74,8 +78,8 @@ class Sheet:
         self._line, names = next(rows)
         self.header = [" ".join(name.split()) for name in names]
         self._named = max(index for index, name in enumerate(self.header) if name) + 1
-        for ignored in options.ignored_columns:
-            self._ignore(ignored)
+        self._ignored = {at for name in options.ignored_columns for at in self._to_ignore(name)}
+        self.header = ["" if at in self._ignored else name for at, name in enumerate(self.header)]
         self.keys = {key_of(name): index for index, name in enumerate(self.header)}
         self.fields: dict[str, int] = {}
         self.used: set[int] = set()  # the columns of the fields, and those that a rule reads
@@ -83,22 +87,28 @@ class Sheet:
         self._distinct: dict[int, list[str]] = {}
         self.rows: list[SheetRow] = []
         self.empty_lines: set[int] = set()
-        for row in rows:
+        for count, row in enumerate(rows, 2):
             if not "".join(row.cells).strip():
                 self.empty_lines.add(row.line)
+            elif count - len(self.empty_lines) > MAX_ROWS:
+                cause = f"the table has more than {MAX_ROWS:,} rows"
+                raise CellError(FileCell("", row.line, ""), cause)
             elif row.cells == names:
                 report.skipped["repeated header"].append(row.line)
             else:
                 self.rows.append(row)
 
-    def _ignore(self, ignored: str) -> None:
-        words = ignored.casefold().split()
-        kept = ["" if name.casefold().split() == words else name for name in self.header]
-        if kept == self.header and self.options.ignored_columns.count(ignored) == 1:
+    def _to_ignore(self, ignored: str) -> list[int]:
+        found = [
+            at
+            for at, name in enumerate(self.header)
+            if (name or f"column {at + 1}").casefold().split() == ignored.casefold().split()
+        ]
+        if not found:
             names = ", ".join(repr(name[:40]) for name in self.header if name)
             cause = f"no column {ignored!r} to ignore among {names}"
             raise CellError(FileCell("", self._line, ""), cause)
-        self.header = kept
+        return found
 
     def find_columns(self, kind: str, synonyms: Synonyms = SYNONYMS) -> None:
         """Assign the columns to fields, and check that no row is shifted against them."""
@@ -113,11 +123,16 @@ class Sheet:
         except ValueError as error:
             raise CellError(FileCell("", self._line, ""), str(error)) from None
         self.report.kind = kind
-        self.used.update(self.fields.values())
+        self.used = {*self.fields.values(), *self._ignored}
         self.report.columns = {field: self.header[at] for field, at in self.fields.items()}
+        self._check_other_headers()
         self._check_long_rows()
         self._shifted = set(self.report.invalid)
         self._check_currency_column()
+        if (held := self.keys.get("held")) is not None and (
+            self.options.is_import or not any(map(is_nonzero, self.distinct(held)))
+        ):
+            self.used.add(held)
         if "price" not in self.fields:
             self.report.warnings[
                 "no price column, so prices are kept; see --column price=NAME"
@@ -128,11 +143,12 @@ class Sheet:
     def _without_foreign_columns(self) -> list[str]:
         header = list(self.header)
         chosen = [name.casefold().split() for name in self.options.columns.values()]
-        for at, advice in foreign_columns(self.header, self._values):
-            if header[at].casefold().split() not in chosen:
-                if advice:
-                    self.report.warnings[f"column {header[at]} is ignored; {advice}"] = []
-                header[at] = ""
+        foreign = set(foreign_columns(self.header, self._values, self.options.columns))
+        for at, name in enumerate(self.header):
+            if name.casefold().split() not in chosen and (
+                at in foreign or may_mean_discounted(name)
+            ):
+                header[at] = "" if at in foreign else "on_sale"
         return header
 
     def unused(self) -> list[int]:
@@ -168,8 +184,12 @@ class Sheet:
         return self.cell(row, self.fields.get(field))
 
     def column(self, row: SheetRow, *keys: str) -> FileCell:
-        """The row's value in the first of these columns that exists; otherwise empty."""
-        return self.cell(row, next((self.keys[key] for key in keys if key in self.keys), None))
+        """The row's value in the first of these columns that exists, which then counts as used;
+        otherwise empty."""
+        index = next((self.keys[key] for key in keys if key in self.keys), None)
+        if index is not None:
+            self.used.add(index)
+        return self.cell(row, index)
 
     def cell(self, row: SheetRow, index: int | None) -> FileCell:
         """The row's value in a column; empty without a column."""
@@ -182,6 +202,29 @@ class Sheet:
 
     def _values(self, index: int) -> tuple[str, ...]:
         return tuple(row.cells[index] if index < len(row.cells) else "" for row in self.rows)
+
+    def _check_other_headers(self) -> None:
+        """Skipping the header of a second table would read its rows by the wrong names."""
+        amounts = {field: at for field, at in self.fields.items() if field in {"price", "stock"}}
+        keys = {key_of(self.header[at]) for at in amounts.values()}
+        keys.update(" ".join([*SYNONYMS["price"], *SYNONYMS["stock"]]).split())
+        for row in self.rows:
+            text = "".join(row.cells[at] for at in amounts.values() if at < len(row.cells))
+            if not text or any(map(str.isdigit, text)) or keys.isdisjoint(map(key_of, row.cells)):
+                continue
+            named = {
+                at: fields_in([name], self.report.columns) for at, name in enumerate(row.cells)
+            }
+            if (
+                sum(map(bool, named.values())) > 1
+                and any(field not in named.get(at, ()) for field, at in self.fields.items())
+                and not any(map(readings, row.cells))
+            ):
+                raise CellError(
+                    FileCell("", row.line, ""),
+                    f"this header has other columns than the header on line {self._line}; give"
+                    " both tables the same columns, or put each in its own file or sheet",
+                )
 
     def _check_currency_column(self) -> None:
         if "price" in self.options.columns:  # the currency may be that of another column

@@ -1,0 +1,99 @@
+"""The one message that names the columns and sheets that the reader did not use."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Sequence
+from typing import Final
+
+from emporium.contracts._attributes import ITEM_ATTRIBUTES
+from emporium.contracts.text import in_a_line
+from emporium.editions.item_files._column_names import SAMPLE, is_reduction
+from emporium.editions.item_files._foreign_columns import attribute_named, is_valid
+from emporium.editions.item_files.columns import key_of, may_mean_limit
+from emporium.editions.item_files.sheet import Sheet
+
+_MAX_NAME: Final = 80
+# The keys of an export's standard columns that say nothing about what is sold, or at what price.
+# `key=value` is harmless only with that value.
+_HARMLESS: Final = {
+    "Shopify export": re.compile(
+        r"bodyhtml|description|vendor|tags|productcategory|option\d(name|linkedto)|giftcard"
+        r"|seo(title|description)|googleshopping\w+|(product|variant)?image(src|url|position|alttext)?"
+        r"|(variant)?(grams|weight(unit|value)\w*|inventorytracker|fulfillmentservice|compareatprice"
+        r"|requiresshipping|taxable|taxcode|barcode|inventorypolicy=deny)|chargetax|costperitem"
+    ),
+    "WooCommerce export": re.compile(
+        r"isfeatured|(short)?description|tax(status|class)|lowstockamount|gtinupceanorisbn|brands"
+        r"|(weight|length|width|height)\w{,3}|allowcustomerreviews|purchasenote|tags|shippingclass"
+        r"|images|download(limit|expirydays|\d\w+)|groupedproducts|upsells|crosssells|externalurl"
+        r"|buttontext|position|attribute\d\w+|visibilityincatalog=visible"
+        r"|(backordersallowed|soldindividually)=0"
+    ),
+}
+
+
+class Unused:
+    """What remains of a file. `others` are the sheets with values besides `sheet`."""
+
+    def __init__(self, sheet: str = "", others: Sequence[str] = ()) -> None:
+        self._parts: list[str] = []
+        if others:
+            listed = _listed("sheet", [*map(repr, others)])
+            self._parts.append(f"{listed}; {sheet!r} was read, and --sheet NAME chooses a sheet")
+
+    def add_columns(self, sheet: Sheet) -> None:
+        """Add the table's columns, once all of its rows have been read."""
+        left = {
+            at: name
+            for at, name in enumerate(sheet.header)
+            if at not in sheet.used and any(map(str.strip, sheet.distinct(at)))
+        }
+        names = [
+            f"{name[:_MAX_NAME] or f'column {at + 1}'!r}{_hint(sheet, at)}"
+            for at, name in left.items()
+            if not _is_harmless(sheet, at)
+        ]
+        if count := len(left) - len(names):
+            sheet.report.skipped[f"{count} descriptive column{'s' * (count > 1)}"] = []
+        if names:
+            missing = " or ".join(each for each in ("title", "stock") if each not in sheet.fields)
+            lack = f"; no column was found for the {missing}" if missing else ""
+            advice = "pass --column FIELD=NAME to read a column, or --ignore-column NAME"
+            self._parts.insert(0, f"{_listed('column', names)}{lack}; {advice}")
+
+    def message(self) -> str:
+        """Empty if everything was used."""
+        return in_a_line(f"not used: {'. Also '.join(self._parts)}") if self._parts else ""
+
+
+def _listed(noun: str, names: list[str]) -> str:
+    return f"{noun}{'s' * (len(names) > 1)} {', '.join(names)}"
+
+
+def _is_harmless(sheet: Sheet, index: int) -> bool:
+    known, key = _HARMLESS.get(sheet.report.kind), key_of(sheet.header[index])
+    return known is not None and (
+        bool(known.fullmatch(key))
+        or all(known.fullmatch(f"{key}={text}") for text in sheet.distinct(index))
+    )
+
+
+def _hint(sheet: Sheet, index: int) -> str:
+    """The option for a column whose name or values suggest a field."""
+    name, texts = sheet.header[index], sheet.distinct(index)[:SAMPLE]
+    if attribute := attribute_named(name):
+        fields = [attribute.name]
+    elif may_mean_limit(name):
+        fields = ["limit_per_customer"]
+    else:  # a number, a truth value or a time of day could be anything
+        fields = [
+            each.name
+            for each in ITEM_ATTRIBUTES
+            if all(re.match(r"\d*[^\d:].*:", text) and is_valid(each, text) for text in texts)
+        ]
+    options = [f"--column {x}={shlex.quote(name)}" for x in fields if x not in sheet.fields]
+    if is_reduction(name) and not sheet.options.apply_discounts:
+        options.append("--apply-discounts")
+    return f" (see {' or '.join(options)})" if options and 0 < len(name) <= _MAX_NAME else ""
