@@ -7,6 +7,8 @@ missing, so it can run at any time, repeatedly and concurrently.
 import hmac
 import os
 import re
+import sys
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from datetime import datetime
@@ -26,8 +28,12 @@ WEBHOOK_SECRET = os.environ["WEBHOOK_SECRET"]
 SHOP_URL = os.environ["SHOP_URL"]
 HOLD_SECONDS = int(os.environ.get("HOLD_SECONDS", "2400"))
 PAY_SECONDS = 2100  # Stripe's minimum of 30 minutes, and 5 for retries of the checkout
-CURRENCY = "usd"
-TICKETS = ("early", "regular", "student")
+CURRENCY = os.environ.get("CURRENCY", "").lower()
+SIGNS = {"usd": "$", "eur": "€", "gbp": "£", "jpy": "¥"}
+# Stripe's decimal places, which can differ from ISO 4217: https://docs.stripe.com/currencies
+NO_DECIMALS = "bif clp djf gnf jpy kmf krw mga pyg rwf vnd vuv xaf xof xpf"
+THREE_DECIMALS = "bhd jod kwd omr tnd"
+DECIMALS = 0 if CURRENCY in NO_DECIMALS else 3 if CURRENCY in THREE_DECIMALS else 2
 ABANDONED = ("checkout.session.expired", "checkout.session.async_payment_failed")
 
 stripe.enable_telemetry = False
@@ -35,6 +41,30 @@ payments = stripe.StripeClient(
     os.environ["STRIPE_KEY"], base_addresses={"api": os.environ["STRIPE_API"]}
 ).v1
 app = Flask(__name__)
+
+
+def check_currency() -> None:
+    """Exit unless Stripe will charge the prices that staff see in the store."""
+    if not re.fullmatch(r"[a-z]{3}", CURRENCY):
+        sys.exit(f"CURRENCY must be a three-letter code such as usd or eur, not {CURRENCY!r}")
+    try:
+        with Client(FRONTENDS, token=SELL_TOKEN) as store:
+            cluster = store.get("/v1/cluster")
+    except StoreError as error:
+        sys.exit(f"cannot read the store's currency: {error}")
+    sign, decimals = cluster["currency"], cluster["price_decimals"]
+    if decimals != DECIMALS:
+        sys.exit(f"CURRENCY {CURRENCY} has {DECIMALS} decimal places, but the store has {decimals}")
+    if sign not in {"", CURRENCY.upper(), SIGNS.get(CURRENCY)}:
+        sys.exit(f"CURRENCY is {CURRENCY}, but the store shows {sign}; correct it or extend SIGNS")
+
+
+check_currency()
+
+
+def money(amount: int) -> str:
+    """Format an amount that is given in the currency's smallest unit."""
+    return f"{amount / 10**DECIMALS:.{DECIMALS}f} {CURRENCY.upper()}"
 
 
 def key_for(purpose: str) -> str:
@@ -64,12 +94,15 @@ def checkout(checkout_id: str) -> ResponseReturnValue:
     reference = f"{customer}/{checkout_id}"
     if not re.fullmatch(r"[\w-]{1,64}/[\w-]{1,64}", reference, re.ASCII):
         return {"error": "ids must be 1 to 64 letters, digits, - or _"}, 400
-    cart = {item: request.form[item] for item in TICKETS if request.form.get(item, "0") != "0"}
+    fields = {name: ",".join(values) for name, values in request.form.lists() if name != "customer"}
+    cart = {item: quantity for item, quantity in sorted(fields.items()) if quantity != "0"}
     if not cart or not all(re.fullmatch(r"[1-9][0-9]?", each) for each in cart.values()):
-        return {"error": "order 1 to 99 tickets of at least one type"}, 400
+        return {"error": "order 1 to 99 tickets of at least one type, naming each type once"}, 400
 
     lines, key = [Line(item, int(cart[item])) for item in cart], key_for(f"hold {reference}")
     with Client(FRONTENDS, token=SELL_TOKEN) as store:
+        if unknown := cart.keys() - ticket_types(store):
+            return {"error": "unknown_item", "item": min(unknown)}, 400
         order = decided(store.place_order(lines, customer, HOLD_SECONDS, key))
         if isinstance(order, Refused):
             return {"error": order.reason, "item": order.item}, 409
@@ -82,6 +115,12 @@ def checkout(checkout_id: str) -> ResponseReturnValue:
             decided(store.cancel(order.number, key, if_state="held"))
             return {"order": order.number, "error": "not_payable"}, 409
     return {"order": order.number, "url": session.url}
+
+
+def ticket_types(store: Client) -> set[str]:
+    """The store's items, except shared capacities such as the hall."""
+    items = store.items()
+    return {each.item for each in items} - {used for each in items for used in each.uses or ()}
 
 
 def create_session(order: Order, reference: str) -> Session:
@@ -126,7 +165,9 @@ def webhook() -> ResponseReturnValue:
     if event.type.startswith("checkout.session.") and is_ours(session := event.data.object):
         with Client(FRONTENDS, token=SELL_TOKEN) as store:
             if session.payment_status == "paid":
-                settle(store, session)
+                _, difference = settle(store, session)
+                if difference:  # a retry would not resolve it
+                    app.logger.error("%s: %s", session.id, difference)
             elif event.type in ABANDONED:
                 decided(store.cancel(*hold_of(session), if_state="held"))
     return {}
@@ -142,19 +183,40 @@ def hold_of(session: Session) -> tuple[int, str]:
     return int(session.metadata["emporium_order"]), key_for(f"hold {session.client_reference_id}")
 
 
-def settle(store: Client, session: Session) -> Order | None:
-    """Issue a paid session's tickets and refund the rest. Returns the confirmed order, if any."""
-    refunds = payments.refunds.list({"payment_intent": session.payment_intent})
-    refunded = sum(each.amount for each in refunds.auto_paging_iter())
-    if refunded == session.amount_total:
-        return None  # the store forgets rejections, so another attempt could now get seats
-    order = issue_tickets(store, *hold_of(session))
-    due = session.amount_total - refunded - (order.total if order else 0)
-    if due > 0:
+def settle(store: Client, session: Session) -> tuple[Order | None, str]:
+    """Issue a paid session's tickets and refund the rest. Returns the confirmed order, if any,
+    and a description of any remaining difference between money and tickets."""
+    payment = {"payment_intent": session.payment_intent}
+    refunds = list(payments.refunds.list(payment).auto_paging_iter())
+    refunded = sum(each.amount for each in refunds)
+    failed = sum(each.amount for each in refunds if each.status not in {"succeeded", "pending"})
+    # The store forgets rejections, so without this check a refunded payment could get seats later.
+    find_order = issue_tickets if refunded < session.amount_total else existing_tickets
+    order = find_order(store, *hold_of(session))
+    paid, worth = session.amount_total - refunded + failed, order.total if order else 0
+    if paid > worth and not failed:
         # Concurrent calls that saw the same refunds share this key, so only one takes effect.
         options = {"idempotency_key": f"refund {session.id} after {refunded}"}
-        payments.refunds.create({"payment_intent": session.payment_intent, "amount": due}, options)
-    return order
+        made = payments.refunds.create(payment | {"amount": paid - worth}, options)
+        click.echo(f"{session.id}: refund {made.id} of {money(made.amount)}, {made.status}")
+        return settle(store, session)  # check the result, because a refund can fail
+    if paid and session.currency != CURRENCY:
+        return order, f"paid in {session.currency} instead of {CURRENCY}"
+    if paid == worth:
+        return order, ""
+    owned = f"order {order.number} is worth {money(worth)}" if order else "there are no tickets"
+    cause = f"; refunds of {money(failed)} have not succeeded" if failed else ""
+    return order, f"{money(paid)} remains paid, but {owned}{cause}"
+
+
+def existing_tickets(store: Client, number: int, key: str) -> Order | None:
+    """The latest order of a fully refunded payment, if it is still confirmed."""
+    order = store.order(number, request_id=key)
+    if order is None:
+        click.echo(f"refunded order {number} not checked: lost in a restore, or wrong KEY_SECRET")
+    while order and order.replaced_by:
+        order = store.order(order.replaced_by)
+    return order if order and order.state == "confirmed" else None
 
 
 def issue_tickets(store: Client, number: int, key: str) -> Order | None:
@@ -164,7 +226,12 @@ def issue_tickets(store: Client, number: int, key: str) -> Order | None:
     if order is None or order.request_id != key or order.state == "held":
         raise StoreError(f"cannot confirm order {number}; check KEY_SECRET and recent restores")
     if order.state == "expired" and not order.replaced_by:
-        replace(store, order, order.lines)
+        lines = order.lines
+        if not all(store.lookup(line.item).on_sale for line in lines):
+            # A replacement ignores `on_sale`. A wrong price makes the store reject its key, so a
+            # concurrent call that saw the item on sale cannot issue the tickets that we refund.
+            lines = [Line(line.item, line.quantity, 0 if line.price else 1) for line in lines]
+        replace(store, order, lines)
         order = store.order(number)
     if order.replaced_by:  # the successor is a hold if staff have reduced the order before payment
         successor = store.order(order.replaced_by)
@@ -196,11 +263,13 @@ def plain_errors() -> Iterator[None]:
 @plain_errors()
 def refund(session_id: str, keep: tuple[tuple[str, int], ...]) -> None:
     """Refund all tickets of a payment except those to keep. It is safe to repeat."""
-    session, kept = payments.checkout.sessions.retrieve(session_id), dict(keep)
+    session, kept = payments.checkout.sessions.retrieve(session_id), Counter()
+    for item, quantity in keep:
+        kept[item] += quantity
     if not is_ours(session) or session.payment_status != "paid":
         raise click.ClickException("this session has not paid for tickets")
     with Client(FRONTENDS, token=SELL_TOKEN) as store:
-        order = settle(store, session)
+        order, _ = settle(store, session)
         owned = {line.item: line.quantity for line in order.lines} if order else {}
         if any(quantity > owned.get(item, 0) for item, quantity in kept.items()):
             raise click.ClickException(f"the customer has only {owned}")
@@ -208,23 +277,37 @@ def refund(session_id: str, keep: tuple[tuple[str, int], ...]) -> None:
             decided(store.cancel(order.number, order.request_id))
         elif order and kept != owned:
             replace(store, order, [Line(*each) for each in kept.items()])
-        order = settle(store, session)
+        order, difference = settle(store, session)
     if kept != ({line.item: line.quantity for line in order.lines} if order else {}):
         raise click.ClickException("the order has changed meanwhile; run the command again")
-    print(f"refunded {session.amount_total - (order.total if order else 0)} in total")
+    if difference:
+        raise click.ClickException(difference)
+    click.echo(f"refunded {money(session.amount_total - (order.total if order else 0))} in total")
 
 
 @app.cli.command()
 @plain_errors()
 def reconcile() -> None:
-    """Settle every payment, in case a webhook was lost or a refund was interrupted."""
-    failures = []
+    """Settle every payment, and list each remaining difference between money and tickets."""
+    problems = []
     with Client(FRONTENDS, token=SELL_TOKEN) as store:
+        # Read the orders first, so that an order that is paid during the run does not look unpaid.
+        unpaid = {each.number for each in store.orders() if each.state == "confirmed"}
         for session in payments.checkout.sessions.list({"status": "complete"}).auto_paging_iter():
+            if not is_ours(session) or session.payment_status != "paid":
+                continue
             try:
-                if is_ours(session) and session.payment_status == "paid":
-                    settle(store, session)
+                order, problem = settle(store, session)
             except (StoreError, stripe.StripeError) as error:
-                failures.append(f"{session.id}: {error}")
-    if failures:
-        raise click.ClickException("\n".join(failures))
+                order, problem = None, f"not settled: {error}"
+            if order:
+                unpaid.discard(order.number)
+            if problem:
+                problems.append(f"{session.id}: {problem}")
+        problems += [
+            f"order {order.number}: tickets for {money(order.total)} have no settled payment"
+            for order in map(store.order, sorted(unpaid))
+            if order.state == "confirmed" and order.total
+        ]
+    if problems:
+        raise click.ClickException("\n".join(["check these payments and orders", *problems]))

@@ -5,7 +5,6 @@ import random
 import subprocess
 import sys
 import time
-from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -14,7 +13,14 @@ from stripe import WebhookSignature
 from emporium import Client
 from emporium.lab.cluster.local import LocalCluster
 from emporium_tools.releases import checkout
-from tests.support.ticket_shop import EXAMPLES, TicketShop
+from tests.support.ticket_shop import (
+    EXAMPLES,
+    TicketShop,
+    customer_of,
+    kill_leader,
+    seats_over_time,
+    tickets,
+)
 from tests.support.waiting import eventually
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(600)]
@@ -99,15 +105,9 @@ def test_every_payment_ends_with_tickets_or_a_refund(cluster, store, shop, tmp_p
 
 def pay_after_expiry(store, shop):
     """Four holds expire before their webhooks. Returns one with tickets and two still waiting."""
-
-    def buy(customer, **cart):
-        # On a busy machine, a hold can expire before its checkout has responded.
-        attempts = (shop.checkout(customer, f"a{n}", **cart) for n in range(20))
-        return shop.pay(next(each for each in attempts if each != "expired"))
-
     shop.start(HOLD_SECONDS="1")
-    lucky = buy("lucky", regular=2)
-    refunded, *unlucky = (buy(f"late{n}", student=1) for n in range(3))
+    lucky = shop.pay(shop.checkout_briefly("lucky", regular=2))
+    refunded, *unlucky = (shop.pay(shop.checkout_briefly(f"late{n}", student=1)) for n in range(3))
     eventually(lambda: store.lookup("hall").stock == SEATS, "the holds expire")
     shop.call_stripe("/v1/refunds", payment_intent=refunded["payment_intent"])
     with ThreadPoolExecutor() as pool:
@@ -179,7 +179,7 @@ def refund_in_parts(store, shop, family):
     with shop.crashing("before"):
         shop.staff(*keep_two, "--keep", "student", "1")
     assert shop.refunds(family) == []
-    shop.deliver_twice_at_once(shop.event_of(family))
+    shop.race(shop.deliver_until_accepted, *[shop.event_of(family)] * 2)
     assert shop.refunds(family) == [19900]
     with shop.crashing("after"):
         shop.staff(*keep_two)
@@ -199,24 +199,6 @@ def refund_in_full(store, shop, lucky):
     assert (tickets(store, "lucky"), shop.refunds(lucky)) == ({}, [59800])
 
 
-def kill_leader(cluster, role):
-    """Kill a group's leader."""
-    leaders = eventually(lambda: [x for x in cluster.replicas(role) if x.leading], "a leader")
-    cluster.kill(leaders[0].name)
-
-
-def customer_of(session):
-    """The customer id in a session."""
-    return session["client_reference_id"].partition("/")[0]
-
-
-def tickets(store, customer):
-    """A customer's confirmed tickets by type."""
-    confirmed = [each for each in store.orders(customer=customer) if each.state == "confirmed"]
-    assert len(confirmed) <= 1
-    return {line.item: line.quantity for order in confirmed for line in order.lines}
-
-
 def check_payments(store, shop):
     """Each customer has tickets and refunds worth exactly the amount paid."""
     for session in shop.stripe.sessions.values():
@@ -227,15 +209,10 @@ def check_payments(store, shop):
 
 
 def check_hall(store):
-    """The tickets alone, without the store's count for the hall, never exceed the seats."""
-    seats, peak = Counter(), 0
-    for event in store.events():
-        if order := event.order:
-            is_active = order.state in {"held", "confirmed"}
-            seats[order.number] = is_active * sum(line.quantity for line in order.lines)
-            peak = max(peak, seats.total())
-    assert peak == SEATS
-    assert store.lookup("hall").stock == SEATS - seats.total()
+    """The tickets never exceed the seats."""
+    seats = list(seats_over_time(store))
+    assert max(seats) == SEATS
+    assert store.lookup("hall").stock == SEATS - seats[-1]
 
 
 def check_consumers(store, shop, directory):

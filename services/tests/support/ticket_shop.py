@@ -6,6 +6,7 @@ import socket
 import subprocess
 import sys
 import threading
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from unittest import mock
@@ -20,6 +21,34 @@ from tests.support.waiting import eventually
 
 EXAMPLES = ROOT / "docs" / "ticket_sale"
 HOST = "127.0.0.1"
+
+
+def kill_leader(cluster, role):
+    """Kill a group's leader."""
+    leaders = eventually(lambda: [x for x in cluster.replicas(role) if x.leading], "a leader")
+    cluster.kill(leaders[0].name)
+
+
+def customer_of(session):
+    """The customer id in a session."""
+    return session["client_reference_id"].partition("/")[0]
+
+
+def tickets(store, customer):
+    """A customer's confirmed tickets by type."""
+    confirmed = [each for each in store.orders(customer=customer) if each.state == "confirmed"]
+    assert len(confirmed) <= 1
+    return {line.item: line.quantity for order in confirmed for line in order.lines}
+
+
+def seats_over_time(store):
+    """The held and sold tickets after each event, without the store's own count for the hall."""
+    seats = Counter()
+    for event in store.events():
+        if order := event.order:
+            is_active = order.state in {"held", "confirmed"}
+            seats[order.number] = is_active * sum(line.quantity for line in order.lines)
+            yield seats.total()
 
 
 class TicketShop(ExitStack):
@@ -40,17 +69,23 @@ class TicketShop(ExitStack):
             "FRONTENDS": ",".join(cluster.frontends()),
             "SELL_TOKEN": cluster.folder.sell_token_file.read_text().strip(),
             "READ_TOKEN": cluster.folder.read_token_file.read_text().strip(),
+            "CURRENCY": "eur",
             "KEY_SECRET": "key secret",
             "SHOP_URL": self.url,
             "STRIPE_API": f"http://{HOST}:{server.port}",
             "STRIPE_KEY": "sk_test_fake",
             "WEBHOOK_SECRET": "whsec_fake",
         }
-        spec = importlib.util.spec_from_file_location("fake_stripe", EXAMPLES / "fake_stripe.py")
-        self.stripe = importlib.util.module_from_spec(spec)
-        with mock.patch.dict(os.environ, self.environment):
-            spec.loader.exec_module(self.stripe)
+        self.stripe = self.load("fake_stripe")
         self.deliver, self.stripe.deliver = self.stripe.deliver, lambda _: 0
+
+    def load(self, name, **settings):
+        """Import one of the guide's programs into this process."""
+        spec = importlib.util.spec_from_file_location(name, EXAMPLES / f"{name}.py")
+        module = importlib.util.module_from_spec(spec)
+        with mock.patch.dict(os.environ, self.environment | settings):
+            spec.loader.exec_module(module)
+        return module
 
     def _serve_stripe(self, environ, start_response):
         if self._barrier and environ["REQUEST_METHOD"] == "POST":
@@ -119,6 +154,11 @@ class TicketShop(ExitStack):
         body = eventually(attempt, f"the checkout of {customer}")
         return body.get("error") or self.stripe.sessions[body["url"].rpartition("/")[2]]
 
+    def checkout_briefly(self, customer, **cart):
+        """A checkout with a short hold, which on a busy machine can expire before the response."""
+        attempts = (self.checkout(customer, f"a{n}", **cart) for n in range(20))
+        return next(each for each in attempts if each != "expired")
+
     def pay(self, session, *actions):
         """Press buttons on the payment page."""
         for action in actions or ["pay_by_card"]:
@@ -141,11 +181,11 @@ class TicketShop(ExitStack):
         """Retry a webhook, as Stripe does."""
         eventually(lambda: self.deliver(event) == 200, f"{event['type']} is accepted")
 
-    def deliver_twice_at_once(self, event):
-        """Both deliveries read Stripe's state before either writes to it."""
-        self._barrier = threading.Barrier(2, lambda: setattr(self, "_barrier", None))
+    def race(self, action, *arguments):
+        """Call `action` with each argument. All calls read Stripe's state before any writes."""
+        self._barrier = threading.Barrier(len(arguments), lambda: setattr(self, "_barrier", None))
         with ThreadPoolExecutor() as pool:
-            list(pool.map(self.deliver_until_accepted, [event] * 2))
+            return list(pool.map(action, arguments))
 
     def refunds(self, session):
         """The amounts refunded of a session's payment."""

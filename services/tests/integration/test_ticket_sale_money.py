@@ -1,0 +1,123 @@
+"""The ticket sale guide's backend follows the staff's setup, and accounts for all money."""
+
+import pytest
+
+from emporium import Client
+from emporium.lab.cluster.local import LocalCluster
+from tests.support.ticket_shop import TicketShop, tickets
+from tests.support.waiting import eventually
+
+pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(600)]
+
+
+@pytest.fixture
+def cluster():
+    """A small shop that shows euros."""
+    counts, settings = {"frontend": 1, "catalog": 1, "order": 1}, (("CURRENCY", "€"),)
+    with LocalCluster.fresh(counts, edition="shop", cache_mode="off", settings=settings) as made:
+        yield made
+
+
+@pytest.fixture
+def store(cluster):
+    """The operator's client. Staff have left the hall on sale."""
+    with Client(cluster.frontends(), token=cluster.operator_token(), deadline_s=120) as client:
+        client.create_item("hall", price=0, stock=50)
+        for item in "early", "regular":
+            client.create_item(item, price=29900, stock=50, uses={"hall": 1})
+        yield client
+
+
+@pytest.fixture
+def shop(cluster, tmp_path, monkeypatch):
+    """The backend, not yet started, and the fake."""
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
+    with TicketShop(cluster, tmp_path) as made:
+        yield made
+
+
+def run(shop, *words, status=0):
+    """The output of a staff command."""
+    runner = shop.load("backend").app.test_cli_runner()
+    result = runner.invoke(args=words, catch_exceptions=False)
+    assert result.exit_code == status, result.output
+    return result.output
+
+
+def test_items_and_currency_follow_the_store(store, shop):
+    """No part of a cart is dropped, and no price is charged in another currency or unit."""
+    shop.start()
+    store.create_item("vip", price=50000, stock=5)
+    session = shop.checkout("ada", vip=2, regular=1, early=0)
+    assert (session["amount_total"], session["currency"]) == (129900, "eur")
+    for cart in {"vpi": 1}, {"hall": 1}, {"no id": 1}, {"vip": [1, 1]}, {"vip": [0, 1]}:
+        assert shop.post("/checkout/a", {"customer": "bob", "regular": 1, **cart})[0] == 400
+    assert len(list(store.orders())) == 1
+    shop.load("backend", CURRENCY="EUR")
+    for currency, cause in ("", "CURRENCY"), ("usd", "€"), ("chf", "€"), ("jpy", "decimal"):
+        with pytest.raises(SystemExit, match=cause):
+            shop.load("backend", CURRENCY=currency)
+
+
+def test_a_late_payment_for_a_closed_item_is_refunded(store, shop):
+    """The end of a sale window is no reason for a refund, and the first decision is final."""
+    shop.start(HOLD_SECONDS="1")
+    ended = shop.pay(shop.checkout_briefly("ended", early=1))
+    closed = shop.pay(shop.checkout_briefly("closed", early=1, regular=1))
+    eventually(lambda: store.lookup("hall").held == 0, "the holds expire")
+    store.change("early", sale_ends_at="2020-01-01T00:00:00Z")
+    store.change("regular", on_sale=False)
+    shop.deliver_until_accepted(shop.event_of(ended))
+    with shop.crashing("before"):
+        assert shop.deliver(shop.event_of(closed)) == 0
+    store.change("regular", on_sale=True)
+    store.change("early", on_sale=False)
+    run(shop, "refund", ended["id"], "--keep", "early", "1")
+    store.change("early", on_sale=True)
+    run(shop, "reconcile")
+    assert (tickets(store, "ended"), shop.refunds(ended)) == ({"early": 1}, [])
+    assert (tickets(store, "closed"), shop.refunds(closed)) == ({}, [59800])
+
+
+def test_each_refund_is_made_once_and_reported(store, shop):
+    """Repeated `--keep` options add up."""
+    shop.start()
+    session = shop.pay(shop.checkout("ada", early=3))
+    keep_two = ("refund", session["id"], *("--keep", "early", "1") * 2)
+    assert shop.race(lambda words: shop.staff(*words), keep_two, keep_two) == [0, 0]
+    assert (tickets(store, "ada"), shop.refunds(session)) == ({"early": 2}, [29900])
+    store.cancel(2)
+    assert shop.race(shop.staff, "reconcile", "reconcile") == [0, 0]
+    assert shop.refunds(session) == [29900, 59800]
+    assert all(each["id"] in shop.log.read_text() for each in shop.stripe.refunds)
+
+
+def test_each_difference_is_reported_until_it_is_resolved(store, shop):
+    """A full refund in Stripe leaves the same state as a restore that undoes a cancellation."""
+    shop.start()
+    excess, restored, failed = (shop.pay(shop.checkout(name, early=3)) for name in "abc")
+    run(shop, "reconcile")
+    unpaid = store.confirm(int(shop.checkout("d", early=2)["metadata"]["emporium_order"]))
+    shop.call_stripe("/v1/refunds", payment_intent=excess["payment_intent"], amount=29900)
+    shop.call_stripe("/v1/refunds", payment_intent=restored["payment_intent"])
+    run(shop, "refund", failed["id"], "--keep", "early", "2")
+    shop.stripe.refunds[-1]["status"] = "failed"
+
+    report = run(shop, "reconcile", status=1)
+    assert f"order {unpaid.number}:" in report
+    for session in excess, restored, failed:
+        assert session["id"] in report
+        assert shop.deliver(shop.event_of(session)) == 200
+        assert session["id"] in shop.log.read_text()
+    run(shop, "refund", restored["id"], "--keep", "early", "1", status=1)
+    run(shop, "refund", restored["id"])
+    run(shop, "refund", excess["id"], "--keep", "early", "2")
+    assert (tickets(store, "a"), tickets(store, "b")) == ({"early": 2}, {})
+    assert len(shop.stripe.refunds) == 3
+    shop.call_stripe("/v1/refunds", payment_intent=failed["payment_intent"], amount=29900)
+    store.cancel(unpaid.number)
+    run(shop, "reconcile")
+    shop.stripe.sessions["lost"] = restored | {"id": "lost", "metadata": {"emporium_order": "99"}}
+    assert "99" in run(shop, "reconcile")
+    excess["currency"] = "usd"
+    assert excess["id"] in run(shop, "reconcile", status=1)
