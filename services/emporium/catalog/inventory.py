@@ -78,6 +78,7 @@ class Inventory:
         self._column_names = list(_COLUMNS)
         self._extended_items = 0
         self._users: Counter[str] = Counter()  # how many items use an item; never 0
+        self.overfull: set[str] = set()  # the items with more uncounted units than stock
         self.columns = Columns(self._all, self._column_names)
         self._threshold = 0  # of the last call of `below`
         self._low = bytearray()  # by place: whether the item is below that threshold
@@ -326,6 +327,10 @@ class Inventory:
         if len(self._unhashed) > _MAX_UNHASHED:
             self._hash_changed()
         self._low[item.place] = self._is_low(item)
+        if item.attributes.uncounted_units > item.stock:
+            self.overfull.add(item.item)
+        elif self.overfull:
+            self.overfull.discard(item.item)
 
 
 def _set_details(item: Item, held: int, on_sale: bool, limit: int, *later: object) -> None:  # noqa: FBT001

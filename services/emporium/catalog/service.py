@@ -229,6 +229,7 @@ class CatalogService:
             "sales": ledger.orders,
             "ledger_rows": ledger.length,
             "items": len(self.state.inventory),
+            "overfull_items": len(self.state.inventory.overfull),
             "open_holds": len(self.state.holds),
             "holds_confirmed": self._settled[CONFIRMED],
             "holds_expired": self._settled[EXPIRED] + self._expirer.expired,

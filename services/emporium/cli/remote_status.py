@@ -7,7 +7,7 @@ from typing import Any
 
 from emporium.cli.status import ProcessReport, divergence_note, frontend_health
 from emporium.client.http_client import Client, StoreError
-from emporium.contracts._replica_gauges import ReplicaGauges, archive_fields
+from emporium.contracts._replica_gauges import ReplicaGauges, catalog_fields
 from emporium.contracts.roles import GROUPS
 from emporium.contracts.store_health import FrontendHealth
 from emporium.local.errors import CommandLineError, LocalError
@@ -63,7 +63,7 @@ def _report(
         commit=row.get("commit_index"),
         mode=modes.get(report.role),
         note=divergence_note(row),
-        _archive=archive_fields(row),
+        _catalog=catalog_fields(row),
     )
 
 

@@ -12,7 +12,7 @@ import msgspec
 
 from emporium.cli.console import Console
 from emporium.contracts._archive import LATE_S
-from emporium.contracts._replica_gauges import ReplicaGauges, archive_fields
+from emporium.contracts._replica_gauges import ReplicaGauges, archive_fields, catalog_fields
 from emporium.contracts.leaders import NO_REPLICA
 from emporium.contracts.roles import GROUPS
 from emporium.contracts.store_health import FrontendHealth
@@ -63,7 +63,7 @@ class ProcessReport:
     disk_free_bytes: int | None = None  # on the file system of its data directory
     disk_size_bytes: int | None = None
     clock_offset_seconds: float | None = None  # wall clock minus cluster time, at a leader
-    _archive: dict[str, Any] | None = None  # see `archive_fields`
+    _catalog: dict[str, Any] | None = None  # see `catalog_fields`
 
 
 def read_reports(launcher: Launcher) -> list[ProcessReport]:
@@ -140,7 +140,7 @@ def _report(
         ledger_mismatch=_flag(status, "ledger_mismatch"),
         diverged=_flag(status, "diverged"),
         feature_level=_number(status, "feature_level"),
-        _archive=archive_fields(status),
+        _catalog=catalog_fields(status),
     )
 
 
@@ -185,8 +185,15 @@ def show(console: Console, reports: list[ProcessReport]) -> None:
     if names := ", ".join(f"{each.role}-{each.id}" for each in reports if _low_on_space(each)):
         console.line(f"Low disk space: {names}. A replica stops when its disk is full.", "yellow")
     for each in reports:
-        if each.leading and (archive := each._archive):  # noqa: SLF001
+        gauges = (each.leading and each._catalog) or {}  # noqa: SLF001
+        if archive := archive_fields(gauges):
             _show_archive(console, archive)
+        if overfull := gauges.get("overfull_items"):
+            console.line(
+                f"Overfull: {plural(overfull, 'item')} cannot cover earlier orders."
+                " See uncounted_units in `emporium items`.",
+                "red",
+            )
         offset = each.clock_offset_seconds or 0
         if each.role == "catalog" and abs(offset) > _MAX_CLOCK_OFFSET_S:
             console.line(

@@ -9,6 +9,8 @@ from emporium.replication.wire import Int64, Record
 
 GAUGES_VERSION: Final = 8
 """The first message version that knows `ReplicaGauges`. It can be sent at any feature level."""
+CAPACITY_VERSION: Final = 10
+"""The same for `CapacityGauges`."""
 PERIOD_MS: Final = 2_000.0
 
 
@@ -29,6 +31,18 @@ class ArchiveGauges(ReplicaGauges, frozen=True):
     archive_problem: str
 
 
+class CapacityGauges(Record, frozen=True):
+    """Follows the other gauges of a catalog replica."""
+
+    overfull_items: Int64
+
+
 def archive_fields(status: Mapping[str, Any]) -> dict[str, Any] | None:
     """The archive's part of a replica's status, if it has one."""
     return {name: value for name, value in status.items() if name.startswith("archive_")} or None
+
+
+def catalog_fields(status: Mapping[str, Any]) -> dict[str, Any]:
+    """The gauges in a status that only catalog replicas have."""
+    names = status.keys() & CapacityGauges.__struct_fields__
+    return (archive_fields(status) or {}) | {name: status[name] for name in names}

@@ -7,8 +7,10 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from emporium.contracts._replica_gauges import (
+    CAPACITY_VERSION,
     GAUGES_VERSION,
     ArchiveGauges,
+    CapacityGauges,
     ReplicaGauges,
     archive_fields,
 )
@@ -34,3 +36,5 @@ def report(status: Mapping[str, Any], streams: Iterable[Stream]) -> None:
     for stream in streams:
         if stream.peer.role == "frontend" and stream.version >= GAUGES_VERSION:
             stream.send(gauges)
+            if "overfull_items" in status and stream.version >= CAPACITY_VERSION:
+                stream.send(CapacityGauges(status["overfull_items"]))

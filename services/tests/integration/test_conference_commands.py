@@ -14,6 +14,7 @@ from emporium.cli.main import main
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from tests.support.up_process import Up, config_text
+from tests.support.waiting import eventually
 
 Run = Callable[..., str]
 
@@ -102,3 +103,20 @@ def test_a_late_uses_reports_earlier_sales_and_deducts_them_once(run, root, caps
         run(command, *words, "--deduct")
         (item,) = json.loads(run("items", "--search", room, "--json"))
         assert (item["stock"], item["uncounted_units"], item["deducted_units"]) == (263, None, 137)
+
+
+def test_status_reports_an_overfull_hall_until_it_is_restocked(run, capsys):
+    """Also through a frontend, whose `/v1/cluster` the web UI shows."""
+    url = "http://" + next(n["address"] for n in json.loads(run("status", "--json")) if n["health"])
+
+    def overfull():
+        main(["status", "--url", url])
+        return ["Overfull" in text for text in (capsys.readouterr().out, run("status"))]
+
+    for item, stock in (("cellar", 1), ("tasting", 2)):
+        run("add-item", item, "--price=1", f"--stock={stock}")
+    run("buy", "tasting:2")
+    run("edit-item", "tasting", "--uses=cellar:1")
+    eventually(lambda: all(overfull()), "the warning")
+    run("restock", "cellar", 1)
+    eventually(lambda: not any(overfull()), "the end of the warning")

@@ -66,6 +66,9 @@ class Replica(Struct):
         Annotated[float, Meta(description="Wall clock minus cluster time; 0 except on a leader")]
         | UnsetType
     ) = UNSET
+    _overfull_items: (
+        Annotated[int, Meta(description="Items with more `uncounted_units` than stock")] | UnsetType
+    ) = field(default=UNSET, name="overfull_items")
     _archive_lag_seconds: (
         Annotated[float, Meta(description="On the catalog's leader, if the store has an archive")]
         | UnsetType

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 
 from msgspec.structs import asdict
 
-from emporium.contracts._replica_gauges import PERIOD_MS, ReplicaGauges
+from emporium.contracts._replica_gauges import PERIOD_MS, CapacityGauges, ReplicaGauges
 from emporium.contracts.fault_requests import DiskAndLinkFaults, FaultsInForce, StreamFault
 from emporium.frontend.monitor.history import ObservedChange
 from emporium.ops.clock import SYSTEM, Clock
@@ -51,11 +51,14 @@ class FaultWatch:
         self._reports: dict[tuple[str, int], _Report] = {}
         self._states: dict[str, str] = {}
         self._gauges: dict[tuple[str, int], tuple[ReplicaGauges, float]] = {}  # and when received
+        self._capacity: dict[tuple[str, int], dict[str, object]] = {}
 
     def received(self, _role: str, _replica: int, record: object) -> None:
-        """Take a message of a replica in; all but FaultsInForce and ReplicaGauges are ignored."""
+        """Take a message of a replica in; all but FaultsInForce and the gauges are ignored."""
         if isinstance(record, ReplicaGauges):
             self._gauges[_role, _replica] = record, self._clock.now_ms()
+        elif isinstance(record, CapacityGauges):
+            self._capacity[_role, _replica] = asdict(record)
         if not isinstance(record, FaultsInForce):
             return
         who = (record.role, record.replica)
@@ -95,7 +98,7 @@ class FaultWatch:
         gauges, received = self._gauges.get((role, replica), (None, 0.0))
         if gauges is None or self._clock.now_ms() - received > _GAUGES_VALID_MS:
             return {}
-        fields = asdict(gauges)
+        fields = asdict(gauges) | self._capacity.get((role, replica), {})
         if not gauges.disk_size_bytes:
             del fields["disk_free_bytes"], fields["disk_size_bytes"]
         return fields

@@ -63,6 +63,7 @@ GAUGES: Final[dict[str, str]] = {
     "unrecorded_sales": "Sales known to the order leader but not yet recorded by its group",
     "missed_orders": "Orders this replica missed during its last outage",
     "items": "Items in the catalog",
+    "overfull_items": "Used items whose stock cannot cover the orders from before their use",
     "open_holds": "Orders in the state held",
     "holds_full_ratio": "Open holds as a fraction of their limit, from 0 to 1",
     "refusals": "Retained idempotency keys of rejected purchases",

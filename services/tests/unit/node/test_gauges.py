@@ -42,6 +42,7 @@ def test_only_frontends_that_know_the_record_get_it():
     """An older frontend would close the stream."""
     assert sent(STATUS) == [ReplicaGauges(5, 9, 1.5)]
     assert sent(STATUS, version=GAUGES_VERSION - 1) == sent(STATUS, "order") == []
+    assert sent(STATUS | {"overfull_items": 1}, version=9) == sent(STATUS)
 
 
 def test_the_cluster_document_has_the_reported_fields():
