@@ -75,6 +75,8 @@ def add_item(page: Any, uses: str = "", *, on_sale: bool = True, **fields: objec
         press(page, "Add a used item")
         page.keyboard.type(uses)
     press(page, "Create item")
+    if on_sale:
+        agree(page)
     figures_are(page, Sold="0")
 
 

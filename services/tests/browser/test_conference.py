@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import ANY
 
 import pytest
 
@@ -86,13 +87,14 @@ def edit_through_failovers(page: Any, store: RunningStore, backend: TicketShop) 
     enter(page, price="279")
     assert backend.checkout("c-91be", "b1", regular=4)["id"]
     press(page, "Save changes")
+    page.wait_for_selector(CONFIRM)
     inspect(page, "item-save")
     leader = store.leader("catalog")
     store.run("pause", leader)
     with page.expect_request(lambda each: each.method == "PATCH") as sent:
         page.locator(CONFIRM).press("Enter")
     store.run("kill", leader)
-    assert sent.value.post_data_json == {"price": 27900}
+    assert sent.value.post_data_json == {"price": 27900, "if_revision": ANY}
     reaches(page, NOTICE, "done")
     store.run("start", leader)
     eventually(lambda: store.whole() and store.leader("catalog") == leader, "failback")
@@ -126,10 +128,11 @@ def serve_customers(page: Any) -> None:
     follow(page, "Order #1")
     press(page, "Reduce")
     enter(page, **{"keep-0": 1})
-    says(page, "dialog", "€199.00")
+    says(page, "dialog", "€298.00")
     inspect(page, "order-reduce")
     agree(page)
     says(page, "h1", "3")
+    says(page, NOTICE, "€199.00")
     says(page, ".total", "€298.00")
     page.go_back()
     says(page, ".history", "order 3")
@@ -144,8 +147,8 @@ def serve_customers(page: Any) -> None:
     agree(page)
     reaches(page, ".badge", "confirmed")
     press(page, "Cancel order")
-    says(page, "dialog .warning", "€1,196.00")
     agree(page)
+    says(page, NOTICE, "€1,196.00")
     reaches(page, ".history li", "cancelled")
     assert page.locator(".history time").count() == 3
     inspect(page, "order")
@@ -179,7 +182,7 @@ def test_the_conference(browser: Browser, store: RunningStore, backend: TicketSh
         edit_through_failovers(page, store, backend)
         figures_are(page, Revenue="€497.00", Units="3", Confirmed="1", Open="1")
         hall = page.locator('.capacity[data-item="hall"] b').all_text_contents()
-        assert hall == ["3", "4", "1,993"]
+        assert hall == ["3", "4", "1,993", "2,000"]
         serve_customers(page)
         assert backend.staff("reconcile") == 0
         assert backend.refunds(session) == [19900]

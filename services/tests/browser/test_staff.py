@@ -7,6 +7,7 @@ import json
 import uuid
 from collections.abc import Iterator
 from typing import Any
+from unittest.mock import ANY
 from urllib.parse import quote
 
 import pytest
@@ -124,6 +125,9 @@ def test_searches_and_pages_have_urls(browser: Browser, store: RunningStore) -> 
         for query in ("view=item&id=none", "view=item&id=a,b", "view=order&id=..", "view=order"):
             page.goto(f"{store.address}?{query}")
             reaches(page, ".problem", "rejected")
+        page.goto(f"{store.address}?view=order&id=9999")
+        says(page, ".problem", "9999")
+        assert "key" not in page.locator(".problem").text_content()
 
 
 def test_text_stays_text(browser: Browser, store: RunningStore) -> None:
@@ -162,6 +166,7 @@ def test_a_form_keeps_what_others_have_changed(browser: Browser, store: RunningS
             "title": "Mine",
             "limit_per_customer": None,
             "uses": None,
+            "if_revision": ANY,
         }
         figures_are(page, Remaining="11")
     assert store.get(f"v1/items/{item}")["sale_ends_at"] == end
@@ -175,6 +180,7 @@ def test_mistakes_are_named_at_their_fields(browser: Browser, store: RunningStor
     mistakes += [("item", "filler-1"), ("sale_ends_at", "2040-01-01T00:00"), ("topic", "x" * 201)]
     with signed_in(browser, store, "view=item", timezone_id="Europe/Berlin") as page:
         enter(page, **good)
+        press(page, "On sale", "checkbox")
         for name, text in mistakes:
             page.locator(f'[name="{name}"]').fill(text)
             page.get_by_role("button", name="Create item").click()
@@ -187,26 +193,6 @@ def test_mistakes_are_named_at_their_fields(browser: Browser, store: RunningStor
         press(page, "Create item")
         figures_are(page, Remaining="5")
     assert store.get("v1/items/mistaken")["price"] == 1250
-
-
-def test_an_order_that_changes_during_the_question_is_kept(
-    browser: Browser, store: RunningStore
-) -> None:
-    """A hold is paid, and then the order is replaced, while staff are about to cancel it."""
-    item = new_item(store)
-    number = order(store, item, 2, hold_seconds=600)["number"]
-    with signed_in(browser, store, f"view=order&id={number}") as page:
-        press(page, "Cancel order")
-        store.write("POST", f"v1/orders/{number}/confirm", {})
-        page.locator(CONFIRM).click()
-        reaches(page, NOTICE, "rejected")
-        reaches(page, ".badge", "confirmed")
-        press(page, "Cancel order")
-        successor = order(store, item, replaces=number)["number"]
-        page.locator(CONFIRM).click()
-        says(page, f'{NOTICE}[data-state="rejected"] a', str(successor))
-        page.wait_for_selector("h1:focus")
-    assert store.get(f"v1/orders/{successor}")["state"] == "confirmed"
 
 
 def test_a_reduced_hold_is_still_a_hold(browser: Browser, store: RunningStore) -> None:

@@ -100,6 +100,12 @@ export const having = (...fields) => (data) => fields.every((field) => data[fiel
 /** Whether the store responded with a problem of this type. */
 export const isProblem = ({ problem }, type) => problem?.type === PROBLEM + type;
 
+/** Rethrows the error of an order lookup by someone who may read every order. */
+export const noSuchOrder = (number) => (error) => {
+  if ([400, 404].includes(error.problem?.status)) error.message = `there is no order ${number}`.trim();
+  throw error;
+};
+
 /** Whether the same request may succeed later. */
 export const isTransient = ({ problem }) => !problem || problem.status >= 500 || problem.status === 429;
 

@@ -6,7 +6,7 @@ import { MAX_LINES, addToCart, cart, isLocked, lineOf } from "./cart.js";
 import { takeOnce } from "./clicks.js";
 import { customerField } from "./customer.js";
 import { announce, arrange, count, dateTime, make, report, set, write } from "./dom.js";
-import { model } from "./model.js";
+import { emit, model } from "./model.js";
 import { money } from "./money.js";
 import { showOutcome } from "./outcomes.js";
 import { show } from "./panel.js";
@@ -115,10 +115,11 @@ function stockText({ stock, held, on_sale: onSale }) {
 }
 
 /** Only the store decides whether the sale is open, because the browser's clock may differ. */
-function conditions({ uses, sale_starts_at: start, sale_ends_at: end }) {
+function conditions({ uses, uncounted_units: uncounted, sale_starts_at: start, sale_ends_at: end }) {
   const used = Object.entries(uses ?? {}).map(([item, units]) => `${count(units)} × #${item}`);
   const period = [start && `from ${dateTime(start)}`, end && `until ${dateTime(end)}`].filter(Boolean);
-  return [used.length && `uses ${used.join(", ")}`, period.length && `on sale ${period.join(" ")}`];
+  const seatless = uncounted && `${count(uncounted)} sold or held without a seat`;
+  return [seatless, used.length && `uses ${used.join(", ")}`, period.length && `on sale ${period.join(" ")}`];
 }
 
 function showButtons(card) {
@@ -143,6 +144,7 @@ export function showCard(card, item = card.item, quantity = card.quantity) {
   Object.assign(card, { item, quantity, available: stock > 0 && item.on_sale !== false });
   const topic = item.topic !== model.cluster?.edition && item.topic; // the default says nothing
   const id = title !== item.item && `#${item.item}`;
+  if (item.uses || item.uncounted_units) emit("capacity");
   write(card.title, title);
   const facts = [topic, id, limit && `limit ${count(limit)} per customer`, ...conditions(item)];
   write(card.about, facts.filter(Boolean).join(" · "));

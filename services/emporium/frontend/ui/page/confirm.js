@@ -7,9 +7,9 @@ const WARNING =
   "The orders are permanent, and items may sell out.";
 let confirmed = false;
 
-/** Resolves to whether the visitor chose the button `yes`, which has the class `kind`. `content` is
- * a text or a list of elements, whose fields must then be valid. */
-export async function askFirst(question, content, no, yes, kind) {
+/** Returns {dialog, buttons, answer}. `answer` resolves to whether the visitor chose the button `yes`,
+ * which has the class `kind`. `content` is a text or a list of elements, whose fields must then be valid. */
+export function openDialog(question, content, no, yes, kind) {
   const submit = (event) => {
     event.preventDefault();
     dialog.close("yes");
@@ -26,10 +26,15 @@ export async function askFirst(question, content, no, yes, kind) {
   dialog.addEventListener("keydown", (event) => event.repeat && event.key === "Enter" && event.preventDefault());
   document.body.append(dialog);
   dialog.showModal();
-  await new Promise((closed) => dialog.addEventListener("close", closed));
-  dialog.remove();
-  return dialog.returnValue === "yes";
+  const answer = new Promise((closed) => dialog.addEventListener("close", closed)).then(() => {
+    dialog.remove();
+    return dialog.returnValue === "yes";
+  });
+  return { dialog, buttons, answer };
 }
+
+/** Like `openDialog`, but returns only the answer. */
+export const askFirst = (...parts) => openDialog(...parts).answer;
 
 /** Resolves to whether the operator accepts real orders. A yes lasts until the page is reloaded. */
 export async function confirmOrders(question) {

@@ -14,6 +14,7 @@ const SILENT_MS = 1700; // the store sends a document each second
 const POLLED_MS = 1000;
 const HUNG_MS = 4000;
 const MOVE_MS = 3500;
+const STAY_MS = 60000;
 const HISTORY = ["change", "second", "gap"];
 
 let current = null; // aborts the open stream
@@ -182,7 +183,8 @@ async function move(luggage) {
       const leave = () => location.replace(`${origin}/${location.search}#${luggage()}`);
       on("placed", leave); // the visitor can still click until the other page arrives
       leave();
-      return; // `moving` stays: the browser loads the other frontend's page
+      await pause(STAY_MS); // the other page loads meanwhile, unless the user stays for an unsaved form
+      break;
     }
     setLink("lost", { next: null });
   }

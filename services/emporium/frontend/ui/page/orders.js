@@ -1,7 +1,7 @@
 // Orders: the ledger from its newest entry, and a search by number or key.
 
 import { callAs, mayReadOrders, settingsKnown } from "./access.js";
-import { call, having } from "./api.js";
+import { call, having, noSuchOrder } from "./api.js";
 import { arrange, capitalized, count, dateTime, make, pause, report } from "./dom.js";
 import { on } from "./model.js";
 import { money, totalOf } from "./money.js";
@@ -60,7 +60,7 @@ async function find(text) {
     return { orders: [order], next: null };
   };
   if (/^\d{1,15}$/.test(text)) {
-    if (mayReadOrders()) return only(text);
+    if (mayReadOrders()) return only(text).catch(noSuchOrder(text));
     const own = purchases().find(({ number }) => number === Number(text));
     if (own) return only(text, own.key);
     throw new Error("Orders are private. Enter the order's idempotency key, or sign in.");

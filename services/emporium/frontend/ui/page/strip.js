@@ -2,7 +2,7 @@
 
 import { archiveOf } from "./archive.js";
 import { frontend } from "./bar.js";
-import { announce, byId, clockTime, count, draw, duration, set, write } from "./dom.js";
+import { announce, byId, clockTime, count, draw, duration, make, set, write } from "./dom.js";
 import { epochClass, leaderWord, model, on, storeNow } from "./model.js";
 
 const STAR = "M8 1l2.1 4.6 5 .6-3.7 3.4 1 4.9L8 12l-4.4 2.5 1-4.9L.9 6.2l5-.6z";
@@ -49,6 +49,11 @@ function showPromises({ checks }) {
   figure.classList.toggle("unsure", !at || late);
 }
 
+const seats = make("dd", { class: "seats" }, "Excludes ", make("a", { href: "?view=sale" }, "units that take no seat"));
+
+/** The checks compare stock with what orders took, so they pass for a hall that earlier sales overfill. */
+const qualifyPromises = () => seats.isConnected || byId("promises").append(seats);
+
 function showArchive(cluster) {
   const archive = archiveOf(cluster);
   if (archive) byId("archive").hidden = false; // it stays during a failover, so that the page does not move
@@ -82,6 +87,7 @@ export function showStrip(cluster) {
   showLeader("order");
   showLeader("catalog");
   showPromises(cluster);
+  if (cluster.edition === "shop") qualifyPromises();
   showArchive(cluster);
 }
 
@@ -100,6 +106,7 @@ function showLink() {
 
 export function startStrip() {
   on("cluster", showStrip);
+  on("capacity", qualifyPromises);
   on("link", showLink);
   on("gap", ({ from, to }) => announce(`Purchases resumed after ${duration(to - from)} of downtime.`));
   setInterval(() => {

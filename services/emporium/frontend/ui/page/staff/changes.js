@@ -2,16 +2,17 @@
 // sent, and repeated until the store decides it, also after a reload or at another frontend.
 //
 // A change: {scope, method, path, body, doing, done, key, at}. `doing` and `done` are for the notice.
-// A confirmation or cancellation also has the `orderKey` that names its order. A `foreign` change
-// came in a link, and is not sent until the staff have reviewed it.
+// A confirmation or cancellation also has the `orderKey` that names its order, and a reduction has
+// the `formerTotal`. A `foreign` change came in a link, and is not sent until the staff have reviewed it.
 
-import { callAs, hasScope } from "../access.js";
-import { isProblem, isTransient, newKey, storageName, withQuery } from "../api.js";
+import { hasScope, withToken } from "../access.js";
+import { isProblem, isTransient, newKey, request, storageName, withQuery } from "../api.js";
 import { byId, capitalized, make, pause, report, set, write } from "../dom.js";
 import { arrive, pack } from "../moving.js";
 import { foreignChange, review } from "./moved.js";
-import { linkTo, urlOf } from "./navigation.js";
+import { urlOf } from "./navigation.js";
 import { button } from "./parts.js";
+import { explain, resultOf } from "./results.js";
 
 const STORED = storageName("change");
 const RETRY_MS = 500;
@@ -45,6 +46,7 @@ export function notify(state, text, ...more) {
   write(notice.querySelector("button.quiet"), pending ? (pending.foreign ? "Discard" : "Stop retrying") : "Dismiss");
 }
 
+export const isPending = () => Boolean(pending);
 export const clearNotice = () => pending || notify(null, "");
 
 /** Whether another change may begin. Otherwise the notice about the pending one takes the focus. */
@@ -71,14 +73,7 @@ function isFinal(error, { key, orderKey }, isFirst) {
 
 function send({ scope, method, path, body, key, orderKey }) {
   const isOwn = (data, { headers }) => (data.request_id ?? headers.get("Idempotency-Key")) === (orderKey ?? key);
-  return callAs(scope, withQuery(path, { request_id: orderKey }), isOwn, { method, body, key });
-}
-
-/** Cancelling an order that has been replaced succeeds, but releases nothing. */
-function showSuccess({ done, path }, { replaced_by: successor }) {
-  if (!successor || !path.endsWith("/cancel")) return notify("done", done);
-  const link = linkTo("order", { id: successor }, `order ${successor}`);
-  return notify("rejected", "Nothing was cancelled, because this order has been replaced by ", link, ".");
+  return withToken(scope, (token) => request(withQuery(path, { request_id: orderKey }), isOwn, { method, body, key, token }));
 }
 
 async function pursue(change, isFirst) {
@@ -94,16 +89,16 @@ async function pursue(change, isFirst) {
     else if (change.foreign) notify("unknown", `${change.doing} was interrupted.`);
     else {
       try {
-        const data = await send(change);
+        const reply = await send(change);
         if (pending !== change) break;
-        const outcome = settle({ data });
-        showSuccess(change, data);
+        const outcome = settle({ data: reply.data });
+        notify(...resultOf(change, reply));
         return outcome;
       } catch (error) {
         if (pending !== change) break;
         if (isFinal(error, change, first)) {
           const outcome = settle({ problem: error.problem });
-          notify("rejected", `${change.doing} failed. ${capitalized(error.message)}.`);
+          notify("rejected", `${change.doing} failed. ${explain(error.problem)}`);
           return outcome;
         }
         notify("retrying", `${change.doing}… ${capitalized(error.message)}. Retrying; it cannot be applied twice.`);

@@ -21,21 +21,22 @@ export function exportControls(customer, signal) {
     const parts = [BYTE_ORDER_MARK];
     let total = 0;
     bar.value = 0;
-    for (let after = 0; running === own && !signal.aborted; ) {
+    for (let path = withQuery("v1/orders.csv", { customer }); running === own && !signal.aborted; ) {
       try {
         total ||= (await callAs("read", "v1/orders?limit=1", having("watermark"))).watermark;
-        const path = withQuery("v1/orders.csv", { after, customer });
         const { text, response } = await withToken("read", (token) => request(path, isCsv, { token }));
         if (running !== own || signal.aborted) break;
         parts.push(new Blob([text]));
-        after = /[?&]after=(\d+)/.exec(response.headers.get("Link"))?.[1];
-        if (!after) {
+        const query = /\?[^>]*/.exec(response.headers.get("Link"))?.[0];
+        if (!query) {
           download(parts, "text/csv", "orders.csv");
           return ["done", "Downloaded orders.csv."];
         }
-        bar.value = after / total;
+        path = `v1/orders.csv${query}`; // the link's own path may lack a proxy's prefix
+        bar.value = new URLSearchParams(query).get("after") / (total || 1);
         report(said, "pending", READING);
       } catch (error) {
+        if (error.problem?.status === 410) return ["rejected", "The store was restored during the download. Download the orders again."];
         if (!isTransient(error)) return ["rejected", `The download failed: ${error.message}.`];
         report(said, "retrying", `Retrying: ${error.message}.`);
         await pause(RETRY_MS);

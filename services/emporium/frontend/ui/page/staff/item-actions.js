@@ -1,71 +1,191 @@
-// Opens and closes sales, and restocks. Each asks first.
+// Creates, edits and restocks items, and opens and closes their sales. Each asks first.
 
-import { askFirst } from "../confirm.js";
-import { count, dateTime, make, plural, write } from "../dom.js";
+import { count, dateTime, make, plural } from "../dom.js";
 import { money } from "../money.js";
-import { isIdle, submit } from "./changes.js";
+import { capacityOf, deduction, isChecked, seatless, shortfall, usesEffect } from "./capacity.js";
+import { submit } from "./changes.js";
+import { decide } from "./dialog.js";
+import { MAX_STOCK, makeFields } from "./item-fields.js";
+import { readEntries } from "./loading.js";
 import { field, integerInput, paragraph, warning } from "./parts.js";
-import { isAfter, isBefore } from "./stock.js";
+import { isAfter, isBefore, isOpen } from "./stock.js";
 
 const MAX_RESTOCK = 1000000;
+const FREE = "Customers can order an item for free. A shared capacity need not be on sale for its tickets to sell.";
 
-export const nameOf = (items) => (items.length === 1 ? `“${items[0].title}”` : plural(items.length, "item"));
-
-export const changeItem = (item, body, doing, done) =>
-  submit({ scope: "manage", method: "PATCH", path: `v1/items/${encodeURIComponent(item.item)}`, body, doing, done });
-
-const changeItems = (items, doing, done) =>
-  submit({ scope: "manage", method: "PATCH", path: "v1/items", body: { items }, doing, done });
-
+const nameOf = (items) => (items.length === 1 ? `“${items[0].title}”` : plural(items.length, "item"));
 const list = (lines) => make("ul", { class: "points" }, ...lines.map((each) => make("li", {}, each)));
+const facts = (rows) => make("dl", { class: "changes" }, ...rows.flatMap(([label, ...value]) => [make("dt", {}, label), make("dd", {}, ...value)]));
+const shortfalls = (entries) => entries.map(({ item }) => shortfall(item)).filter(Boolean).map(warning);
 
-/** Also removes the end of a sale window that would keep an item closed. */
-export async function openSale(items) {
-  const about = (item) => {
+/** Without revisions, a restock shows only as a change of stock that no order explains. */
+function newsOf(before, now) {
+  const [old, item] = [before.item, now.item];
+  const edited = Object.entries(makeFields(false)).filter(([name, { format }]) => format(old[name]) !== format(item[name]));
+  const restocked = old.stock !== item.stock && old.held === item.held && before.sold === now.sold;
+  if (isChecked(before) ? before.revision === now.revision : !edited.length && !restocked) return "";
+  const texts = edited.map(([name, { label, describe }]) => `${label} is now ${describe(item[name])}`);
+  if (old.stock !== item.stock) texts.push(`the stock went from ${count(old.stock)} to ${count(item.stock)}`);
+  return `“${item.title}” has just been changed${texts.length ? ": " : ""}${texts.join("; ")}.`;
+}
+
+/** Its state lists the entries of `items`, and then those that they use now or under `uses`. */
+const subjectOf = (items, uses) => ({
+  read: () => readEntries([...items.map(({ item }) => item), ...Object.keys(uses ?? {})]),
+  news: (before, now) => items.map((_, place) => newsOf(before[place], now[place])).filter(Boolean).join(" "),
+});
+
+const editOf = (entry, fields) => ({ item: entry.item.item, ...fields, ...(isChecked(entry) && { if_revision: entry.revision }) });
+
+/** A plan's `change`. A single edit has its own route, which works at every feature level. */
+function editing(edits, doing, done) {
+  const { item, ...body } = edits[0];
+  const request = edits.length > 1 ? { path: "v1/items", body: { items: edits } } : { path: `v1/items/${encodeURIComponent(item)}`, body };
+  return () => ({ scope: "manage", method: "PATCH", ...request, doing, done });
+}
+
+/** Also removes the end of a sale window that would keep an item closed. `unsaved` lists the labels
+ * of the form's changed fields. */
+export function openSale(items, unsaved = []) {
+  const name = nameOf(items);
+  const about = ({ item }) => {
     const start = isBefore(item) ? `; its start on ${dateTime(item.sale_starts_at)} is removed` : "";
     const end = isAfter(item) ? `; its end on ${dateTime(item.sale_ends_at)} is removed` : "";
     return `${item.title} for ${money(item.price)}${start}${end}`;
   };
-  const content = [paragraph("Customers can order at once:"), list(items.map(about))];
-  const edit = (item) => ({
-    item: item.item,
+  const edit = (entry) => editOf(entry, {
     on_sale: true,
-    ...(isBefore(item) && { sale_starts_at: null }),
-    ...(isAfter(item) && { sale_ends_at: null }),
+    ...(isBefore(entry.item) && { sale_starts_at: null }),
+    ...(isAfter(entry.item) && { sale_ends_at: null }),
   });
-  const edits = items.map(edit); // as announced, although time passes during the question
-  if (items.some(({ price }) => !price)) content.push(warning("A free item is included. A shared capacity need not be on sale for its tickets to sell."));
-  if (!isIdle() || !(await askFirst(`Open the sale of ${nameOf(items)}?`, content, "Cancel", "Open sale"))) return {};
-  return changeItems(edits, `Opening the sale of ${nameOf(items)}`, `Opened the sale of ${nameOf(items)}.`);
+  const plan = (entries) => {
+    const own = entries.slice(0, items.length);
+    if (own.every(({ item }) => isOpen(item))) return { obstacle: "The sale is already open." };
+    const content = [
+      unsaved.length && warning(`You have unsaved changes: ${unsaved.join(", ")}. The sale opens without them.`),
+      paragraph("Customers can order at once:"),
+      list(own.map(about)),
+      own.some(({ item }) => !item.price) && warning(FREE),
+      ...shortfalls(entries),
+    ];
+    return { content, change: editing(own.map(edit), `Opening the sale of ${name}`, `Opened the sale of ${name}.`) };
+  };
+  return decide({ question: `Open the sale of ${name}?`, yes: "Open sale", subject: subjectOf(items), plan });
 }
 
-export async function closeSale(items) {
-  const content = [
-    paragraph("The store will reject new orders for:"),
-    list(items.map(({ title }) => title)),
-    paragraph("Open holds can still be confirmed. Closing a shared capacity does not close the items that use it."),
-  ];
-  if (!isIdle() || !(await askFirst(`Close the sale of ${nameOf(items)}?`, content, "Cancel", "Close sale", "danger"))) return {};
-  const edits = items.map(({ item }) => ({ item, on_sale: false }));
-  return changeItems(edits, `Closing the sale of ${nameOf(items)}`, `Closed the sale of ${nameOf(items)}.`);
+const latePayments = () =>
+  paragraph("Open holds can still be paid. Your backend decides about a payment that arrives after its hold has expired: the ticket guide's backend refunds it while the item is off sale.");
+
+export function closeSale(items) {
+  const name = nameOf(items);
+  const plan = (entries) => {
+    const own = entries.slice(0, items.length);
+    if (own.every(({ item }) => item.on_sale === false)) return { obstacle: "The sale is already closed." };
+    const content = [
+      paragraph("The store will reject new orders for:"),
+      list(own.map(({ item }) => item.title)),
+      latePayments(),
+      paragraph("Closing a shared capacity does not close the items that use it."),
+    ];
+    const edits = own.map((entry) => editOf(entry, { on_sale: false }));
+    return { content, change: editing(edits, `Closing the sale of ${name}`, `Closed the sale of ${name}.`) };
+  };
+  return decide({ question: `Close the sale of ${name}?`, yes: "Close sale", kind: "danger", subject: subjectOf(items), plan });
+}
+
+function restockProblem(stock, units) {
+  if (stock + units < 0) return `You can remove at most the ${plural(stock, "unit")} in stock.`;
+  if (stock + units > MAX_STOCK) return `The stock cannot exceed ${count(MAX_STOCK)}.`;
+  return units ? "" : "Enter a positive or negative number of units.";
 }
 
 /** Sends a difference, so units that are sold meanwhile stay sold. */
-export async function restock(item) {
+export function restock(item) {
   const name = nameOf([item]);
   const amount = integerInput({ name: "restock", required: "", min: -MAX_RESTOCK, max: MAX_RESTOCK });
-  const result = make("p", { role: "status" });
-  const preview = () => {
-    const units = Number(amount.value);
-    amount.setCustomValidity(units ? "" : "Enter a positive or negative number of units.");
-    const after = `The stock goes from ${count(item.stock)} to ${count(item.stock + units)}, less whatever is sold meanwhile.`;
-    write(result, units ? after : `The stock is ${count(item.stock)}.`);
+  const plan = (entries) => {
+    const [entry] = entries;
+    const { stock, uncounted_units: uncounted = 0, deduct_earlier_sales: deducts } = entry.item;
+    const [units, total] = [Number(amount.value), capacityOf(entry)];
+    const problem = restockProblem(stock, units);
+    const deducted = deducts && !problem ? Math.min(uncounted, stock + units) : 0;
+    const step = (from, added) => (problem ? `is ${count(from)}` : `goes from ${count(from)} to ${count(from + added)}`);
+    amount.setCustomValidity(problem);
+    const content = [
+      units && problem && warning(problem),
+      paragraph(`The stock ${step(stock, units - deducted)}${deducted ? `, after deducting ${count(deducted)} for earlier sales` : ""}.`),
+      total >= 0 && paragraph(`The total capacity, with sold and held units, ${step(total, units)}.`),
+      ...shortfalls(entries),
+    ];
+    const done = units > 0 ? `Added ${plural(units, "unit")} to ${name}.` : `Removed ${plural(-units, "unit")} from ${name}.`;
+    return { content, change: editing([editOf(entry, { restock: units })], `Restocking ${name}`, done) };
   };
-  amount.addEventListener("input", preview);
-  preview();
-  const content = [field("Units to add", amount, `Up to ${count(MAX_RESTOCK)} at a time. A negative number removes units.`), result];
-  if (!isIdle() || !(await askFirst(`Restock ${name}`, content, "Cancel", "Restock"))) return;
-  const units = Number(amount.value);
-  const done = units > 0 ? `Added ${plural(units, "unit")} to ${name}.` : `Removed ${plural(-units, "unit")} from ${name}.`;
-  await changeItem(item, { restock: units }, `Restocking ${name}`, done);
+  const inputs = [field("Units to add", amount, `Up to ${count(MAX_RESTOCK)} at a time. A negative number removes units.`)];
+  return decide({ question: `Restock ${name}`, yes: "Restock", subject: subjectOf([item]), inputs, plan });
+}
+
+function deductionEffect(item, deducts) {
+  if (!deducts) return [item.deducted_units && warning(`Then ${seatless(item.deducted_units)}, and their seats can be sold again.`)];
+  return [...shortfalls([{ item }]), item.uncounted_units && paragraph(deduction(item)), paragraph("Deducted seats return to stock when their orders are cancelled or expire.")];
+}
+
+/** `body` has the values of the changed fields. */
+export function saveChanges(original, body) {
+  const [name, fields] = [nameOf([original]), makeFields(false)];
+  const deduct = make("input", { type: "checkbox", name: "deduct", checked: "" });
+  const offer = field(fields.deduct_earlier_sales.label, deduct, "Takes seats out of stock for the units that were ordered before this change.");
+  const plan = (entries) => {
+    const { item } = entries[0];
+    const changed = Object.keys(body).filter((each) => fields[each].format(item[each]) !== fields[each].format(body[each]));
+    if (!changed.length) return { obstacle: "These changes have already been made." };
+    const row = (each) => {
+      const { label, describe } = fields[each];
+      return [label, make("del", {}, describe(item[each])), " → ", make("ins", {}, describe(body[each]))];
+    };
+    const next = { ...item, ...body };
+    const [was, will] = [isOpen(item), isOpen(next)];
+    const { content: seats = [], deductible = [] } = "uses" in body ? usesEffect(entries, body.uses, deduct.checked) : {};
+    offer.hidden = !deductible.length;
+    const content = [
+      facts(changed.map(row)),
+      paragraph(was === will ? "The changes apply to new orders at once." : `This ${will ? "opens" : "closes"} the sale at once.`),
+      body.on_sale === false && latePayments(),
+      next.on_sale && !next.price && (body.on_sale || "price" in body) && warning(FREE),
+      ...seats,
+      ...("deduct_earlier_sales" in body ? deductionEffect(item, body.deduct_earlier_sales) : []),
+    ];
+    const halls = deduct.checked ? deductible.map((hall) => ({ item: hall.item, deduct_earlier_sales: true })) : [];
+    return { content, change: editing([editOf(entries[0], body), ...halls], `Saving ${name}`, `Saved ${name}.`) };
+  };
+  const kind = isOpen(original) && !isOpen({ ...original, ...body }) && "danger";
+  const subject = subjectOf([original], body.uses);
+  return decide({ question: `Save these changes to ${name}?`, no: "Keep editing", yes: "Save", kind, subject, options: [offer], plan });
+}
+
+export function deductEarlierSales(hall) {
+  const name = nameOf([hall]);
+  const plan = ([entry]) => {
+    if (entry.item.deduct_earlier_sales) return { obstacle: "Earlier sales are already being deducted." };
+    const edits = [editOf(entry, { deduct_earlier_sales: true })];
+    return { content: deductionEffect(entry.item, true), change: editing(edits, `Deducting from ${name}`, `${name} now deducts earlier sales.`) };
+  };
+  return decide({ question: `Deduct earlier sales from ${name}?`, yes: "Deduct", subject: subjectOf([hall]), plan });
+}
+
+/** Asks only if the item is on sale. */
+export function createItem(body) {
+  const [name, fields] = [nameOf([{ title: body.title ?? body.item }]), makeFields(true)];
+  const change = () => ({ scope: "manage", method: "POST", path: "v1/items", body, doing: `Creating ${name}`, done: `Created ${name}.` });
+  if (body.on_sale === false) return submit(change());
+  const plan = (halls) => {
+    const opening = isBefore(body) ? `from ${dateTime(body.sale_starts_at)}` : "at once";
+    const content = [
+      facts(["price", "stock", "uses", "limit_per_customer", "sale_ends_at"].map((each) => [fields[each].label, make("b", {}, fields[each].describe(body[each]))])),
+      paragraph(isAfter(body) ? "Its sale has already ended." : `Customers can order ${opening}.`, body.uses ? "" : " It takes no seat in a shared capacity."),
+      !body.price && warning(FREE),
+      ...shortfalls(halls),
+    ];
+    return { content, change };
+  };
+  return decide({ question: `Create ${name} and put it on sale?`, no: "Keep editing", yes: "Create item", subject: subjectOf([], body.uses), plan });
 }

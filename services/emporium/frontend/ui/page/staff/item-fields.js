@@ -9,7 +9,7 @@ import { findItems } from "../search.js";
 import { button, field, integerInput } from "./parts.js";
 
 const MAX_PRICE = 100000000;
-const MAX_STOCK = 1000000000;
+export const MAX_STOCK = 1000000000;
 const MAX_USES = 8;
 const TYPING_MS = 200;
 const ID = { pattern: "[A-Za-z0-9][A-Za-z0-9._\\-]*", maxlength: 64, autocapitalize: "off", spellcheck: "false" };
@@ -70,15 +70,15 @@ function time(label, name, hint) {
   return { ...made, setText };
 }
 
-function onSale() {
-  const input = make("input", { type: "checkbox", name: "on_sale", checked: "" });
+function flag(label, name, byDefault, hint) {
+  const input = make("input", { type: "checkbox", name, checked: byDefault && "" });
   return {
-    ...simple("On sale", input, "Clear this for a shared capacity that is not sold on its own."),
+    ...simple(label, input, hint),
     text: () => String(input.checked),
     setText: (text) => { input.checked = text === "true"; },
-    format: (value) => String(value !== false),
+    format: (value) => String(value ?? byDefault),
     parse: (text) => text === "true",
-    describe: (value) => (value === false ? "no" : "yes"),
+    describe: (value) => ((value ?? byDefault) ? "yes" : "no"),
   };
 }
 
@@ -147,8 +147,9 @@ export const makeFields = (isNew) => ({
   topic: simple("Topic", make("input", { name: "topic" }), "An optional category."),
   price: price(),
   limit_per_customer: number("Limit per customer", { name: "limit_per_customer", min: 1 }, "Empty for no limit."),
-  on_sale: onSale(),
+  on_sale: flag("On sale", "on_sale", true, "Clear this for a shared capacity that is not sold on its own."),
   sale_starts_at: time("Sale starts", "sale_starts_at", "Empty to start at once."),
   sale_ends_at: time("Sale ends", "sale_ends_at", "Empty for no end."),
   uses: uses(),
+  deduct_earlier_sales: flag("Deduct earlier sales", "deduct_earlier_sales", false, "For a shared capacity: keeps seats out of stock for tickets that were ordered before they used it."),
 });

@@ -1,23 +1,24 @@
 // The page of one item: its figures and actions, and the form that creates or edits it.
 
 import { hasScope } from "../access.js";
-import { askFirst } from "../confirm.js";
-import { capitalized, count, make, patch, report, write } from "../dom.js";
+import { count, dateTime, make, patch, report, write } from "../dom.js";
 import { money } from "../money.js";
-import { isIdle, keepingNotice, submit } from "./changes.js";
-import { changeItem, closeSale, nameOf, openSale, restock } from "./item-actions.js";
+import { UNCHECKED, capacityOf, isChecked, mayDeduct, shortfall } from "./capacity.js";
+import { isIdle, isPending, keepingNotice } from "./changes.js";
+import { closeSale, createItem, deductEarlierSales, openSale, restock, saveChanges } from "./item-actions.js";
 import { makeFields } from "./item-fields.js";
-import { readEntries } from "./items.js";
-import { LIVE_MS, keepLoaded } from "./loading.js";
-import { go, linkTo, urlOf } from "./navigation.js";
-import { badge, button, entitle, heading, pageHead, paragraph, tile } from "./parts.js";
+import { LIVE_MS, keepLoaded, readEntries } from "./loading.js";
+import { go, guardEdits, linkTo, urlOf } from "./navigation.js";
+import { badge, button, entitle, heading, pageHead, tile, warning } from "./parts.js";
+import { explain, fieldOf } from "./results.js";
 import { isOpen, orDash } from "./stock.js";
 
 const back = () => linkTo("items", {}, "← Items", { class: "back" });
 
 /** A form that passes the values of the changed fields to `save`, which resolves as `submit` does.
- * `follow(item)` takes in the store's current values, except in fields that the user has changed. */
-function itemForm(isNew, save) {
+ * `follow(item)` takes in the store's current values, except in fields that the user has changed.
+ * `unsaved()` lists the labels of those. */
+function itemForm(isNew, signal, save) {
   const fields = makeFields(isNew);
   const stored = Object.fromEntries(Object.entries(fields).map(([name, each]) => [name, each.text()]));
   const said = make("p", { class: "said", role: "status" });
@@ -26,21 +27,31 @@ function itemForm(isNew, save) {
     const inputs = make("fieldset", { class: "fields", "aria-label": title, disabled: !hasScope("manage") && "" }, ...roots);
     return make("div", { class: "group" }, make("div", {}, make("h2", {}, title), make("p", { class: "soft" }, about)), inputs);
   };
+  const edited = () => Object.entries(fields).filter(([name, each]) => each.text() !== stored[name]);
+  let sent = new Map(); // the texts of a save in progress, which continues on other pages
+  const unsaved = () => edited().filter(([, each]) => !isPending() || sent.get(each) !== each.text()).map(([, { label }]) => label);
+  const reject = (cause, text) => {
+    report(said, "rejected", text);
+    cause?.input.focus();
+  };
   const send = async (event) => {
     event.preventDefault();
     if (!isIdle()) return;
-    const changed = Object.entries(fields).filter(([name, each]) => each.text() !== stored[name]);
-    const texts = new Map(changed.map(([, each]) => [each, each.text()]));
+    const changed = edited();
     report(said, ...(changed.length ? [null, ""] : ["unchanged", "Nothing has changed."]));
     if (!changed.length) return;
-    const { data, problem } = await save(Object.fromEntries(changed.map(([name, each]) => [name, each.parse(each.text())])), fields);
-    for (const [name, each] of data ? changed : []) {
-      if (each.text() === texts.get(each)) each.setText((stored[name] = each.format(data[name])));
+    const { sale_starts_at: start, sale_ends_at: end } = fields;
+    if (changed.some(([, each]) => each === start || each === end) && Date.parse(end.text()) <= Date.parse(start.text())) {
+      reject(end, `“${end.label}” must be after “${start.label}”, which is ${dateTime(start.text())}.`);
+      return;
     }
-    if (!problem) return;
-    const cause = fields[problem.reason === "item_exists" ? "item" : problem.field?.split(".")[0]];
-    report(said, "rejected", `${cause ? `${cause.label}: ` : ""}${capitalized(problem.detail)}.`);
-    cause?.input.focus();
+    sent = new Map(changed.map(([, each]) => [each, each.text()]));
+    const { data, problem } = await save(Object.fromEntries(changed.map(([name, each]) => [name, each.parse(each.text())])));
+    for (const [name, each] of data ? changed : []) {
+      if (each.text() === sent.get(each)) each.setText((stored[name] = each.format((data.items?.[0] ?? data)[name])));
+    }
+    sent.clear();
+    if (problem) reject(fields[fieldOf(problem)], explain(problem));
   };
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone.replaceAll("_", " ");
   const saving = hasScope("manage") ? make("button", {}, isNew ? "Create item" : "Save changes") : "Editing requires the manage token.";
@@ -49,62 +60,60 @@ function itemForm(isNew, save) {
     { class: "card", autocomplete: "off", submit: send },
     group("Details", "Existing orders keep their price.", "item", "title", "price", "stock", "limit_per_customer", "topic"),
     group("Availability", `Times are in your time zone, ${zone}.`, "on_sale", "sale_starts_at", "sale_ends_at"),
-    group("Uses", "Each unit sold also takes units of these items, such as a seat in the hall.", "uses"),
+    group("Uses", "Each unit sold also takes units of these items, such as a seat in the hall.", "uses", "deduct_earlier_sales"),
     make("footer", {}, said, saving),
   );
+  const deducting = fields.deduct_earlier_sales.root;
+  deducting.hidden = true;
   const follow = (item) => {
+    if (item.uncounted_units || item.deduct_earlier_sales) deducting.hidden = false;
     for (const [name, each] of Object.entries(fields)) {
       const text = each.format(item[name]);
       if (text !== stored[name] && each.text() === stored[name]) each.setText(text);
       stored[name] = text;
     }
   };
-  return { root, follow };
+  guardEdits(signal, unsaved);
+  return { root, follow, unsaved };
 }
 
 function newItemPage(signal) {
-  const { root } = itemForm(true, async (body) => {
-    const name = nameOf([{ title: body.title ?? body.item }]);
-    const outcome = await submit({ scope: "manage", method: "POST", path: "v1/items", body, doing: `Creating ${name}`, done: `Created ${name}.` });
+  const { root } = itemForm(true, signal, async (body) => {
+    const outcome = await createItem(body);
     if (outcome.data && !signal.aborted) keepingNotice(() => go(urlOf("item", { id: body.item }), true));
     return outcome;
   });
   return [pageHead(back(), [heading("New item")]), root];
 }
 
-async function saveChanges(item, body, fields) {
-  const change = ([name, value]) => {
-    const { label, describe } = fields[name];
-    return [make("dt", {}, label), make("dd", {}, make("del", {}, describe(item[name])), " → ", make("ins", {}, describe(value)))];
-  };
-  const [was, will] = [isOpen(item), isOpen({ ...item, ...body })];
-  const effect = was === will ? "The changes apply to new orders at once." : `This ${will ? "opens" : "closes"} the sale at once.`;
-  const content = [make("dl", { class: "changes" }, ...Object.entries(body).flatMap(change)), paragraph(effect)];
-  const name = nameOf([item]);
-  if (!(await askFirst(`Save these changes to ${name}?`, content, "Keep editing", "Save", was && !will && "danger"))) return {};
-  return changeItem(item, body, `Saving ${name}`, `Saved ${name}.`);
-}
-
 export function itemPage({ id }, signal) {
   if (!id) return newItemPage(signal);
   let item = null;
   const [title, facts, figures] = [heading(id), make("p"), make("dl", { class: "tiles" })];
-  const form = itemForm(false, (body, fields) => saveChanges(item, body, fields));
-  const toggle = button("", () => (isOpen(item) ? closeSale : openSale)([item]));
-  const actions = make("div", { class: "buttons", hidden: "" }, button("Restock", () => restock(item)), toggle);
+  const form = itemForm(false, signal, (body) => saveChanges(item, body));
+  const toggle = button("", () => (isOpen(item) ? closeSale([item]) : openSale([item], form.unsaved())));
+  const deduct = button("Deduct earlier sales", async () => (await deductEarlierSales(item)).data && title.focus(), null);
+  const seats = make("div", { class: "stack" });
+  const actions = make("div", { class: "buttons", hidden: "" }, deduct, button("Restock", () => restock(item)), toggle);
   form.root.hidden = true;
   const { said } = keepLoaded(signal, async () => {
-    const [{ sold, revenue, remaining, limitedBy, status, ...entry }] = await readEntries([id]);
+    const [entry] = await readEntries([id]);
+    const { sold, revenue, remaining, limitedBy, status, lackingSeats } = entry;
     if (signal.aborted) return;
     item = entry.item;
     entitle(title, item.title);
     patch(facts, badge(status[0], status[1]), make("code", {}, id));
-    const limit = limitedBy && `limited by ${limitedBy.item}; own stock ${count(item.stock)}`;
-    patch(figures, tile("Sold", orDash(sold)), tile("Held", orDash(item.held)), tile("Remaining", count(remaining), limit), tile("Revenue", orDash(revenue, money)));
+    const total = capacityOf(entry) >= 0 ? `of ${count(capacityOf(entry))} in total` : "";
+    const limit = limitedBy ? `limited by ${limitedBy.item}; own stock ${count(item.stock)}` : total;
+    const deducted = item.deducted_units && `and ${count(item.deducted_units)} deducted for earlier sales`;
+    const unchecked = !isChecked(entry) && (item.uses || item.on_sale === false) ? [UNCHECKED] : [];
+    patch(seats, ...[...lackingSeats.map(shortfall), ...unchecked].map(warning));
+    deduct.hidden = !mayDeduct(item);
+    patch(figures, tile("Sold", orDash(sold), deducted), tile("Held", orDash(item.held)), tile("Remaining", count(remaining), limit), tile("Revenue", orDash(revenue, money)));
     write(toggle, isOpen(item) ? "Close sale" : "Open sale");
     form.follow(item);
     form.root.hidden = false;
     actions.hidden = !hasScope("manage");
   }, LIVE_MS);
-  return [pageHead(back(), [title, facts], actions), said, figures, form.root];
+  return [pageHead(back(), [title, facts], actions), said, seats, figures, form.root];
 }

@@ -1,27 +1,14 @@
 // The Items page: one page of the catalog or of a search, with live stock.
 
 import { hasScope } from "../access.js";
-import { isProblem } from "../api.js";
 import { make, patch, write } from "../dom.js";
-import { findItems, readItem } from "../search.js";
+import { findItems } from "../search.js";
+import { UNCHECKED, isChecked } from "./capacity.js";
 import { closeSale, openSale } from "./item-actions.js";
-import { LIVE_MS, keepLoaded, readSales } from "./loading.js";
+import { LIVE_MS, keepLoaded, readEntries } from "./loading.js";
 import { go, linkTo, urlOf } from "./navigation.js";
-import { button, empty, heading, pageHead, paragraph, searchForm } from "./parts.js";
+import { button, empty, heading, pageHead, paragraph, searchForm, warning } from "./parts.js";
 import { analysed, stockTable } from "./stock.js";
-
-/** The entries of these items, in their order. A store whose upgrade is not finalized has no sales. */
-export async function readEntries(ids) {
-  if (!ids.length) return [];
-  try {
-    return analysed((await readSales({ items: ids.join() })).items).slice(0, ids.length);
-  } catch (error) {
-    if (!isProblem(error, "feature-not-enabled")) throw error;
-  }
-  const entries = [];
-  for (const id of ids) entries.push({ item: await readItem(id) });
-  return analysed(entries);
-}
 
 function nothing(text) {
   if (text) return empty(`Nothing found for “${text}”`, paragraph("Every word must occur in the id, title or topic."));
@@ -32,6 +19,7 @@ export function itemsPage({ q = "", after }, signal) {
   const manages = hasScope("manage");
   const selected = new Set();
   const [list, pages, chosen] = [make("div", {}, make("p", { class: "empty" }, "Loading items…")), make("footer"), make("span", { role: "status" })];
+  const unchecked = warning("");
   let page = null;
   let entries = [];
 
@@ -62,11 +50,12 @@ export function itemsPage({ q = "", after }, signal) {
     }
     const link = (cursor, text) => linkTo("items", { q, after: cursor }, text, { class: "button quiet" });
     patch(pages, ...[after && link(null, "First page"), page.next && link(page.next, "Next page")].filter(Boolean));
-    entries = await readEntries(page.items.map(({ item }) => item));
+    entries = (await readEntries(page.items.map(({ item }) => item))).slice(0, page.items.length);
+    write(unchecked, entries.some((each) => each.item.uses && !isChecked(each)) ? UNCHECKED : "");
     show();
   }, LIVE_MS);
 
   const search = searchForm("Title, topic or id", q, 200, (text) => go(urlOf("items", { q: text })));
   const add = manages ? linkTo("item", {}, "Add item", { class: "button" }) : "";
-  return [pageHead(null, [heading("Items")], add), said, make("div", { class: "card" }, make("header", {}, search, bulk), list, pages)];
+  return [pageHead(null, [heading("Items")], add), said, unchecked, make("div", { class: "card" }, make("header", {}, search, bulk), list, pages)];
 }

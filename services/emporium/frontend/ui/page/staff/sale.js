@@ -6,10 +6,12 @@ import { frontend } from "../bar.js";
 import { capitalized, choices, count, dateTime, make, patch, plural, report, write } from "../dom.js";
 import { model } from "../model.js";
 import { money } from "../money.js";
+import { UNCHECKED, capacityOf, excessOf, isChecked, mayDeduct, seatless, shortfall } from "./capacity.js";
 import { salesChart } from "./chart.js";
+import { deductEarlierSales } from "./item-actions.js";
 import { LIVE_MS, keepLoaded, readSales } from "./loading.js";
 import { linkTo, remember } from "./navigation.js";
-import { card, empty, heading, pageHead, paragraph, tile } from "./parts.js";
+import { card, empty, heading, pageHead, paragraph, tile, warning } from "./parts.js";
 import { analysed, clusterNow, isBefore, itemLink, meter, orDash, stockTable } from "./stock.js";
 
 const PERIODS = [["", "Whole sale"], ["3600", "Hour"], ["86400", "Day"], ["2592000", "30 days"]];
@@ -21,19 +23,30 @@ function someOf(items) {
   return new Intl.ListFormat("en-GB").format(titles.length > 4 ? [...titles.slice(0, 3), `${titles.length - 3} more`] : titles);
 }
 
-/** Whether the store can sell, as [state, text]. `entries` is null unless it is the whole catalog. */
-function verdict(entries) {
+/** Counts the holds on whatever has run out. An overfull hall needs the first seats that return. */
+function soldOut(gone, entries) {
+  const limits = entries.filter(({ item }) => gone.some((each) => (each.limitedBy ?? each.item) === item));
+  const counted = limits.filter(({ item }) => !limits.some(({ users }) => users.includes(item)));
+  const heldOf = ({ item, users }) => Math.max(item.held, users.reduce((sum, { held, uses }) => sum + held * uses[item.item], 0));
+  const held = counted.reduce((sum, each) => sum + Math.max(0, heldOf(each) - excessOf(each.item)), 0);
+  return held ? `Sold out; ${plural(held, counted.every(({ users }) => users.length) ? "held seat" : "held unit")} may return.` : "Sold out.";
+}
+
+/** Whether the store can sell, as [state, text]. `isWhole` tells whether `entries` is the whole catalog. */
+function verdict(entries, isWhole) {
   const { health, replicas } = model.cluster;
   if (model.link.state === "lost") return ["stopped", `No response from ${frontend()}. The figures below are stale.`];
   if (health?.selling === false) return ["stopped", `The store cannot sell: ${health.reason}.`];
   const late = archiveOf(model.cluster)?.warning;
   const degraded = late || health?.problems.length || replicas.some(({ healthy }) => !healthy);
   const can = `The store can sell${degraded ? `, but ${late || "the cluster is degraded"}` : ""}.`;
-  const having = (state) => entries.filter(({ status }) => status[0] === state).length;
-  if (!entries) return [degraded ? "degraded" : "selling", can];
-  const open = having("open");
-  const offer = open ? `${plural(open, "item is", "items are")} on sale.` : having("sold-out") ? "It is sold out." : "Nothing is on sale now.";
-  return [degraded ? "degraded" : open ? "selling" : "idle", `${can} ${offer}`];
+  const seats = entries.filter(({ item }) => item.uncounted_units).map(({ item }) => ` ${seatless(item.uncounted_units)} in “${item.title}”.`).join("");
+  if (!isWhole) return [degraded || seats ? "degraded" : "selling", can + seats];
+  const having = (state) => entries.filter(({ status }) => status[0] === state);
+  const [open, gone] = [having("open").length, having("sold-out")];
+  const offer = open ? `${plural(open, "item is", "items are")} on sale.` : "Nothing is on sale now.";
+  const text = open || !gone.length ? `${can} ${offer}` : `${soldOut(gone, entries)}${degraded ? ` ${capitalized(late || "the cluster is degraded")}.` : ""}`;
+  return [degraded || seats ? "degraded" : open ? "selling" : "idle", text + seats];
 }
 
 function countdown(entries) {
@@ -62,14 +75,21 @@ function tiles({ totals }) {
 
 function capacity(entry) {
   const { item, sold, users } = entry;
-  const figure = (kind, units) => make("li", { class: kind }, `${capitalized(kind)} `, make("b", {}, count(units)));
+  const { deducted_units: deducted, uncounted_units: uncounted } = item;
+  const figure = (kind, units, label = capitalized(kind)) => make("li", { class: kind }, `${label} `, make("b", {}, count(units)));
+  const share = (units, word) => `${Math.floor((100 * units) / (capacityOf(entry) || 1))}% ${word}`;
+  const taken = deducted || uncounted ? share(capacityOf(entry) - item.stock + (uncounted ?? 0), "sold or held") : share(sold, "sold");
+  const rows = [figure("sold", sold), figure("held", item.held), deducted ? figure("deducted", deducted, "Deducted for earlier sales") : ""];
+  const caveat = isChecked(entry) ? shortfall(item) : UNCHECKED;
   return make(
     "div",
     { class: "capacity", "data-item": item.item },
-    paragraph(itemLink(item), make("span", {}, `${Math.floor((100 * sold) / (sold + item.held + item.stock || 1))}% sold`)),
+    paragraph(itemLink(item), make("span", {}, taken)),
     meter(entry),
-    make("ul", {}, figure("sold", sold), figure("held", item.held), figure("remaining", item.stock)),
-    make("p", { class: "soft" }, `Used by ${someOf(users)}`),
+    make("ul", {}, ...rows, figure("remaining", item.stock), figure("whole", capacityOf(entry), "Total capacity")),
+    caveat && warning(caveat),
+    mayDeduct(item) && hasScope("manage") ? make("button", { type: "button", value: item.item }, "Deduct earlier sales") : "",
+    users.length ? make("p", { class: "soft" }, `Used by ${someOf(users)}`) : "",
   );
 }
 
@@ -117,17 +137,22 @@ export function salePage(state, signal) {
   const chart = chartCard(state, () => loaded.refresh());
   const middle = make("div", { class: "columns", hidden: "" }, chart.root, capacities);
   let sales = null;
+  capacities.addEventListener("click", async ({ target }) => {
+    if (!target.matches("button")) return;
+    const link = target.parentNode.querySelector("a");
+    if ((await deductEarlierSales(sales.items.find(({ item }) => item.item === target.value).item)).data) link.focus();
+  });
 
   const tick = () => {
     const entries = analysed(sales?.items ?? []);
-    report(status, ...verdict(sales?.all_items ? entries : null));
+    report(status, ...verdict(entries, sales?.all_items));
     patch(opening, ...countdown(entries));
     return entries;
   };
   const loaded = keepLoaded(signal, async () => {
     sales = await readSales({ last: state.last, utc_offset: -new Date().getTimezoneOffset() });
     const entries = tick();
-    const shared = entries.filter(({ users }) => users.length);
+    const shared = entries.filter(({ item, users }) => users.length || item.uncounted_units || item.deducted_units);
     const listed = stockTable(entries.filter((each) => each.status[0] !== "shared"));
     patch(figures, ...(entries.length ? tiles(sales) : []));
     middle.hidden = !entries.length;

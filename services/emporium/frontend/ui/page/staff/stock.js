@@ -19,7 +19,7 @@ export const isAfter = (item) => Date.parse(item.sale_ends_at) <= clusterNow();
 export const isOpen = (item) => item.on_sale !== false && !isBefore(item) && !isAfter(item);
 
 function statusOf({ item, remaining, users }) {
-  if (item.on_sale === false) return users.length ? ["shared", "Shared capacity"] : ["closed", "Not on sale"];
+  if (item.on_sale === false) return users.length || item.uncounted_units || item.deducted_units ? ["shared", "Shared capacity"] : ["closed", "Not on sale"];
   if (isAfter(item)) return ["closed", "Ended", dateTime(item.sale_ends_at)];
   if (isBefore(item)) return ["scheduled", "Scheduled", `opens ${dateTime(item.sale_starts_at)}`];
   if (!remaining) return ["sold-out", "Sold out"];
@@ -27,7 +27,8 @@ function statusOf({ item, remaining, users }) {
 }
 
 /** Adds to each entry its `status`, the `users` among the others, how many can be bought now
- * (`remaining`), and the used item that allows fewer than its own stock (`limitedBy`). */
+ * (`remaining`), and the used item that allows fewer than its own stock (`limitedBy`).
+ * `lackingSeats` lists the item and its used items if they have uncounted units. */
 export function analysed(entries) {
   const items = entries.map(({ item }) => item);
   return entries.map((entry) => {
@@ -38,7 +39,8 @@ export function analysed(entries) {
       const allowed = Math.floor(used?.stock / units);
       if (allowed < found.remaining) Object.assign(found, { remaining: allowed, limitedBy: used });
     }
-    return { ...found, status: statusOf(found) };
+    const lackingSeats = items.filter((each) => each.uncounted_units && (each === item || Object.hasOwn(item.uses ?? {}, each.item)));
+    return { ...found, lackingSeats, status: statusOf(found) };
   });
 }
 
@@ -46,12 +48,13 @@ export const orDash = (value, format = count) => (value === null || value === un
 export const itemLink = ({ item, title }) => linkTo("item", { id: item }, title);
 const note = (text) => (text ? make("small", {}, text) : "");
 
-/** A bar of the units that are sold and held. The figures beside it say the same. */
-export function meter({ item: { held = 0 }, sold = 0, remaining }) {
-  const percent = (units) => `${(100 * units) / (sold + held + remaining || 1)}%`;
+/** A bar of the units that are sold, held and deducted. The figures beside it say the same. */
+export function meter({ item: { held = 0, deducted_units: deducted = 0 }, sold = 0, remaining }) {
+  const percent = (units) => `${(100 * units) / (sold + held + deducted + remaining || 1)}%`;
   return draw(
     "svg",
     { class: "meter", "aria-hidden": "true" },
+    draw("rect", { class: "deducted", width: percent(sold + held + deducted), height: "100%" }),
     draw("rect", { class: "held", width: percent(sold + held), height: "100%" }),
     draw("rect", { class: "sold", width: percent(sold), height: "100%" }),
   );
@@ -65,16 +68,17 @@ const COLUMNS = [
 /** `select(item)` makes the checkbox of a row. */
 export function stockTable(entries, select) {
   const cells = (entry) => {
-    const { item, sold, revenue, remaining, limitedBy, status } = entry;
+    const { item, sold, revenue, remaining, limitedBy, status, lackingSeats } = entry;
+    const seats = lackingSeats.map((hall) => make("small", { class: "seatless" }, `${count(hall.uncounted_units)} without a seat in ${hall.item}`));
     const topic = item.topic !== model.cluster.edition && item.topic; // the default says nothing
     const facts = [item.title !== item.item && item.item, topic].filter(Boolean).join(" · ");
     return [
       make("div", { class: "named" }, select?.(item) ?? "", make("div", {}, itemLink(item), note(facts))),
       [badge(status[0], status[1]), note(status[2])],
       money(item.price),
-      [orDash(sold), meter(entry)],
+      [orDash(sold), note(item.deducted_units && `${count(item.deducted_units)} deducted`), meter(entry)],
       orDash(item.held),
-      [count(remaining), note(limitedBy && `limited by ${limitedBy.item}`)],
+      [count(remaining), note(limitedBy && `limited by ${limitedBy.item}`), ...seats],
       orDash(revenue, money),
     ];
   };
