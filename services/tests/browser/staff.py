@@ -100,7 +100,7 @@ def inspect(page: Any, name: str) -> None:
         browsing.picture(page, f"staff-{name}-{theme}-{size['width']}", whole=True)
         assert page.evaluate(TOO_WIDE) == [], (name, size)
         if (size == PHONE) == (theme == "dark"):
-            assert browsing.violations(page) == [], (name, theme)
+            assert not (found := browsing.violations(page)), (name, theme, found)
 
 
 def undocumented(store: RunningStore, urls: Iterable[str]) -> list[str]:

@@ -21,6 +21,7 @@ async function ask({ question, no = "Cancel", yes, kind, subject, plan, inputs =
   const again = make("div", { hidden: "" }, field("I have seen this change, and want to continue", reviewed));
   const [status, content] = [make("p", { class: "problem", role: "status" }), make("div", { class: "stack", "aria-live": "polite" })];
   let shown = {};
+  let first = state;
   const show = () => {
     shown = plan(state);
     const toggles = body.hidden === !shown.obstacle;
@@ -37,10 +38,11 @@ async function ask({ question, no = "Cancel", yes, kind, subject, plan, inputs =
     if (!dialog.open) return;
     const text = state && subject.news(state, now);
     if (text) {
-      write(news, text);
+      write(news, subject.news(first, now) || text); // a second change must not hide the first
       Object.assign(reviewed, { required: true, checked: false });
       again.hidden = false;
     }
+    first ??= now;
     state = now;
     show();
   }, LIVE_MS);

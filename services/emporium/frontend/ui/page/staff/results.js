@@ -42,7 +42,7 @@ export function resultOf({ done, path, body, formerTotal }, { data, response }) 
   }
   if (cancels && !changed) return ["done", `Order ${number} is cancelled.${check}`];
   const cents = cancels ? total : formerTotal - total; // a change from a link has no former total
-  if (!(cancels || path === "v1/orders") || cents === 0) return ["done", done];
+  if (!(cancels || (path === "v1/orders" && replaces)) || cents === 0) return ["done", done];
   const amount = cents ? money(cents) : `the difference between orders ${replaces} and ${number}`;
   const unpaid = (cancels ? body.if_state : state) === "held";
   return ["done", `${done} ${unpaid ? "If the customer pays for the original hold, they are" : "The customer is"} owed ${amount}. ${AUTOMATIC_REFUND}`];

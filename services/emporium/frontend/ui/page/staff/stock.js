@@ -48,12 +48,13 @@ export const orDash = (value, format = count) => (value === null || value === un
 export const itemLink = ({ item, title }) => linkTo("item", { id: item }, title);
 const note = (text) => (text ? make("small", {}, text) : "");
 
-/** A bar of the units that are sold, held and deducted. The figures beside it say the same. */
-export function meter({ item: { held = 0, deducted_units: deducted = 0 }, sold = 0, remaining }) {
+/** A bar of the units that are sold, held, deducted and without a seat. The figures beside it say the same. */
+export function meter({ item: { held = 0, deducted_units: deducted = 0, uncounted_units: uncounted = 0 }, sold = 0, remaining }) {
   const percent = (units) => `${(100 * units) / (sold + held + deducted + remaining || 1)}%`;
   return draw(
     "svg",
     { class: "meter", "aria-hidden": "true" },
+    draw("rect", { class: "seatless", width: percent(sold + held + deducted + Math.min(uncounted, remaining)), height: "100%" }),
     draw("rect", { class: "deducted", width: percent(sold + held + deducted), height: "100%" }),
     draw("rect", { class: "held", width: percent(sold + held), height: "100%" }),
     draw("rect", { class: "sold", width: percent(sold), height: "100%" }),
