@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import cache, cached_property
+from functools import cache, cached_property, reduce
 from types import NoneType
 from typing import Any, Final, Generic, Literal, TypeVar, get_args, get_origin
 
@@ -135,12 +135,29 @@ def _convert(value: object, annotation: Any, path: str) -> object:
         case inspect.ListType(), list() as elements:
             element = _element_type(annotation)
             value = [_convert(each, element, f"{path}[{at}]") for at, each in enumerate(elements)]
-        case inspect.IntType() | inspect.UnionType(), float() as number if number.is_integer():
-            value = int(number)
+        case _:
+            value = _with_integers(value, info)
     try:
         return msgspec.convert(value, annotation)
     except _INVALID as error:
         raise BadRequest(path, f"{path} {_rule(info) or f'is invalid: {error}'}") from None
+
+
+def _with_integers(value: object, info: inspect.Type) -> object:
+    """The value with `1` for each `1.0` where its type expects an integer."""
+    match _unwrapped(info), value:
+        case inspect.IntType() | inspect.LiteralType(), float() as number if number.is_integer():
+            return int(number)
+        case inspect.UnionType(types=types), _:
+            return reduce(_with_integers, types, value)
+        case inspect.CollectionType(item_type=inner), list() as elements:
+            return [_with_integers(each, inner) for each in elements]
+        case inspect.DictType(value_type=inner), dict() as members:
+            return {name: _with_integers(each, inner) for name, each in members.items()}
+        case inspect.StructType(fields=fields), dict() as members:
+            known = {each.encode_name: each.type for each in fields if each.encode_name in members}
+            return members | {name: _with_integers(members[name], known[name]) for name in known}
+    return value
 
 
 def _element_type(annotation: Any) -> Any:

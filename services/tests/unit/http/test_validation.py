@@ -1,10 +1,10 @@
 """Request validation and schemas from structs, with a nested request as the example."""
 
-from typing import Annotated
+from typing import Annotated, Literal
 
 import pytest
 from jsonschema import Draft202012Validator
-from msgspec import UNSET, Meta, Struct, UnsetType
+from msgspec import UNSET, Meta, Struct, UnsetType, defstruct
 
 from emporium.frontend.api import fields, json_schemas
 from emporium.http.validation import convert
@@ -63,3 +63,22 @@ def test_only_listed_types_are_named_and_patterns_are_portable():
     """Other languages do not know Python's anchors."""
     assert SCHEMAS.keys() == {"Cart", "ItemId"}
     assert SCHEMAS["ItemId"] == {"type": "string", "pattern": "^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$"}
+
+
+@pytest.mark.parametrize(
+    ("annotation", "shape"),
+    [
+        (dict[str, int], lambda n: {"a": n}),
+        (Annotated[dict[str, int], Meta(title="t")] | None, lambda n: {"a": n}),
+        (list[dict[str, int | None]] | None, lambda n: [{"a": n}]),
+        (tuple[Literal[1, 2], ...], lambda n: [n]),
+        (dict[str, fields.Purchase], lambda n: {"a": LINE | {"quantity": n}}),
+    ],
+)
+def test_a_zero_fraction_is_accepted_in_any_container(annotation, shape):
+    """Other fractions and booleans are not."""
+    struct = defstruct("Body", [("value", annotation)])
+    assert len({repr(convert({"value": shape(n)}, struct)) for n in (1, 1.0)}) == 1
+    for bad in (1.5, True, float("inf")):
+        with pytest.raises(BadRequest):
+            convert({"value": shape(bad)}, struct)
