@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from http import HTTPStatus
 from typing import Literal
+from urllib.parse import parse_qsl
 
 from flask import Blueprint, Response, request
 
@@ -23,7 +24,6 @@ _VIEW = Parameter[str](
     Literal["sale", "items", "item", "orders", "order", "cluster"],
     "The page to open; by default `sale` in the shop edition, and otherwise `cluster`",
 )
-_VIEW_STATE = ("id", "q", "after", "before", "last", "chart")  # read by the page's scripts
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
@@ -34,7 +34,9 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
     @routes.get("/")
     def show_page() -> Response:
-        view = _VIEW.read(web.parameters(_VIEW.name, *_VIEW_STATE)) or first_view
+        # Other parameters are for the page's scripts, or were added to a link by a mail service.
+        query = dict(parse_qsl(request.query_string.decode("latin-1")))
+        view = _VIEW.read(query) or first_view
         return answer(page_files.FIRST if view == "cluster" else "staff.html")
 
     @routes.get("/page/<rest:file>")

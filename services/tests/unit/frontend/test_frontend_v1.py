@@ -146,7 +146,6 @@ def test_lists_are_exact_by_topic(shop: Frontend) -> None:
         ("/v1/cluster?x=1", 400, "bad-request", "x"),
         ("/v1/cluster/events?x=1", 400, "bad-request", "x"),
         ("/v1/openapi.json?x=1", 400, "bad-request", "x"),
-        ("/?x=1", 400, "bad-request", "x"),
     ],
 )
 def test_a_bad_get_names_what_is_wrong(

@@ -70,3 +70,9 @@ def test_a_file_is_compressed_only_for_a_client_that_accepts_gzip(shop: Frontend
 def test_only_files_of_the_page_are_served(shop: Frontend, file: str) -> None:
     """Others are unknown."""
     assert shop.client.get(f"/page/{file}").status_code == 404
+
+
+@pytest.mark.parametrize("query", ["utm_source=mail", "fbclid", "a=%ff&", "a=1&" * 20])
+def test_the_page_ignores_parameters_that_others_add_to_a_link(shop: Frontend, query: str) -> None:
+    """The view still counts."""
+    assert shop.client.get(f"/?{query}&view=sale").data == shop.client.get("/?view=sale").data
