@@ -15,6 +15,7 @@ import contextlib
 import math
 import re
 import socket
+import struct
 from collections.abc import Callable
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Final, Protocol
@@ -23,10 +24,11 @@ import httptools
 
 from emporium.http import _messages
 from emporium.http._input_budget import InputBudget
+from emporium.http._output_budget import kernel_bytes
 from emporium.http._passes import MIN_ORDERS
 from emporium.http.connection_table import ConnectionTable, State
 from emporium.http.long_polls import ON_INTERRUPT
-from emporium.http.malformed import RequestRefused, raw_response
+from emporium.http.malformed import RequestRefused
 from emporium.http.replies import Reply
 from emporium.http.request_limits import RequestLimits
 from emporium.ops.coroutines import Wakeup
@@ -45,7 +47,8 @@ SEND_BUFFER_BYTES: Final = 128 * 1024
 """In the kernel, per connection. The default grows to megabytes for a client that does not read."""
 STREAM_BUFFER_BYTES: Final = 32 * 1024
 """For an event stream, so that a slow client gets the newest state rather than buffered states."""
-_ORIGIN: Final = re.compile(rb"\Ahttps?://[^/?#]*/?", re.IGNORECASE)
+_ORIGIN: Final = re.compile(rb"\Ahttps?://(?:[^/?#]*@)?([^/?#]*)/?", re.IGNORECASE)
+_OTHER_PROTOCOL: Final = re.compile(rb"\s*+[^ ]++ ++[^ ]++ ++(?!HTTP/)")  # httptools knows RTSP
 
 
 class Dispatching(Protocol):
@@ -85,6 +88,7 @@ class ClientConnection(asyncio.Protocol):
     def __init__(self, dispatcher: Dispatching) -> None:
         self.stalls = dispatcher.stalls  # before this connection was accepted
         self._dispatcher, self._table = dispatcher, dispatcher.table
+        self._output = self._table._output  # noqa: SLF001 - not a released name
         self._limits = RequestLimits(dispatcher.max_body_bytes)
         self._unread, self._body = bytearray(), bytearray()
         self._headers: list[tuple[bytes, bytes]] | None = []  # None: trailers are ignored
@@ -119,7 +123,16 @@ class ClientConnection(asyncio.Protocol):
         """Stay open to respond to a client that has only closed its sending side."""
         self._eof = True
         self._interrupt()
-        return (not self._receiving or bool(self._unread)) and not self._closed
+        if (not self._receiving or self._unread) and not self._closed:
+            return True
+        if pending := self._output.pending(self):
+            self._linger()
+        return pending
+
+    @property
+    def closed(self) -> bool:
+        """Whether further output would be ignored."""
+        return self._closed
 
     def abort(self) -> None:
         """Close at once."""
@@ -138,10 +151,28 @@ class ClientConnection(asyncio.Protocol):
 
     def set_send_buffer(self, size: int) -> None:
         """Limit the output that the kernel buffers."""
+        self._set_option(socket.SO_SNDBUF, size)
+
+    def reset_on_close(self) -> None:
+        """Have the kernel drop queued output when the connection closes."""
+        self._set_option(socket.SO_LINGER, struct.pack("ii", 1, 0))
+
+    def queued_bytes(self) -> int:
+        """The output that the client has not taken, including the kernel's part."""
+        if self._transport.is_closing():
+            return 0
+        sock = self._transport.get_extra_info("socket")
+        size = kernel_bytes(sock)
+        if size and self._eof and sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
+            self.abort()  # the client has left, and no read would report that
+            return 0
+        return size + self._transport.get_write_buffer_size()
+
+    def _set_option(self, option: int, value: int | bytes) -> None:
         if not self._transport.is_closing():
             with contextlib.suppress(OSError):
                 sock = self._transport.get_extra_info("socket")
-                sock.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, size)
+                sock.setsockopt(socket.SOL_SOCKET, option, value)
 
     def _interrupt(self) -> None:
         self.interrupted = True
@@ -167,11 +198,11 @@ class ClientConnection(asyncio.Protocol):
         self._stop_receiving()
         if not self._writing_paused:
             self._table.move(self, State.CLOSING)
-        if self._eof:
+        if self._eof and not self._output.pending(self):
             self._transport.close()
         else:
             self._transport.write_eof()
-            self._pause_reading(pause=False)
+            self._pause_reading(pause=self._eof)
 
     def _pause_reading(self, *, pause: bool) -> None:
         if pause != self._reading_paused and not self._transport.is_closing():
@@ -185,6 +216,7 @@ class ClientConnection(asyncio.Protocol):
         if self._closed:
             self._discarded += len(data)
             if self._discarded > DISCARDED_BYTES:
+                self._output.discard(self)
                 self.abort()
             return
         self._unread += data
@@ -276,6 +308,8 @@ class ClientConnection(asyncio.Protocol):
         """Take a header. The parser leaves trailing whitespace in its value."""
         if self._headers is not None:
             self._headers.append((name.lower(), value.rstrip(b" \t")))
+        elif name.lower() == b"proxy-connection":  # the parser obeys it even in a trailer
+            self._keep_alive = False
 
     def on_headers_complete(self) -> None:
         """Check the headers."""
@@ -284,11 +318,16 @@ class ClientConnection(asyncio.Protocol):
         if self._upgrade:
             return
         method, version = parser.get_method().decode(), parser.get_http_version()
-        target = self.url if self.url.startswith(b"/") else _origin_form(self.url)
+        target, host = (self.url, "") if self.url.startswith(b"/") else _split_target(self.url)
         environ = _messages.environ(method, target, version, headers, self._server, self.client)
         self._limits.headers_complete(
             method, environ["RAW_URI"].partition("?")[0], version, headers
         )
+        if _OTHER_PROTOCOL.match(self._limits.start):
+            raise RequestRefused(400, "the protocol must be HTTP/1.0 or HTTP/1.1")
+        _messages.check_host(environ.get("HTTP_HOST", ""))
+        if host:  # RFC 9112, 3.2.2
+            environ["HTTP_HOST"] = host
         environ[ON_INTERRUPT] = self.on_interrupt
         self.environ, self._headers = environ, None
         self._keep_alive = version == "1.1" and parser.should_keep_alive()
@@ -312,9 +351,11 @@ class ClientConnection(asyncio.Protocol):
         reasons = {HTTPStatus.REQUEST_ENTITY_TOO_LARGE: "too-large"}
         reasons[HTTPStatus.SERVICE_UNAVAILABLE] = "queue-full"
         REQUEST_LOAD.refuse(reasons.get(refused.status, "malformed"))
-        target = _origin_form(b"".join(self._limits.start.split(maxsplit=2)[1:2]))
+        method, target, *_ = *self._limits.start.split(maxsplit=2), b"", b""
+        target = _origin_form(target)
         reply = self._dispatcher.problem(target.partition(b"?")[0].decode("latin-1"), refused)
-        self.write(raw_response(reply.status, reply.headers, reply.body))
+        request = {"REQUEST_METHOD": method.decode("latin-1")}
+        self.write(_messages.response(request, reply, self._dispatcher.date, close=True))
         self._linger()
 
     # --- sending ---
@@ -329,7 +370,14 @@ class ClientConnection(asyncio.Protocol):
     def write(self, data: bytes) -> None:
         """Send the data, unless the connection is closing."""
         if not self._closed and not self._transport.is_closing():
-            self._transport.write(data)
+            self._output.reserve(self, len(data))
+            if not self._closed:
+                self._transport.write(data)
+
+    def write_chunk(self, data: bytes) -> None:
+        """Send a part of a streamed body. An empty part ends the body."""
+        chunked = _messages.is_chunked(self.environ)
+        self.write(b"%x\r\n%b\r\n" % (len(data), data) if chunked else data)
 
     async def drain(self) -> None:
         """Wait until the client has taken all output, or has left."""
@@ -380,6 +428,17 @@ _CLOSED: Final = httptools.HttpRequestParser(object())
 
 def _address(address: object) -> tuple[str, int] | None:
     return (str(address[0]), int(address[1])) if isinstance(address, tuple) else None
+
+
+def _split_target(target: bytes) -> tuple[bytes, str]:
+    """The origin form and the host of an absolute target. Raises RequestRefused."""
+    if target == b"*":
+        return target, ""
+    origin = _ORIGIN.match(target)
+    if origin is None or not origin[1]:
+        raise RequestRefused(400, "the request target must be a path, or an HTTP URL with a host")
+    _messages.check_host(host := origin[1].decode("latin-1"))
+    return _origin_form(target), host
 
 
 def _origin_form(target: bytes) -> bytes:

@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from emporium.contracts.failures import RETRY_AFTER_MS
 from emporium.contracts.limits import _MAX_STALL_MS
-from emporium.http import _messages
 from emporium.http._admission import Admission
 from emporium.http._connection import STREAM_BUFFER_BYTES, ClientConnection
 from emporium.http._input_budget import InputBudget
 from emporium.http._lanes import Lane
+from emporium.http._long_bodies import REST, LongBodies
 from emporium.http._passes import IN_PASSES, MIN_ORDERS, next_pass
 from emporium.http.connection_table import ConnectionTable
 from emporium.http.documents import ERROR_FORM
@@ -59,6 +59,8 @@ _Request = tuple[ClientConnection, float]  # with the time of its arrival
 class Responder:
     """Finds the response to a request of a WSGI application."""
 
+    long_bodies: LongBodies | None = None  # without a dispatcher, every body is buffered
+
     def __init__(self, app: WSGIApplication, threads: int, queue_timeout_ms: float) -> None:
         """Raises RuntimeError if the threads cannot be started."""
         extensions = getattr(app, "extensions", {})
@@ -71,7 +73,12 @@ class Responder:
         """Raises RequestRefused under overload, and whatever the application raises."""
         if reply := self._routes and await self._routes.respond(environ):
             return reply
+        if self.long_bodies:
+            environ[REST] = []
         reply = await self._adapter.respond(environ)
+        if self.long_bodies and environ[REST] and self.long_bodies.full:
+            REQUEST_LOAD.refuse("queue-full")
+            raise RequestRefused(503, "too many large responses are in progress; set a limit")
         if environ["REQUEST_METHOD"] != "HEAD":  # otherwise the length is that of the GET
             reply.headers = [each for each in reply.headers if each[0].lower() != "content-length"]
         return reply
@@ -110,6 +117,7 @@ class Dispatcher:
         queue = getattr(self._routes, "_queue", None)
         self._admission = queue and Admission(loop, queue.line, self._start_admitted, self._reject)
         self._rejections = Lane(loop, _send)
+        self._long_bodies = responder.long_bodies = LongBodies()
         self._ticked = math.inf
         self._prompt, self._prompt_until = 0, -math.inf
         self._viewers: dict[Viewer, Wakeup] = {}
@@ -183,10 +191,12 @@ class Dispatcher:
                 await Wakeup().wait(delay_ms)
             if reply.viewer is not None:
                 await self._stream(connection, reply, reply.viewer)
+            elif (rest := environ.get(REST)) and reply.status == HTTPStatus.OK:
+                await self._long_bodies.send(connection, reply, *rest)
             else:
                 connection.respond(reply)
-                if reply.sent is not None:
-                    reply.sent()
+            if reply.sent is not None:
+                reply.sent()
         except asyncio.CancelledError:  # the worker quits
             connection.abort()
         except Exception:  # noqa: BLE001 (logged)
@@ -233,12 +243,13 @@ class Dispatcher:
         viewer.feed.on_news(self._wake_viewers)
         connection.set_send_buffer(STREAM_BUFFER_BYTES)
         connection.on_interrupt(self._wake_viewers)
-        events, over, chunked = reply.body, False, _messages.is_chunked(connection.environ)
+        connection.close_after_response()
+        events, over = reply.body, False
         try:
             connection.respond(reply, stream=True)
             while True:
                 if events:
-                    connection.write(b"%x\r\n%b\r\n" % (len(events), events) if chunked else events)
+                    connection.write_chunk(events)
                 await connection.drain()
                 if over or connection.interrupted:
                     break
@@ -249,9 +260,7 @@ class Dispatcher:
         finally:
             self._viewers.pop(viewer, None)
             viewer.leave()
-        connection.close_after_response()
-        if chunked:
-            connection.write(b"0\r\n\r\n")
+        connection.write_chunk(b"")
 
     def _wake_viewers(self) -> None:
         for wakeup in tuple(self._viewers.values()):

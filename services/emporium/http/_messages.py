@@ -13,6 +13,7 @@ from urllib.parse import unquote_to_bytes
 
 import httptools
 
+from emporium.http.malformed import RequestRefused
 from emporium.http.replies import Reply
 
 if TYPE_CHECKING:
@@ -32,6 +33,10 @@ _STATUS_LINES: Final = {each.value: f"HTTP/1.1 {each.value} {each.phrase}" for e
 _WITHOUT_BODY: Final = (204, 304)
 _SPELLINGS: Final = {"etag": "ETag", "www-authenticate": "WWW-Authenticate"}
 _NAME: Final = re.compile(r"[!#$%&'*+\-.^_`|~0-9A-Za-z]+")
+_HOST: Final = re.compile(
+    r"(?:[\w.~%!$&'()*+,;=\x80-\xff-]*|\[[\w.~%:-]+\])(?::[0-9]*)?|(?:\w*:){2}[\w:.]*"
+)
+"""As in RFC 3986, but also with UTF-8 names and with IPv6 addresses that lack their brackets."""
 _CONTROLS: Final = bytes([*range(9), *range(10, 32), 127])
 
 
@@ -52,6 +57,14 @@ def environ(
             text = value.decode("latin-1")
             found[key] = f"{found[key]},{text}" if key in found else text
     return found
+
+
+@lru_cache(64)
+def check_host(host: str) -> None:
+    """Raises RequestRefused for an invalid `Host`."""
+    if not _HOST.fullmatch(host):
+        rule = "must be a name or an IP address, with an optional port"
+        raise RequestRefused(400, f"the host {host[:64]!r} {rule}")
 
 
 def add_body(request: WSGIEnvironment, body: bytes | bytearray) -> int:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from enum import IntEnum
 from typing import Final, Protocol
 
+from emporium.http._output_budget import OutputBudget
 from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.telemetry import logs
 from emporium.ops.telemetry.request_load import REQUEST_LOAD
@@ -34,7 +35,7 @@ class Timeouts:
 
     request_ms: float = 10_000.0  # from the connection or the first byte to the end of a request
     idle_ms: float = 75_000.0
-    response_ms: float = 15_000.0  # for a client to take a response or the latest events
+    response_ms: float = 15_000.0  # for a client to take any of its queued output
     closing_ms: float = 2_000.0
     stopping_ms: float = 2_000.0  # at shutdown, for a request that may already be on its way
 
@@ -60,6 +61,7 @@ class ConnectionTable:
         self._since: list[dict[Connection, float]] = [{} for _ in State]  # the oldest first
         self._unsent: dict[Connection, int] = {}
         self._stop_at = math.inf
+        self._output = OutputBudget(UNSENT_BYTES, clock, self._on_progress, self._drop_reader)
 
     def __len__(self) -> int:
         """The number of open connections."""
@@ -84,6 +86,7 @@ class ConnectionTable:
 
     def remove(self, connection: Connection) -> bool:
         """Stop tracking a connection, and return whether it was tracked."""
+        self._output.forget(connection)
         state = self._states.pop(connection, None)
         if state is not None:
             del self._since[state][connection]
@@ -119,23 +122,42 @@ class ConnectionTable:
         """Close the connections that have timed out."""
         now, timeouts = self._clock.now_ms(), self._timeouts
         stopped = now > self._stop_at
-        self._close_older(State.NEW, math.inf if stopped else now - timeouts.request_ms)
-        self._close_older(State.IDLE, math.inf if stopped else now - timeouts.idle_ms)
-        self._close_older(State.CLOSING, now - timeouts.closing_ms)
-        for each in self._close_older(State.RECEIVING, now - timeouts.request_ms):
+        self._output.expire(timeouts.response_ms)
+        self._close_finished(State.NEW, math.inf if stopped else now - timeouts.request_ms)
+        self._close_finished(State.IDLE, math.inf if stopped else now - timeouts.idle_ms)
+        self._close_finished(State.CLOSING, now - timeouts.closing_ms)
+        for each in self._older(State.RECEIVING, now - timeouts.request_ms):
+            self._abort(each)
             REQUEST_LOAD.refuse("slow-request")
             _log.info("a request took too long", extra=logs.fields(of=str(each.client)))
-        for each in self._close_older(State.SENDING, now - timeouts.response_ms):
-            REQUEST_LOAD.refuse("slow-reader")
-            _log.info("client did not read the response", extra=logs.fields(of=str(each.client)))
+        for each in self._older(State.SENDING, now - timeouts.response_ms):
+            self._drop_reader(each)
 
-    def _close_older(self, state: State, moment: float) -> list[Connection]:
+    def _close_finished(self, state: State, moment: float) -> None:
+        """A connection stays while it has queued output, or no limit would cover that output."""
+        for connection in self._older(state, moment):
+            if self._stop_at < math.inf:
+                self._output.forget(connection)  # the kernel delivers it after the process exits
+            if self._output.pending(connection):
+                self.move(connection, state)
+            else:
+                self._abort(connection)
+
+    def _on_progress(self, connection: Connection) -> None:
+        since = self._since[State.SENDING]
+        if since.pop(connection, None) is not None:
+            since[connection] = self._clock.now_ms()
+
+    def _drop_reader(self, connection: Connection) -> None:
+        self._abort(connection)
+        REQUEST_LOAD.refuse("slow-reader")
+        _log.info("client did not read the response", extra=logs.fields(of=str(connection.client)))
+
+    def _older(self, state: State, moment: float) -> list[Connection]:
         since = self._since[state]
-        late = list(itertools.takewhile(lambda each: since[each] < moment, since))
-        for connection in late:
-            self._abort(connection)
-        return late
+        return list(itertools.takewhile(lambda each: since[each] < moment, since))
 
     def _abort(self, connection: Connection) -> None:
+        self._output.discard(connection)
         self.remove(connection)
         connection.abort()

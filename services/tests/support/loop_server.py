@@ -101,6 +101,12 @@ class Server(Loop):
         self._application._adapter._threads.shutdown()
         super().__exit__()
 
+    def elapse(self, ms: float) -> None:
+        """Advance the clock, and apply the connections' timeouts."""
+        self.clock.advance(ms)
+        self.table.expire()
+        self.until(lambda: True)
+
     def protocol(self) -> ClientConnection:
         """The protocol for a new connection."""
         self.dispatcher.max_body_bytes = self.max_body_bytes
@@ -150,6 +156,12 @@ class _Output(io.BytesIO):
 
 
 class _Socket:
+    def fileno(self) -> int:
+        return -1
+
+    def getsockopt(self, *_) -> int:
+        return 0
+
     def setsockopt(self, *_) -> None:
         pass
 
@@ -214,6 +226,9 @@ class Client(asyncio.Transport):
 
     def is_closing(self) -> bool:
         return self.closed
+
+    def get_write_buffer_size(self) -> int:
+        return 0
 
     def set_write_buffer_limits(self, high=None, low=None) -> None:
         pass

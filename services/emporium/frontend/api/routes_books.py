@@ -2,20 +2,17 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict
-
 from flask import Blueprint, Response, request
 
 from emporium.contracts.catalog_requests import Sale
 from emporium.frontend.api import fields, responses
+from emporium.frontend.api._audit_response import AuditResponses
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.api.order_access import Viewer
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.frontend.monitor.audit import Audit
 from emporium.frontend.routing.order_reader import OrderReader
 from emporium.frontend.routing.permits import single_permit
 from emporium.http import access, web
-from emporium.http._one_at_a_time import OneAtATime
 from emporium.ops.coroutines import blocking
 
 
@@ -23,7 +20,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     """The routes."""
     routes = Blueprint("books", __name__)
     reader = OrderReader(dependencies.cluster, dependencies.reader)
-    audits = OneAtATime(dependencies.limits.request_timeout_ms / 2)
+    audits = AuditResponses(dependencies)
 
     @blocking
     async def newest(before: int, limit: int, customer: str) -> tuple[tuple[Sale, ...], int | None]:
@@ -50,21 +47,6 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     def show_audit() -> Response:
         query = web.parameters("after", "limit")
         after, limit = fields.AFTER_ITEM.read(query), fields.ITEM_LIMIT.read(query)
-        with audits.turn(selling=dependencies.observer.meter.decided_at):
-            audit = dependencies.checks.auditor.audit(after or "", limit or 0)
-            return web.answer(_document(audit), 200, NO_STORE)
+        return audits.response(after or "", limit or 0)
 
     return routes
-
-
-def _document(audit: Audit) -> responses.Audit:
-    items = [
-        responses.AuditedItem(
-            i.item, i.first, i.restocked, i.bought, i.sold, i.stock, i.good, i.held
-        )
-        for i in audit.items
-    ]
-    replicas = [responses.AuditedReplica(**asdict(each)) for each in audit.replicas]
-    return responses.Audit(
-        items, replicas, audit.replicas_equal, audit.good, audit.item_count, audit.next or None
-    )

@@ -119,10 +119,12 @@ class Auditor:
         versions = [v for name, v in self._versions().items() if name.startswith(tuple(QUESTIONS))]
         return min(filter(None, versions), default=0) >= MESSAGE_VERSION
 
-    def audit(self, after: str = "", limit: int = 0) -> Audit:
+    def audit(self, after: str = "", limit: int = 0, continued: Audit | None = None) -> Audit:
         """A comparison that is at most a second old, with up to `limit` items after the item
         `after`; 0 means all. Raises BadRequest for an unknown item, and NotServing when no catalog
-        replica responds."""
+        replica responds. `continued` is an earlier page, whose comparison is then kept."""
+        if continued is not None:
+            return self._with_items(continued, after, limit)
         with self._lock:
             if self._clock.now_ms() - self._made_at >= FRESH_MS:
                 self.last = self._by_summaries() if self.uses_summaries else self._by_digests()

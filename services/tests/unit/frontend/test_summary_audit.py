@@ -1,6 +1,7 @@
 """The audit by summaries, over real state machines."""
 
 import json
+from http.client import IncompleteRead
 
 import pytest
 from flask import Flask
@@ -13,6 +14,7 @@ from emporium.http.digest_response import digest_response
 from emporium.order import audit_queries as order_queries
 from emporium.replication import wire
 from tests.support.frontend import make_frontend
+from tests.support.loop_server import Server
 from tests.support.paired_states import PairedStates
 
 
@@ -106,3 +108,62 @@ def test_the_digest_route_returns_all_pages(monkeypatch, role):
     items = json.loads(found["items"])
     assert [(items[n]["bought"], items[n].get("held")) for n in "03"] == [(0, None), (2, 2)]
     assert (found["books"], found["rows"]) == (found["items"], pair.catalog.ledger.length)
+
+
+AUDIT = b"GET /v1/audit HTTP/1.1\r\n\r\n"
+
+
+@pytest.fixture
+def served(monkeypatch):
+    """A server whose audit has three pages. `whole` is the same audit in one page."""
+    store = Store()
+    with Server(store.shop.client.application) as server:
+        server.store, server.whole = store, store.audit("?limit=5").data
+        monkeypatch.setattr("emporium.frontend.api._audit_response.MAX_PAGE_ITEMS", 2)
+        yield server
+
+
+def stalled(server):
+    """A client that has not taken the first page."""
+    client = server.connect(AUDIT)
+    client.get_write_buffer_size = lambda: 1
+    client.protocol.pause_writing()
+    server.until(lambda: client.output)
+    return client
+
+
+def test_a_long_audit_is_the_same_document(served):
+    """In a pipeline, after HEAD, over HTTP/1.0, and on another WSGI server."""
+    client = served.connect(AUDIT.replace(b"GET", b"HEAD") + AUDIT + AUDIT.replace(b"1.1", b"1.0"))
+    assert [each.body for each in client.responses(head=True)] == [b"", served.whole, served.whole]
+    assert served.store.audit().data == served.whole
+
+
+def test_later_pages_are_read_when_the_client_is_ready(served):
+    """A wrong item in any page decides the verdict."""
+    client = stalled(served)
+    for pair in served.store.pairs:
+        pair.catalog.inventory["2"].stock += 1
+    client.protocol.resume_writing()
+    assert client.responses()[0].json["good"] is False
+
+
+def test_an_audit_that_fails_halfway_is_visibly_incomplete(served):
+    """It has neither a verdict nor a last chunk."""
+    client = stalled(served)
+    served.store.shop.connections.rule = lambda *_: AskSummary()
+    client.protocol.resume_writing()
+    with pytest.raises(IncompleteRead):
+        client.responses()
+    assert client.ended
+
+
+def test_concurrent_long_audits_are_limited(served, monkeypatch):
+    """Pages stay available, and a client that leaves frees its slot."""
+    monkeypatch.setattr("emporium.http._long_bodies.MAX_BODIES", 1)
+    client = stalled(served)
+    assert served.ask(AUDIT).status == 503
+    assert served.ask(AUDIT.replace(b"audit", b"audit?limit=5")).status == 200
+    client.abort()
+    served.until(lambda: not client.protocol.environ)
+    assert served.ask(AUDIT).body == served.whole

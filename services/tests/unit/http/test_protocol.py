@@ -7,6 +7,7 @@ import pytest
 
 from emporium.http._connection import UNREAD_BYTES
 from emporium.http.connection_table import State, Timeouts
+from tests.support.frontend import make_frontend
 from tests.support.loop_server import Echo, Server
 
 GET = b"GET / HTTP/1.1\r\nHost: a\r\n\r\n"
@@ -151,7 +152,7 @@ def test_a_half_closed_client_that_never_reads_is_disconnected(early):
 
 
 def test_a_half_closed_client_gets_all_of_a_large_response():
-    """The connection closes as soon as the response is sent."""
+    """The connection closes after the client has taken the response."""
     received = bytearray()
     with Server(big) as server:
         client, accepted = server.connect_socket()
@@ -167,8 +168,9 @@ def test_a_half_closed_client_gets_all_of_a_large_response():
             server.until(lambda: State.SENDING in server.table._states.values())
             reader = threading.Thread(target=read)
             reader.start()
+            server.until(lambda: not reader.is_alive())
+            server.elapse(Timeouts().closing_ms + 1)
             server.until(lambda: accepted.fileno() < 0)
-            reader.join()
     assert received.endswith(b"\r\n\r\n" + b"x" * BIG)
 
 
@@ -200,3 +202,61 @@ def test_quitting_closes_open_requests_without_a_response(caplog):
         finish.set()
         assert (client.output, client.closed) == (b"", True)
     assert not caplog.records
+
+
+@pytest.mark.parametrize(
+    ("host", "status"),
+    [
+        *((each, 200) for each in ("", "a_b.c.:80", "a:", "[fe80::1%lo]:80", "::1:80", "bücher")),
+        *((each, 400) for each in ("a b", "a/b.localhost", "a@b", "a?b", "a#b", "a:x", "[::1")),
+    ],
+)
+def test_host_must_be_a_name_with_an_optional_port(server, host, status):
+    """Unambiguous forms that careless clients send are accepted."""
+    assert server.ask(f"GET / HTTP/1.1\r\nHost: {host}\r\n\r\n".encode()).status == status
+
+
+@pytest.mark.parametrize("rest", [b"", b"Host: localhost\r\n", H2C])
+def test_the_host_of_an_absolute_target_replaces_the_header(server, rest):
+    """The application checks that name."""
+    server.ask(b"GET http://user@shop.example:1/ HTTP/1.1\r\n%b\r\n" % rest)
+    assert server.app.requests[0][0]["HTTP_HOST"] == "shop.example:1"
+
+
+@pytest.mark.parametrize(
+    "start",
+    [
+        b"GET / RTSP/1.0",
+        b"\r\nSOURCE / ICE/1.0",
+        b"GET http:/// HTTP/1.1",
+        b"GET ftp://a/ HTTP/1.1",
+    ],
+)
+def test_other_protocols_and_targets_without_a_host_are_rejected(server, start):
+    """The parser accepts them."""
+    assert server.ask(start + b"\r\nX: a HTTP/1.1\r\n\r\n").status == 400
+
+
+@pytest.mark.parametrize("method", [b"GET", b"HEAD"])
+@pytest.mark.parametrize("header", [b"X: " + b"x" * 17_000, b"Expect: x"], ids=["431", "417"])
+def test_an_early_rejection_is_a_regular_response(server, method, header):
+    """It has a date, and no body for HEAD."""
+    server.dispatcher.tick()
+    output = server.connect(b"%b / HTTP/1.1\r\n%b\r\n\r\n" % (method, header)).output
+    assert b"\r\nDate: " in output
+    assert output.endswith(b"\r\n\r\n") == (method == b"HEAD")
+
+
+def test_a_trailer_that_stops_the_parser_closes_the_connection(server):
+    """The next request would get no response."""
+    head = b"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n"
+    response = server.ask(head + b"0\r\nProxy-Connection: close\r\n\r\n")
+    assert (response.status, response.headers.get("Connection")) == (200, "close")
+
+
+def test_an_event_stream_announces_that_it_closes_the_connection():
+    """Otherwise a client would send its next request there."""
+    with Server(make_frontend().client.application) as server:
+        client = server.connect(b"GET /v1/cluster/events HTTP/1.1\r\n\r\n")
+        assert server.until(lambda: client.output).startswith(b"HTTP/1.1 200 ")
+        assert b"\r\nConnection: close\r\n" in client.output

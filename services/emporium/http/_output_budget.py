@@ -1,0 +1,119 @@
+"""Bounds the output that clients have not taken, in this process and in the kernel.
+
+A write only adds to an estimate. The kernel is asked once a second, and when the estimate reaches
+the limit. TCP_USER_TIMEOUT would not bound the total, and macOS lacks it.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import math
+import socket
+import sys
+import termios
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, Final, Protocol
+
+from emporium.ops.clock import Clock
+
+MEASURE_MS: Final = 1_000.0
+HEADROOM: Final = 1 / 8
+"""The share that is freed at the limit, so that the next write need not measure again."""
+_SO_NWRITE: Final = 0x1024  # from <sys/socket.h> of macOS
+
+
+def kernel_bytes(sock: socket.socket) -> int:
+    """The output that the peer has not acknowledged; 0 if the system cannot tell."""
+    try:
+        if sys.platform == "darwin":
+            size = sock.getsockopt(socket.SOL_SOCKET, _SO_NWRITE)
+        else:
+            size = int.from_bytes(fcntl.ioctl(sock, termios.TIOCOUTQ, bytes(4)), sys.byteorder)
+    except (OSError, ValueError):  # the latter: closed
+        return 0
+    return size
+
+
+class Sender(Protocol):
+    """The part of a connection that the budget uses."""
+
+    def queued_bytes(self) -> int:
+        """The output that the client has not taken."""
+
+    def reset_on_close(self) -> None:
+        """Have the kernel drop that output when the connection closes."""
+
+
+@dataclass(slots=True)
+class _Backlog:
+    since: float  # the first write or the latest progress
+    size: int = 0  # the last measurement plus later writes
+    measured: bool = False
+
+
+class OutputBudget:
+    """The connections that may have queued output. For the event loop's thread only."""
+
+    def __init__(
+        self,
+        max_bytes: int,
+        clock: Clock,
+        on_progress: Callable[[Any], None],
+        drop: Callable[[Any], None],
+    ) -> None:
+        """`drop` must close the connection and `forget` it."""
+        self._max_bytes, self._clock = max_bytes, clock
+        self._on_progress, self._drop = on_progress, drop
+        self._backlogs: dict[Sender, _Backlog] = {}  # the longest stalled first
+        self._total = 0
+        self._measured_at = -math.inf
+
+    def reserve(self, connection: Sender, size: int) -> None:
+        """Account for a write. At the limit, the longest stalled connections are dropped, which
+        may include this connection."""
+        if self._total + size > self._max_bytes >= size:
+            self._measure()
+            while self._backlogs and self._total + size > (1 - HEADROOM) * self._max_bytes:
+                self._drop(next(iter(self._backlogs)))
+        backlog = self._backlogs.get(connection)
+        if backlog is None:
+            backlog = self._backlogs[connection] = _Backlog(self._clock.now_ms())
+        backlog.size += size
+        self._total += size
+
+    def pending(self, connection: Any) -> bool:
+        """Whether the connection has queued output now."""
+        return connection in self._backlogs and connection.queued_bytes() > 0
+
+    def discard(self, connection: Any) -> None:
+        """Have the kernel drop any queued output when the connection closes."""
+        if self.pending(connection):
+            connection.reset_on_close()
+
+    def forget(self, connection: Any) -> None:
+        """Free the connection's share."""
+        if backlog := self._backlogs.pop(connection, None):
+            self._total -= backlog.size
+
+    def expire(self, timeout_ms: float) -> None:
+        """Drop the connections whose clients have taken nothing for this long."""
+        now = self._clock.now_ms()
+        if now - self._measured_at >= MEASURE_MS:
+            self._measure()
+            for connection, backlog in tuple(self._backlogs.items()):
+                if now - backlog.since > timeout_ms:
+                    self._drop(connection)
+
+    def _measure(self) -> None:
+        now = self._measured_at = self._clock.now_ms()
+        for connection, backlog in tuple(self._backlogs.items()):
+            size = connection.queued_bytes()
+            if not size:
+                del self._backlogs[connection]
+            elif size < backlog.size and backlog.measured:  # at first, a receive buffer just fills
+                backlog.since = now
+                self._backlogs[connection] = self._backlogs.pop(connection)
+                self._on_progress(connection)
+            self._total += size - backlog.size
+            backlog.size, backlog.measured = size, True
