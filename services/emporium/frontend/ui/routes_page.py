@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from http import HTTPStatus
 from typing import Literal
-from urllib.parse import parse_qsl
 
 from flask import Blueprint, Response, request
 
@@ -35,8 +34,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     @routes.get("/")
     def show_page() -> Response:
         # Other parameters are for the page's scripts, or were added to a link by a mail service.
-        query = dict(parse_qsl(request.query_string.decode("latin-1")))
-        view = _VIEW.read(query) or first_view
+        own = (each for each in request.query_string.split(b"&") if each.startswith(b"view="))
+        view = _VIEW.read(web.form_fields(b"&".join(own), _VIEW.name)) or first_view
         return answer(page_files.FIRST if view == "cluster" else "staff.html")
 
     @routes.get("/page/<rest:file>")
