@@ -106,8 +106,8 @@ def everything_that_the_app_promises(edition: str) -> None:
     for name in names:
         ask(plain.client, name)
         ask(plain.client, name, operator=False)
-        ask(plain.client, name, "zz=1")
-        ask(plain.client, name, "zz=" + "x" * 3_072)
+        ask(plain.client, name, "view=1")  # invalid for the web UI, and unknown elsewhere
+        ask(plain.client, name, "view=" + "x" * 3_072)
         ask(foreign.client, name, headers={"Host": "other.example"})
         ask(down.client, name)
         ask(empty.client, name)
