@@ -27,7 +27,7 @@ def attribute_named(name: str) -> Attribute | None:
 def is_valid(attribute: Attribute, text: str) -> bool:
     """Whether the text is a value of the attribute."""
     try:
-        attribute.kind.parse(unescaped(text))
+        attribute.kind.parse(unescaped(text).removesuffix(".0"))  # as pandas writes integers
     except ValueError:
         return False
     return True

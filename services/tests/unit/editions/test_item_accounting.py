@@ -89,6 +89,11 @@ def test_every_displayed_name_is_read_back(field):
     assert field.name in ITEM_COLUMNS
 
 
+def test_a_limit_can_be_written_as_a_float():
+    """Programs do that in a column with empty cells."""
+    assert values("sku,price,Limit\na,1,4.0\nb,1,", "limit_per_customer") == [4, 0]
+
+
 def test_the_web_ui_and_the_chart_have_the_declared_names():
     """The form's labels are written in JavaScript, and the schema is generated."""
     form = (PACKAGE / "frontend/ui/page/staff/item-fields.js").read_text("utf-8")
