@@ -6,7 +6,7 @@
 # optional: [upgrade, reads, requests.waiting, requests.purchaseRate, requests.purchaseRateBy,
 #   requests.refusalsMib, restock, simulate, tls.certManager, podSecurityContext, serviceAccount,
 #   frontend.autoscaling, frontend.service.externalTrafficPolicy, catalog.mode, order.mode,
-#   order.acknowledge, client.job.run, backup, ingress.paths, ingress.pathType,
+#   order.acknowledge, client.job.run, backup, ingress.paths, ingress.pathType, itemsOptions,
 #   monitoring.deprecatedMetrics, monitoring.traces, monitoring.prometheusRule.legacyAlertNames,
 #   monitoring.prometheusRule.failingPurchases, monitoring.prometheusRule.objective,
 #   monitoring.prometheusRule.leaderChanges, monitoring.prometheusRule.failingRequests,
@@ -110,6 +110,15 @@ items: ""
 # @schema {propertyNames: {$ref: "#/definitions/itemField"}}
 # -- Nonstandard column names in `items`, such as `{price: Retail EUR}`
 itemsColumns: {}
+itemsOptions:
+  # -- Reject `items` if a column or sheet is not used
+  strict: false
+  # -- Sheet of a workbook; empty uses the first visible sheet with a header row
+  sheet: ""
+  # -- Round prices that have too many decimal places
+  roundPrices: false
+  # -- Columns of `items` to ignore
+  ignoreColumns: []
 # @schema {type: [integer, "null"], minimum: 0, maximum: 1000000000}
 # -- Initial stock of every item; null uses the stock in `items`
 itemsStock: null

@@ -255,8 +255,14 @@ tests:
     set:
       items: "name;Retail EUR\nKite;9,50"
       itemsColumns.price: Retail EUR
+      itemsOptions.strict: true
       itemsStock: 0
     asserts:
+      - contains:
+          path: spec.template.spec.containers[0].env
+          content:
+            name: EMPORIUM_ITEMS_OPTIONS
+            value: '{"ignoreColumns":[],"roundPrices":false,"sheet":"","strict":true}'
       - contains:
           path: spec.template.spec.containers[0].env
           content: {name: EMPORIUM_ITEMS_COLUMNS, value: '{"price":"Retail EUR"}'}

@@ -29,6 +29,13 @@ LARGE_FILE_BYTES = 1024 * 1024
 _log = logs.logger("items")
 
 
+class _ItemsOptions(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
+    strict: bool = False
+    sheet: str = ""
+    round_prices: bool = False
+    ignored_columns: tuple[str, ...] = msgspec.field(default=(), name="ignoreColumns")
+
+
 def build(settings: Settings) -> Flask:
     """The running process of the settings' role behind its app. Raises SettingsError,
     FatalError."""
@@ -84,8 +91,15 @@ def _read_items(settings: CatalogSettings, edition: Edition) -> tuple[InitialIte
             f"EMPORIUM_ITEMS_COLUMNS is {settings.items_columns!r}: {error}; it must be a JSON"
             ' object such as {"price": "Retail EUR"}'
         ) from None
+    try:
+        further = msgspec.json.decode(settings.items_options or "{}", type=_ItemsOptions)
+    except msgspec.DecodeError as error:
+        raise ValueError(
+            f"EMPORIUM_ITEMS_OPTIONS is {settings.items_options!r}: {error}; it must be a JSON"
+            " object with any of strict, sheet, roundPrices and ignoreColumns"
+        ) from None
     options = ReadOptions(edition.name, columns, stock, _price_decimals=settings.price_decimals)
-    found = reader.read(settings.items_file, options)
+    found = reader.read(settings.items_file, replace(options, **msgspec.structs.asdict(further)))
     for line in found.summary():
         (_log.warning if found.warnings else _log.info)(line.strip())
     return found.items

@@ -93,6 +93,16 @@ def test_a_new_replica_exits_on_an_invalid_file(tmp_path):
     )
 
 
+def test_a_replica_reads_its_file_with_the_options(tmp_path):
+    """The price is rounded and one column is ignored, so only the other column is an error."""
+    (tmp_path / "items").write_text("name,price,Notes,Seats\nKite,1.2345,x,4\n")
+    address = config_text({"catalog": 1}).strip().partition(",")[2]
+    files = ("--data", str(tmp_path / "data"), "--items-file", str(tmp_path / "items"))
+    options = '{"strict": true, "roundPrices": true, "ignoreColumns": ["Notes"]}'
+    log = run_apart("catalog", "--catalog", address, *files, "--items-options", options, code=3)
+    assert "Seats" in log and "Notes" not in log and "1.2345" not in log
+
+
 def test_check_items_converts_a_file_and_replaces_none(tmp_path):
     """The result needs no options."""
     source, target = tmp_path / "source", tmp_path / "target"

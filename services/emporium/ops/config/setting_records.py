@@ -421,6 +421,13 @@ class CatalogSettings(ReplicaSettings):
         optional=True,
         default_text="detected from the header row",
     )
+    items_options: str = _setting(
+        TEXT,
+        "",
+        "JSON object with the item file's options: strict, sheet, roundPrices and ignoreColumns",
+        optional=True,
+        default_text="none",
+    )
     items_stock: int = _setting(
         whole(-1, 1_000_000_000),
         "-1",

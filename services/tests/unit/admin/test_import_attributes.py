@@ -33,7 +33,7 @@ def read(text: str, **options: object) -> ItemFile:
         "sku,price,Uses\na,1,Cleans floors\nb,1,Mix with water\nc,1,1:10",
         "sku,price,uses\na,1,Cleans floors",
         "sku,price,Sale starts at\na,1,2030-05-04",
-        f"sku,price,sale price,sale_starts_at\na,2,1,\nb,2,,{TEN}",
+        "sku,price,sale price,sale_starts_at\na,2,1,\nb,2,,2030-05-04",
     ],
 )
 def test_another_shop_s_column_is_ignored_with_a_warning(text: str):

@@ -101,7 +101,7 @@ def test_the_normalized_file_keeps_sale_rules():
 
 @pytest.mark.parametrize(
     ("header", "limit", "warns"),
-    [("Max per customer", 2, False), ("Limit", 0, True), ("Limited edition", 0, False)],
+    [("Max per customer", 2, False), ("Limit", 2, False), ("Order limit", 0, True)],
 )
 def test_a_limit_column_is_not_dropped_silently(header, limit, warns):
     """A sale without its limit would go to the first buyer."""
