@@ -136,7 +136,7 @@ def test_a_released_shop_continues_its_sale(fixture, kind, tmp_path, run):
     if kind in ("backup", "archive"):
         root = tmp_path / "restored"
         run(root, "restore", tmp_path / kind)
-    if kind == "archive":  # the ledger has no rejections, and no responses to item writes
+    if kind == "archive":  # it lacks the keys of rejections and of single item changes
         calls = [
             call for call in calls if call[-2] < 300 and (call[0] == "GET" or "orders" in call[1])
         ]
