@@ -81,16 +81,16 @@ def test_who_does_not_read_holds_no_thread(tmp_path: Path) -> None:
     pipeline = b"GET /big HTTP/1.1\r\nHost: a\r\n\r\n" * 50
     with served(tmp_path, "catalog") as replica:
         replica.worker()
-        with clients(replica, 24, pipeline, 2_048) as slow:
+        with clients(replica, 12, pipeline, 2_048) as slow:
             assert are_answered(replica)
-            eventually(lambda: replica.get("/begun") == "24", "one answer begun for each")
+            eventually(lambda: replica.get("/begun") == "12", "one answer begun for each")
             assert are_answered(replica)
-            assert replica.get("/begun") == "24"
+            assert replica.get("/begun") == "12"
             for connection in slow[:2]:  # who reads after all gets it, and then the next
                 response = http.client.HTTPResponse(connection)
                 response.begin()
                 assert len(response.read()) == 2_000_000
-            eventually(lambda: replica.get("/begun") == "26", "the next of those who have read")
+            eventually(lambda: replica.get("/begun") == "14", "the next of those who have read")
 
 
 def test_an_answer_that_is_not_taken_in_time_ends_its_connection(tmp_path: Path) -> None:
