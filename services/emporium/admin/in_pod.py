@@ -21,8 +21,6 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import BinaryIO
 
-from emporium.ops._paths import exists
-
 # Released paths only: the pod may run an older image than the command that sends this program.
 try:
     from emporium.contracts.ledger import keys_of_rows  # type: ignore[import-not-found]
@@ -53,9 +51,9 @@ def copy(folder: Path, out: BinaryIO) -> None:
     """
     with tarfile.open(fileobj=out, mode="w|") as tar, contextlib.ExitStack() as stack:
         for name in COPIED:
-            if name == JOURNAL and exists(folder / name):
-                stack.enter_context(_reader(folder / name))
             with contextlib.suppress(FileNotFoundError):
+                if name == JOURNAL and (folder / name).stat():
+                    stack.enter_context(_reader(folder / name))
                 # Open until the end: closing any descriptor of the journal drops the reader's POSIX
                 # lock, and a replica that stops would then delete the write-ahead log.
                 file = stack.enter_context((folder / name).open("rb"))
