@@ -144,9 +144,10 @@ def test_a_forgotten_use_does_not_overfill_the_hall(browser: Browser, tmp_path: 
             inspect(page, "hall")
             follow(page, "Cluster")
             says(page, card("hall"), "17")
-            page.wait_for_selector("#promises a")
-            inspect(page, "cluster-uncounted")
+            says(page, "#promises", "0 oversold")
             order(shop, "vip", 29)
+            says(page, "#promises.bad", "1 oversold")
+            inspect(page, "cluster-uncounted")
             for view, part in (("Items", "tbody tr:last-child"), ("Sale", ".capacity .warning")):
                 follow(page, view)
                 says(page, part, "17")

@@ -6,7 +6,7 @@ import { MAX_LINES, addToCart, cart, isLocked, lineOf } from "./cart.js";
 import { takeOnce } from "./clicks.js";
 import { customerField } from "./customer.js";
 import { announce, arrange, count, dateTime, make, report, set, write } from "./dom.js";
-import { emit, model } from "./model.js";
+import { model } from "./model.js";
 import { money } from "./money.js";
 import { showOutcome } from "./outcomes.js";
 import { show } from "./panel.js";
@@ -144,7 +144,6 @@ export function showCard(card, item = card.item, quantity = card.quantity) {
   Object.assign(card, { item, quantity, available: stock > 0 && item.on_sale !== false });
   const topic = item.topic !== model.cluster?.edition && item.topic; // the default says nothing
   const id = title !== item.item && `#${item.item}`;
-  if (item.uses || item.uncounted_units) emit("capacity");
   write(card.title, title);
   const facts = [topic, id, limit && `limit ${count(limit)} per customer`, ...conditions(item)];
   write(card.about, facts.filter(Boolean).join(" · "));

@@ -2,8 +2,7 @@
 //
 // Topics: `cluster` (a new document), `history` (changes, seconds or gaps), `link` (the connection
 // to this frontend), `step` (of a scenario), `purchases`, `placed` (the visitor started a purchase),
-// `path` (the measured way of a purchase), `cart`, `access` (tokens or the store's settings),
-// `capacity` (the shop shows an item with shared capacity).
+// `path` (the measured way of a purchase), `cart`, `access` (tokens or the store's settings).
 
 export const model = {
   cluster: null,

@@ -35,11 +35,18 @@ function showLeader(role) {
   set(figure, "class", `figure leads ${leader ? epochClass(leader.epoch) : "bad"}`);
 }
 
-function showPromises({ checks }) {
+function showPromises({ checks, replicas, feature_level: level }) {
   const figure = byId("promises");
   figure.hidden = !checks;
   if (!checks) return;
-  const { lost, double, oversold, replicas_equal: equal, at } = checks;
+  const { lost, double, replicas_equal: equal, at } = checks;
+  // The checks compare stock with what orders took, so they pass for a hall that earlier sales overfill.
+  const overfull = Math.max(0, ...replicas.map((each) => each.overfull_items ?? 0));
+  const oversold = checks.oversold + overfull;
+  const seatless = overfull ? "Includes " : level === 5 && "Excludes "; // level 6 counts them
+  seats.firstChild.data = seatless;
+  if (!seatless) seats.remove();
+  else if (!seats.isConnected) figure.append(seats);
   const late = at && storeNow() - at > UNCHECKED_MS;
   const checked = late ? `Last checked at ${clockTime(at)}` : "Live consistency checks";
   const title = at ? checked : "Consistency checks";
@@ -49,10 +56,7 @@ function showPromises({ checks }) {
   figure.classList.toggle("unsure", !at || late);
 }
 
-const seats = make("dd", { class: "seats" }, "Excludes ", make("a", { href: "?view=sale" }, "units that take no seat"));
-
-/** The checks compare stock with what orders took, so they pass for a hall that earlier sales overfill. */
-const qualifyPromises = () => seats.isConnected || byId("promises").append(seats);
+const seats = make("dd", { class: "seats" }, "Excludes ", make("a", { href: "?view=sale" }, "overfull shared capacity"));
 
 function showArchive(cluster) {
   const archive = archiveOf(cluster);
@@ -87,7 +91,6 @@ export function showStrip(cluster) {
   showLeader("order");
   showLeader("catalog");
   showPromises(cluster);
-  if (cluster.edition === "shop") qualifyPromises();
   showArchive(cluster);
 }
 
@@ -106,7 +109,6 @@ function showLink() {
 
 export function startStrip() {
   on("cluster", showStrip);
-  on("capacity", qualifyPromises);
   on("link", showLink);
   on("gap", ({ from, to }) => announce(`Purchases resumed after ${duration(to - from)} of downtime.`));
   setInterval(() => {
