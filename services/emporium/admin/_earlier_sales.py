@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from emporium.client.http_client import Client, StoreError
+from emporium.client.http_client import Client, ReadItem, StoreError
 
 DEDUCT: Final = "deduct_earlier_sales"
 _PAGE_ITEMS: Final = 25  # the limit of /v1/sales
@@ -29,17 +29,30 @@ def added_shortfall(client: Client, uses: Mapping[str, Mapping[str, int]]) -> Co
     return added
 
 
+def deducted(item: ReadItem) -> int:
+    """The units that have left the item's stock for earlier orders."""
+    return getattr(item, "deducted_units", None) or 0
+
+
+def returning(used: Mapping[str, Any], added: int) -> int:
+    """How many deducted units return to the stock. The arguments are those of `notice`."""
+    if not used.get(DEDUCT):
+        return used.get("deducted_units") or 0
+    return max(0, -added - (used.get("uncounted_units") or 0))
+
+
 def notice(used: Mapping[str, Any], added: int) -> str:
     """What staff must know about a used item with these fields and its `added_shortfall`, if
     anything."""
-    returned = 0 if used.get(DEDUCT) else used.get("deducted_units") or 0
+    returned = returning(used, added)
     name, stock = used["item"], used["stock"] + returned
     lacking = (used.get("uncounted_units") or 0) + returned + added
     if lacking <= 0:
-        return ""
+        text = f"earlier orders lose {returned:,} of the units of {name}, which can be sold again"
+        return text if returned else ""
     text = f"earlier orders have not taken {lacking:,} of the units of {name} that they need"
     if lacking > stock:
-        text += f", so it is oversold by {lacking - stock:,}"
+        text += f", so it is overfull by {lacking - stock:,}"
     if used.get(DEDUCT):
         return f"{text}; the store deducts them from its stock"
     command = f"emporium edit-item {name} --deduct-earlier-sales"

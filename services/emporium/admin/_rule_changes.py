@@ -29,6 +29,8 @@ def rule_changes(
             continue
         if not values[name]:
             yield f"the import clears {name}"
+        elif name == "on_sale":
+            yield "the import sets on_sale, so the item will sell during its sale window"
         elif before.held or has_sales(before):
             yield f"the import changes {name} of an item with sales or holds"
 

@@ -8,7 +8,7 @@ from dataclasses import asdict, dataclass, field
 from typing import Any, Final, NamedTuple
 
 from emporium.admin._converted_ids import ConvertedIds
-from emporium.admin._earlier_sales import DEDUCT, notice
+from emporium.admin._earlier_sales import DEDUCT, deducted, notice, returning
 from emporium.admin._rule_changes import CLOSES, rule_changes
 from emporium.client.catalog import ReadItem
 from emporium.contracts._attribute_kinds import json_values
@@ -135,7 +135,8 @@ def _plan_deductions(
     *,
     deduct: bool,
 ) -> None:
-    """Warn about the earlier orders of each item that the file's items use, and `deduct` them."""
+    """Warn about the earlier orders of each item that the file's items use, and `deduct` them.
+    Raises LocalError if deducted units would return, which an old file must not cause."""
     written = {each.item: each.values for each in plan.writes}
     users = defaultdict(list)
     for name, line in lines.items():
@@ -152,6 +153,13 @@ def _plan_deductions(
                 plan.writes.append(ItemWrite(used, values, before))
         if text := notice(fields | values, added[used]):
             plan.warnings[text] += where
+    for before in filter(deducted, stored.values()):
+        if units := returning(asdict(before) | written.get(before.item, {}), added[before.item]):
+            raise LocalError(
+                f"earlier orders would lose {units:,} of the units of {before.item}, which could"
+                " then be sold again; nothing was written",
+                f"correct uses or {DEDUCT} in the file, or change it with `emporium edit-item`",
+            )
 
 
 def _check_rules(
@@ -246,6 +254,8 @@ def _changes(item: InitialItem, source: ItemSource, before: ReadItem) -> dict[st
         new = attributes[name] if name in attributes else getattr(item, name)
         if name == "stock":  # the file counts unsold units, and some of them may be held
             new = max(0, new + source.held - before.held)
+            if new != old:  # or deducted, although a fresh export lacks those already
+                new = max(0, new - deducted(before))
         # The reader trims cells, which is no reason to change a stored text.
         if (old.strip() != new.strip()) if type(old) is type(new) is str else (old != new):
             changes[name] = new

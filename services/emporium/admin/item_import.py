@@ -13,7 +13,7 @@ from functools import cache, partial
 from http import HTTPStatus
 from typing import Any, Final
 
-from emporium.admin._earlier_sales import added_shortfall
+from emporium.admin._earlier_sales import added_shortfall, deducted
 from emporium.admin.import_plan import ImportPlan, ItemWrite, plan_import
 from emporium.client.http_client import Client, ReadItem, RejectedError, StoreError
 from emporium.editions.item_files.drafts import ItemFile
@@ -43,8 +43,7 @@ class ItemImport:
 
         def has_sales(item: ReadItem) -> bool:
             units = supplied().get(item.item)
-            deducted = getattr(item, "deducted_units", None) or 0
-            return units is None or item.stock + item.held < units + deducted
+            return units is None or item.stock + item.held < units + deducted(item)
 
         shortfall = partial(added_shortfall, self._client)
         return self._plan(self._stored(), has_sales=has_sales, shortfall=shortfall)

@@ -264,9 +264,11 @@ def edit_item(arguments: argparse.Namespace, console: Console) -> int:
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
         fields["price"] = minor_units(arguments.price, decimals)
-        added = added_shortfall(store, {arguments.item: uses} if uses else {})
+        added = added_shortfall(store, {} if fields["uses"] is None else {arguments.item: uses})
         flag = {DEDUCT: True} if deduct else {}
-        notices = [notice(dataclasses.asdict(store.lookup(n)) | flag, added[n]) for n in uses]
+        notices = [
+            notice(dataclasses.asdict(store.lookup(n)) | flag, added[n]) for n in uses | added
+        ]
         if deduct:
             edit = {name: value for name, value in fields.items() if value is not None}
             others = [flag | {"item": name} for name in uses]

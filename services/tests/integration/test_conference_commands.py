@@ -120,3 +120,21 @@ def test_status_reports_an_overfull_hall_until_it_is_restocked(run, capsys):
     eventually(lambda: all(overfull()), "the warning")
     run("restock", "cellar", 1)
     eventually(lambda: not any(overfull()), "the end of the warning")
+
+
+def test_no_import_returns_deducted_seats(run, root, capsys):
+    """Neither a repeated `--set-stock` nor an old file does. `edit-item` says how many return."""
+    for item in ("attic", "course"):
+        run("add-item", item, "--price=1", "--stock=200")
+    run("buy", "course:87")
+    for text, code in (
+        *[("sku,stock,uses\nattic,200,\ncourse,113,attic:1", 0)] * 2,
+        ("sku,stock\nattic,113", 0),  # as in an export
+        ("sku,stock,uses\ncourse,113,", 1),
+        ("sku,stock,deduct_earlier_sales\nattic,113,false", 1),
+    ):
+        (root / "seats").write_text(text)
+        run("import", root / "seats", "--set-stock", "--deduct", code=code)
+        assert json.loads(run("items", "--search=attic", "--json"))[0]["stock"] == 113
+    assert main(["edit-item", "course", "--uses=", f"--data={root / 'data'}"]) == 0
+    assert re.search(" 87 .*attic", capsys.readouterr().err)

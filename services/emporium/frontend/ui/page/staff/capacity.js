@@ -39,8 +39,9 @@ export function usesEffect([entry, ...others], uses, deducts) {
     const taken = entry.taken ? unitsIn(entry.taken, hall.item) : before * ordered;
     const lacking = (units) => Math.max(0, units * ordered - taken);
     if (after < before && ordered) {
-      const returned = hall.deducted_units && lacking(before) ? " Deducted units that they no longer need return to its stock." : "";
-      content.push(paragraph(`Existing orders keep the ${plural(taken, "unit")} that they took of “${hall.title}”.${returned}`));
+      const returned = lacking(before) - lacking(after) - (hall.uncounted_units ?? 0);
+      if (taken) content.push(paragraph(`Existing orders keep the ${plural(taken, "unit")} that they took of “${hall.title}”.`));
+      if (returned > 0) content.push(warning(`Earlier orders lose ${plural(returned, "deducted seat")} in “${hall.title}”, which can be sold again.`));
     }
     if (after <= before) continue;
     if (isChecked(entry) && !hall.deduct_earlier_sales) deductible.push(hall);

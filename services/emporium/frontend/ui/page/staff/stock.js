@@ -70,7 +70,7 @@ const COLUMNS = [
 export function stockTable(entries, select) {
   const cells = (entry) => {
     const { item, sold, revenue, remaining, limitedBy, status, lackingSeats } = entry;
-    const seats = lackingSeats.map((hall) => make("small", { class: "seatless" }, `${count(hall.uncounted_units)} without a seat in ${hall.item}`));
+    const seats = lackingSeats.map((hall) => make("small", { class: "seatless" }, `${hall.item} has ${count(hall.uncounted_units)} in all without a seat`));
     const topic = item.topic !== model.cluster.edition && item.topic; // the default says nothing
     const facts = [item.title !== item.item && item.item, topic].filter(Boolean).join(" · ");
     return [
