@@ -46,9 +46,10 @@ def foreign_columns(
         if each.name in WINDOW and (reduced := _rows_with_amounts(reductions, values)):
             # The times can be those of the reductions, unless another row has a time too.
             timed = {row for row, text in enumerate(values(at)) if text}
-            is_ours = bool(timed - reduced) and (valid > 0 if name == each.name else is_clear)
+            is_ours = bool(timed - reduced) and valid > 0 and name == each.name
         elif may_mean_discounted(name):
-            is_ours = is_clear and not reductions and "reference" not in map(price_role, header)
+            has_offers = bool(reductions) or "reference" in map(price_role, header)
+            is_ours = is_clear and name == each.label and not has_offers
         elif key_of(name) not in SALE_RULES[each.name][0].split():  # a label
             is_ours = is_clear
         elif each.name == "uses":
@@ -69,7 +70,8 @@ def _count_ids(
     texts: list[str], header: Sequence[str], values: _Values, chosen: Mapping[str, str]
 ) -> int:
     """How many of the texts consist of the file's items and numbers, as "hall x2" does."""
-    naming = (at for at, name in enumerate(header) if fields_in([name], chosen) & {"id", "title"})
-    ids = {text.casefold() for at in naming for text in values(at)}
+    field = "id" if "id" in fields_in(header, chosen) else "title"
+    naming = (at for at, name in enumerate(header) if field in fields_in([name], chosen))
+    ids = {text.casefold() for at in naming for text in values(at) if not text.isdigit()}
     words = ({text} & ids or {*re.findall(r"[\w.-]+", text)} for text in map(str.casefold, texts))
     return sum(bool(each & ids) and not "".join(each - ids).strip("x0123456789") for each in words)

@@ -83,8 +83,11 @@ def _is_harmless(sheet: Sheet, index: int) -> bool:
 def _hint(sheet: Sheet, index: int) -> str:
     """The option for a column whose name or values suggest a field."""
     name, texts = sheet.header[index], sheet.distinct(index)[:SAMPLE]
+    cause = ""
     if attribute := attribute_named(name):
         fields = [attribute.name]
+        invalid = (text for text in sheet.distinct(index) if not is_valid(attribute, text))
+        cause = next((f"{text[:_MAX_NAME]!r} is invalid; " for text in invalid), "")
     elif may_mean_limit(name):
         fields = ["limit_per_customer"]
     else:  # a number, a truth value or a time of day could be anything
@@ -96,4 +99,4 @@ def _hint(sheet: Sheet, index: int) -> str:
     options = [f"--column {x}={shlex.quote(name)}" for x in fields if x not in sheet.fields]
     if is_reduction(name) and not sheet.options.apply_discounts:
         options.append("--apply-discounts")
-    return f" (see {' or '.join(options)})" if options and 0 < len(name) <= _MAX_NAME else ""
+    return f" ({cause}see {' or '.join(options)})" if options and 0 < len(name) <= _MAX_NAME else ""

@@ -47,6 +47,10 @@ def test_one_message_names_every_unused_column_that_has_values():
         (f"sku,price,Sale ends\na,1,{TIME}\nb,1,May", "--column sale_ends_at='Sale ends'"),
         ("sku,price,sale price,Sale opens date\na,2,1,\nb,2,,2040-01-01", "Sale opens date"),
         ("sku,price,Compare at price,On sale\na,1,,no", "--column on_sale='On sale'"),
+        (f"sku,price,Sale ends\na,1,{TIME}\nb,1,May", "'May'"),
+        ("sku,price,On Sale\na,1,no", "--column on_sale='On Sale'"),
+        ("sku,title,price,Uses\na,Tea,1,Drink\nb,Mug,1,Tea", "Uses"),
+        ("sku,price,Uses\n1,1,2\n2,1,1", "Uses"),
         ("Handle,Title,Variant Price,Vendor,Seats\na,A,1,V,4", "Seats"),
         ("Type,Name,Regular price,Sold individually?\nsimple,a,1,1", "Sold individually?"),
     ],
@@ -123,6 +127,8 @@ def test_a_time_in_a_row_without_a_discount_is_the_sale_window():
     assert rules(text.format(TIME, ""), "sale_starts_at") == [STAMP, 0]
     assert rules(text.format(TIME, TIME), "sale_starts_at") == [STAMP, STAMP]
     assert "--column sale_starts_at=" in error_of(text.format("", TIME))
+    labelled = text.replace("sale_starts_at", "Sale starts")  # other shops' name for a discount
+    assert "--column sale_starts_at=" in error_of(labelled.format(TIME, TIME))
 
 
 @pytest.mark.parametrize("cell", ["hall", "Hall x2", "1 hall"])
