@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
+from http import HTTPStatus
 from typing import Any, Final
 
 from emporium.client.http_client import Client, ReadItem, StoreError
@@ -63,6 +64,8 @@ def _sales(client: Client, names: list[str]) -> Iterator[dict[str, Any]]:
     for start in range(0, len(names), _PAGE_ITEMS):
         page = names[start : start + _PAGE_ITEMS]
         report = client.get(f"/v1/sales?items={','.join(page)}")
+        if report.get("status") == HTTPStatus.CONFLICT:  # below feature level 5, nothing is used
+            return
         if "items" not in report:
             raise StoreError(f"cannot count the earlier orders: {report.get('detail')}")
         yield from report["items"][: len(page)]

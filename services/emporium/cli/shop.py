@@ -266,9 +266,8 @@ def edit_item(arguments: argparse.Namespace, console: Console) -> int:
         fields["price"] = minor_units(arguments.price, decimals)
         added = added_shortfall(store, {} if fields["uses"] is None else {arguments.item: uses})
         flag = {DEDUCT: True} if deduct else {}
-        notices = [
-            notice(dataclasses.asdict(store.lookup(n)) | flag, added[n]) for n in uses | added
-        ]
+        used = {name: dataclasses.asdict(store.lookup(name)) for name in uses | added}
+        notices = [notice(used[n] | (flag if n in uses else {}), added[n]) for n in used]
         if deduct:
             edit = {name: value for name, value in fields.items() if value is not None}
             others = [flag | {"item": name} for name in uses]
