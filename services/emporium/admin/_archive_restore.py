@@ -229,4 +229,5 @@ def _rebuild(
         progress(f"rebuilding the stock: {page[-1].number:,} of {length:,}")
 
     catch_up(catalog, order.orders, store.level, count)
+    order.level = catalog.level
     return catalog, order

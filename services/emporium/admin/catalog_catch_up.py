@@ -13,10 +13,12 @@ from itertools import chain
 
 from msgspec.structs import asdict, replace
 
+from emporium.catalog._capacity import Capacity
 from emporium.catalog._stock import move_stock, return_stock
 from emporium.catalog.inventory import Inventory
 from emporium.catalog.item_writes import ItemWrites
 from emporium.catalog.state_machine import CatalogState
+from emporium.contracts._attributes import CAPACITY_LEVEL
 from emporium.contracts._extended import attributes_of, editing, item_values
 from emporium.contracts.catalog_requests import SELL, LedgerRecord, Sale
 from emporium.contracts.events import (
@@ -69,8 +71,8 @@ def catch_up(
     applied: Callable[[tuple[LedgerRecord, ...]], None] = lambda _: None,
 ) -> dict[str, int]:
     """Apply the rows of `source` that follow the catalog's own, and raise its feature level to at
-    least `level`. Returns the units by item that had to be restocked to cover the sales.
-    `applied` gets each page of records.
+    least `level`, unless the rows end before that level's count of earlier sales. Returns the units
+    by item that had to be restocked to cover the sales. `applied` gets each page of records.
 
     Raises BrokenLedger, BrokenInventory or KeyError if the rows are not of this catalog.
     """
@@ -82,10 +84,18 @@ def catch_up(
             for record in page:
                 applier.apply(record)
             applied(page)
+    if catalog.level < CAPACITY_LEVEL <= level and _lacks_counts(catalog):
+        level = CAPACITY_LEVEL - 1
     catalog.level = max(catalog.level, level)
     if catalog.has_events and catalog.ledger.find(event_keys.BASELINE_END) is None:
         applier.complete_baseline()
     return dict(applier.restocked)
+
+
+def _lacks_counts(catalog: CatalogState) -> bool:
+    capacity = Capacity(catalog.inventory, lambda: CAPACITY_LEVEL)
+    capacity.count_ledger(catalog.ledger, catalog.holds)
+    return any(any(changes.values()) for changes in capacity.pending.values())
 
 
 class _Applier:

@@ -85,6 +85,21 @@ def test_an_overfull_hall_sells_no_seat_that_becomes_free():
     assert shop.operate(ChangeItem("hall", None, 7, key())).view.stock == 2
 
 
+def test_a_ledger_from_before_the_count_is_not_restored_as_counted():
+    """An archive names only its newest level. The restored store must be finalized again."""
+    shop, levels = venue(level=5), []
+    for step in (
+        lambda: shop.ask(cart(("vip", 10), ("regular", 1))),
+        lambda: change(shop, vip={"uses": HALL}),
+        lambda: shop.set_level(6),
+    ):
+        step()
+        rebuilt = catalog_from_baseline(shop.state.ledger, sells_within_stock=False)
+        catch_up(rebuilt, shop.state.ledger, 6)
+        levels.append(rebuilt.level)
+    assert levels == [6, 5, 6]
+
+
 def test_only_the_store_sets_its_counts():
     """A request that names them is invalid."""
     shop = venue()
