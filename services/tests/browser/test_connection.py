@@ -21,7 +21,7 @@ from tests.support.waiting import eventually, never
 def test_the_page_moves_to_another_frontend_with_its_open_purchase(
     browser: Browser, fake: FakeFrontend
 ) -> None:
-    """The purchase is repeated there under its key."""
+    """The visitor repeats the purchase there under its key."""
     other = FakeFrontend()
     other.frontends = [FakeFrontend.frontend(1, "127.0.0.1:1", own=True)]
     with serve(other) as second, serve(fake) as first:
@@ -34,6 +34,8 @@ def test_the_page_moves_to_another_frontend_with_its_open_purchase(
             fake.dead = True
             page.wait_for_url(second)
             says(page, LIVE, "frontend-1")
+            page.locator("#tab-mine").click()
+            page.locator('#view-mine [name="retry"]').click()
             eventually(lambda: len(other.store.sales) == 1, "the order")
     key = next(key for _, path, key in fake.requests if path == "/v1/orders")
     assert other.store.sales[0].request_id == key
