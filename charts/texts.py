@@ -25,6 +25,7 @@ NUMBERS: Final = ("19901234", "1234", "1e3", "0x10", "true", "null", "yes", "202
 """Names of releases and namespaces; some are refused by Helm itself."""
 BASE: Final[dict[str, Any]] = {
     "frontend": {"service": {"type": "LoadBalancer"}, "autoscaling": {"enabled": True}},
+    "items": "sku,price\na,1\n",
     "ingress": {"enabled": True},
     "tls": {"certManager": {"enabled": True, "issuer": {"name": "company"}}},
     "httpRoute": {"enabled": True, "parentRefs": [{"name": "gateway"}]},
@@ -85,6 +86,8 @@ def _scalars(node: Any) -> Iterator[str]:
             yield from _scalars(value)
     elif isinstance(node, str):
         yield node
+        if node.startswith('{"'):  # a setting in JSON
+            yield from _scalars(json.loads(node))
 
 
 def _documents(text: str) -> list[Any]:
