@@ -92,7 +92,8 @@ class RunningStore:
             headers |= {"Content-Type": "application/json", "Idempotency-Key": uuid.uuid4().hex}
         with contextlib.closing(http.client.HTTPConnection(host, timeout=30)) as line:
             line.request(method, f"/{path}", body, headers)
-            yield line.getresponse()
+            with line.getresponse() as response:  # it owns the socket after `Connection: close`
+                yield response
 
     def stream(self) -> contextlib.AbstractContextManager[http.client.HTTPResponse]:
         """The events of the cluster from the first frontend."""

@@ -79,13 +79,13 @@ def test_a_scenario_is_played_and_its_verdict_is_good(shop: Shop, number: int) -
     steps: list[dict[str, Any]] = []
     with closing(http.client.HTTPConnection("127.0.0.1", port, timeout=PLAYED_S)) as line:
         line.request("GET", "/v1/cluster/events")
-        stream = line.getresponse()
-        while not steps or not (steps[-1]["verdict"] or steps[-1]["state"] == "failed"):
-            text = stream.readline()
-            assert text, "the stream ended before the verdict"
-            if text == b"event: step\n":
-                step = json.loads(stream.readline().removeprefix(b"data: "))
-                steps += [step] if step["scenario"] == number else []
+        with line.getresponse() as stream:
+            while not steps or not (steps[-1]["verdict"] or steps[-1]["state"] == "failed"):
+                text = stream.readline()
+                assert text, "the stream ended before the verdict"
+                if text == b"event: step\n":
+                    step = json.loads(stream.readline().removeprefix(b"data: "))
+                    steps += [step] if step["scenario"] == number else []
     assert steps[-1]["state"] == "passed", steps[-1]
     assert steps[-1]["step"] == steps[-1]["steps"]
     fault = {12: ("pause", "catalog"), 15: ("cut", "catalog")}.get(number, ("kill", "order"))
