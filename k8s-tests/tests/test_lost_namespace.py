@@ -17,7 +17,7 @@ from pathlib import Path
 import pytest
 
 from emporium import Client, Order
-from emporium.admin.in_pod import SUFFIX
+from emporium.admin._backup.in_pod import SUFFIX
 from emporium.cli import main as cli
 from emporium.lab.cluster import fault_injection
 from emporium_e2e._s3 import Bucket, bucket_beside

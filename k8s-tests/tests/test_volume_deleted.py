@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium.admin import pods
+from emporium.admin._backup import pods
 from emporium.client.http_client import Recorded
 from emporium.editions.files import parse_items
 from emporium.lab.bench.sold_store import write_sold_store

@@ -29,11 +29,11 @@ from pathlib import Path
 from typing import Any, Final, Protocol
 from urllib.parse import urlencode
 
-from emporium.admin._backup_rotation import is_backup_of, read_ledger, read_position, replaced
-from emporium.admin._bucket_index import BucketIndex
-from emporium.admin.in_pod import SUFFIX
-from emporium.admin.pods import Source, in_pod_source, pull, unpack
-from emporium.admin.store_backup import back_up, read_store_backup
+from emporium.admin._backup.bucket_index import BucketIndex
+from emporium.admin._backup.in_pod import SUFFIX
+from emporium.admin._backup.pods import Source, in_pod_source, pull, unpack
+from emporium.admin._backup.rotation import is_backup_of, read_ledger, read_position, replaced
+from emporium.admin._backup.store_backup import back_up, read_store_backup
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_store
 from emporium.ops.errors import DataFolderInUse

@@ -8,9 +8,9 @@ from flask import Flask, Response
 
 from emporium.cache.service import CacheService
 from emporium.contracts.edition import Edition
-from emporium.http import web
-from emporium.http.application import make_app
-from emporium.http.edition_routes import add_edition
+from emporium.http._web import web
+from emporium.http._web.application import make_app
+from emporium.http._web.edition_routes import add_edition
 from emporium.leases.client import CacheClient
 from emporium.ops.deprecated_names import status_with_aliases
 

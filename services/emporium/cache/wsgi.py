@@ -9,8 +9,8 @@ from flask import Flask
 from emporium.cache.app import CacheDependencies, create_app
 from emporium.cache.service import CacheService
 from emporium.contracts.edition import Edition
-from emporium.http import web
-from emporium.http.health import Health, HealthServer
+from emporium.http._process.health import Health, HealthServer
+from emporium.http._web import web
 from emporium.leases.client import CacheClient
 from emporium.leases.holder import LeaseHolder
 from emporium.net import outgoing

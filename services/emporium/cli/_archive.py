@@ -7,13 +7,13 @@ import contextlib
 import signal
 from collections.abc import Iterator
 
-from emporium.admin import _archiver
-from emporium.admin._archive_bases import Retention
-from emporium.admin._archive_restore import occasionally, read_archive
-from emporium.admin._archive_source import CatalogLeader
-from emporium.admin._object_store import open_target
+from emporium.admin._archive import archiver
+from emporium.admin._archive.bases import Retention
+from emporium.admin._archive.restore import occasionally, read_archive
+from emporium.admin._archive.source import CatalogLeader
+from emporium.admin._backup.object_store import open_target
+from emporium.admin._backup.store_backup import StoreBackup, _portable_settings, check_stopped
 from emporium.admin.backup_job import _remove_abandoned, _scratch
-from emporium.admin.store_backup import StoreBackup, _portable_settings, check_stopped
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
 from emporium.local import processes
@@ -30,8 +30,8 @@ def register(commands: Commands) -> None:
         description="Copy the ledger to an archive until interrupted. The catalog replicas need"
         " EMPORIUM_ARCHIVE. `emporium up --archive` and the Helm chart run their own archivers.",
     )
-    _archiver.add_arguments(parser)
-    parser.set_defaults(run=lambda arguments, console: _archiver.run(arguments, console.line))
+    archiver.add_arguments(parser)
+    parser.set_defaults(run=lambda arguments, console: archiver.run(arguments, console.line))
 
 
 @contextlib.contextmanager
@@ -59,7 +59,7 @@ def while_up(launcher: Launcher, like: str, console: Console) -> Iterator[None]:
         {"like": like, "settings": _portable_settings(launcher.folder)},
     )
     retention = Retention(int(days), int(hours))
-    with _archiver.archiving(
+    with archiver.archiving(
         source, target, retention, lambda line: console.line(f"Archive: {line}")
     ):
         yield

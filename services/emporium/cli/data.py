@@ -8,18 +8,18 @@ import shlex
 import sys
 from pathlib import Path
 
-from emporium.admin import store_backup
-from emporium.admin._archive_restore import add_options
-from emporium.admin.findings import Finding
-from emporium.admin.orders_files import compare_files, compare_orders_files
-from emporium.admin.standalone import (
+from emporium.admin._archive.restore import add_options
+from emporium.admin._backup import store_backup
+from emporium.admin._inspect.findings import Finding
+from emporium.admin._inspect.orders_files import compare_files, compare_orders_files
+from emporium.admin._inspect.standalone import (
     DEFAULT_ROOT,
     StandaloneFolder,
     find_standalone,
     replica_directories,
 )
-from emporium.admin.tables import export
-from emporium.admin.verify import (
+from emporium.admin._inspect.tables import export
+from emporium.admin._inspect.verify import (
     check_journals,
     compare_groups,
     compare_journals,

@@ -7,7 +7,8 @@ import json
 from collections.abc import Callable
 from functools import partial
 
-from emporium.admin import force_new, group_size, new_group
+from emporium.admin import group_size
+from emporium.admin._recovery import force_new, new_group
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, add_json, folder_of, store_in
 from emporium.cli.shop import operate

@@ -9,9 +9,9 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from emporium.admin._earlier_sales import DEDUCT
-from emporium.admin.import_plan import ImportPlan, ItemWrite
-from emporium.admin.item_import import ItemImport
+from emporium.admin._importing.earlier_sales import DEDUCT
+from emporium.admin._importing.import_plan import ImportPlan, ItemWrite
+from emporium.admin._importing.item_import import ItemImport
 from emporium.cli._amounts import decimals_of
 from emporium.cli.console import Console
 from emporium.cli.item_files import add_item_options, read_item_file

@@ -5,8 +5,8 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
-from emporium.admin import pods
-from emporium.admin.store_backup import check_target, read_store_backup
+from emporium.admin._backup import pods
+from emporium.admin._backup.store_backup import check_target, read_store_backup
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, folder_of
 from emporium.local.errors import LocalError

@@ -12,7 +12,7 @@ import os
 import sys
 from typing import Any, Final
 
-from emporium.admin.standalone import DEFAULT_ROOT, prepare_directory
+from emporium.admin._inspect.standalone import DEFAULT_ROOT, prepare_directory
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, check_settings
 from emporium.cli.setting_options import add_setting, option_of

@@ -10,7 +10,7 @@ from collections import deque
 from typing import Any
 from urllib.parse import urlencode
 
-from emporium.admin._earlier_sales import DEDUCT, added_shortfall, notice
+from emporium.admin._importing.earlier_sales import DEDUCT, added_shortfall, notice
 from emporium.cli import shop_output
 from emporium.cli._amounts import amount, decimals_of, minor_units
 from emporium.cli._attribute_options import add_options, values_of

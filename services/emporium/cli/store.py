@@ -9,7 +9,7 @@ import signal
 import time
 from dataclasses import asdict
 
-from emporium.admin.replay import has_sales
+from emporium.admin._inspect.replay import has_sales
 from emporium.cli import _archive, remote_status, status, status_health
 from emporium.cli.console import Console
 from emporium.cli.item_files import add_item_options

@@ -7,13 +7,13 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
-from emporium.http import _messages
-from emporium.http._connection import ClientConnection
-from emporium.http._dispatcher import Dispatcher, Responder
-from emporium.http.connection_table import ConnectionTable
-from emporium.http.long_polls import ON_INTERRUPT
-from emporium.http.malformed import RequestRefused
-from emporium.http.replies import Reply
+from emporium.http._server import messages
+from emporium.http._server.connection import ClientConnection
+from emporium.http._server.connection_table import ConnectionTable
+from emporium.http._server.dispatcher import Dispatcher, Responder
+from emporium.http._server.malformed import RequestRefused
+from emporium.http._web.long_polls import ON_INTERRUPT
+from emporium.http._web.replies import Reply
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIEnvironment
@@ -41,11 +41,11 @@ class Application(Responder):
 def environ_of(scope: Message, body: bytes) -> WSGIEnvironment:
     """The WSGI environment of a request."""
     target = b"%b?%b" % (scope["raw_path"], scope["query_string"])
-    environ = _messages.environ(
+    environ = messages.environ(
         *(scope["method"], target, scope["http_version"], scope["headers"]),
         *(scope["server"], scope["client"]),
     )
-    _messages.add_body(environ, body)
+    messages.add_body(environ, body)
     environ[ON_INTERRUPT] = scope[CONNECTION].on_interrupt
     return environ
 

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from functools import lru_cache
 from typing import Any, Final
 
-from emporium.http._connection import SEND_BUFFER_BYTES, STREAM_BUFFER_BYTES
+from emporium.http._server.connection import SEND_BUFFER_BYTES, STREAM_BUFFER_BYTES
 
 _CONTINUE: Final = b"HTTP/1.1 100 "
 _CHUNKED: Final = b"\r\ntransfer-encoding: chunked"

@@ -12,7 +12,7 @@ from gunicorn.http.unreader import IterUnreader
 
 from emporium.compat.request_buffer import Head
 from emporium.contracts.failures import RETRY_AFTER_MS
-from emporium.http.malformed import Form, RequestRefused, problem_parts, raw_response
+from emporium.http._server.malformed import Form, RequestRefused, problem_parts, raw_response
 
 _STATUS: Final = (
     (errors.LimitRequestLine, HTTPStatus.REQUEST_URI_TOO_LONG),

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 
 from emporium.frontend.api.routes_orders import FIELDS, PLACED, ROUTE, id_of, place, purchase_of
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.http import access, cross_site, documents, web
-from emporium.http.application import ReadyAnswer
+from emporium.http._web import access, cross_site, documents, web
+from emporium.http._web.application import ReadyAnswer
 from emporium.ops import errors
 
 if TYPE_CHECKING:

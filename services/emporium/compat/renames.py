@@ -9,9 +9,9 @@ from typing import Final
 
 # Functions, classes and constants.
 NAMES: Final[dict[str, dict[str, str]]] = {
-    "admin.force_new": {"Plan": "ForceNewPlan"},
-    "admin.pods": {"beginnings": "starting_states"},
-    "admin.replay": {"Log": "ReplicaLog", "State": "ReplayedState"},
+    "admin._recovery.force_new": {"Plan": "ForceNewPlan"},
+    "admin._backup.pods": {"beginnings": "starting_states"},
+    "admin._inspect.replay": {"Log": "ReplicaLog", "State": "ReplayedState"},
     "admin.smoke": {
         "missing": "find_problems",
         "missing_in": "problems_in",
@@ -56,7 +56,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "TABLE": "ops.config.setting_records:TABLE",
         "NAMES": "ops.config.setting_records:NAMES",
     },
-    "compat.verify": {"Members": "admin.verify:StoreMembers"},
+    "compat.verify": {"Members": "admin._inspect.verify:StoreMembers"},
     "contracts.failures": {"NotReigning": "NotLeader"},
     "contracts.leaders": {"newest_reign": "newest_leader", "Reign": "LeaderWatch"},
     "editions": {
@@ -102,21 +102,21 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "frontend.routing.reading": {"Read": "ReadResult", "Reading": "Reader"},
     "frontend.routing.view": {"ReignSeen": "ObservedLeader", "Change": "ClusterChange"},
     "http.serve": {
-        "REQUEST_LINE_BYTES": "http.request_limits:REQUEST_LINE_BYTES",
-        "HEADER_FIELDS": "http.request_limits:HEADER_FIELDS",
-        "HEADER_BYTES": "http.request_limits:HEADER_BYTES",
+        "REQUEST_LINE_BYTES": "http._server.request_limits:REQUEST_LINE_BYTES",
+        "HEADER_FIELDS": "http._server.request_limits:HEADER_FIELDS",
+        "HEADER_BYTES": "http._server.request_limits:HEADER_BYTES",
     },
-    "http.web": {
-        "PROBLEM_TYPE": "http.documents:PROBLEM_TYPE",
-        "SCOPE": "http.documents:SCOPE",
-        "ROUTE": "http.request_spans:ROUTE",
-        "Quick": "http.application:ReadyAnswer",
-        "Shortcut": "http.application:ReadyAnswers",
-        "make_app": "http.application:make_app",
-        "Traced": "http.application:Traced",
+    "http._web.web": {
+        "PROBLEM_TYPE": "http._web.documents:PROBLEM_TYPE",
+        "SCOPE": "http._web.documents:SCOPE",
+        "ROUTE": "http._web.request_spans:ROUTE",
+        "Quick": "http._web.application:ReadyAnswer",
+        "Shortcut": "http._web.application:ReadyAnswers",
+        "make_app": "http._web.application:make_app",
+        "Traced": "http._web.application:Traced",
         "new_request_id": "ops.random_ids:new_request_id",
-        "encode": "http.documents:encode",
-        "problem": "http.application:problem",
+        "encode": "http._web.documents:encode",
+        "problem": "http._web.application:problem",
     },
     "compat.threaded_worker": {"LINGER_MS": "DRAIN_MS"},
     "lab.bench.cost_by_tier": {"Tell": "lab.bench.throughput:Progress", "Life": "CopyLifetime"},
@@ -227,11 +227,11 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "ops.telemetry.activity_log": {"OperationLog": "ActivityLog"},
     "ops.telemetry.logs": {"request": "traced", "current_request": "trace_id"},
     "ops.telemetry.metrics": {
-        "REQUEST_TIMEOUT_S": "http.health:REQUEST_TIMEOUT_S",
-        "Health": "http.health:Health",
-        "Page": "http.health:Page",
-        "page": "http.health:page",
-        "HealthServer": "http.health:HealthServer",
+        "REQUEST_TIMEOUT_S": "http._process.health:REQUEST_TIMEOUT_S",
+        "Health": "http._process.health:Health",
+        "Page": "http._process.health:Page",
+        "page": "http._process.health:page",
+        "HealthServer": "http._process.health:HealthServer",
     },
     "order.forwarding": {"PARK_MS": "BUFFER_MS"},
     "order.service": {
@@ -251,8 +251,8 @@ NAMES: Final[dict[str, dict[str, str]]] = {
 
 # Methods and attributes, by class. `module:function` is a property; with `()` it is a method.
 MEMBERS: Final[dict[str, dict[str, dict[str, str]]]] = {
-    "admin.digests": {"Digest": {"books": "inventory"}},
-    "admin.replay": {
+    "admin._inspect.digests": {"Digest": {"books": "inventory"}},
+    "admin._inspect.replay": {
         "ReplicaLog": {"extent": "last_position"},
         "ReplayedState": {"books": "inventory", "length": "sales.length", "ledger": "sales.chain"},
     },
@@ -336,11 +336,11 @@ MEMBERS: Final[dict[str, dict[str, dict[str, str]]]] = {
 # adds a call, so modules that serve requests are listed by their released path: only programs that
 # import this path are affected.
 KEYWORDS: Final[dict[str, dict[str, str]]] = {
-    "admin.digests": {"books": "inventory", "told": "answer"},
-    "admin.force_new": {"old": "store"},
-    "admin.pods": {"text": "state"},
-    "admin.replay": {"ledger": "chain"},
-    "admin.verify": {"old": "store"},
+    "admin._inspect.digests": {"books": "inventory", "told": "answer"},
+    "admin._recovery.force_new": {"old": "store"},
+    "admin._backup.pods": {"text": "state"},
+    "admin._inspect.replay": {"ledger": "chain"},
+    "admin._inspect.verify": {"old": "store"},
     "catalog.books": {"book": "item"},
     "catalog.desk": {"port": "context"},
     "catalog.ledger": {"released": "visible_index"},

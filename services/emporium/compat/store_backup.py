@@ -8,8 +8,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from emporium.admin import store_backup
-from emporium.admin.store_backup import ROLES, StoreBackup
+from emporium.admin._backup import store_backup
+from emporium.admin._backup.store_backup import ROLES, StoreBackup
 from emporium.local.folder import StoreFolder
 
 

@@ -18,8 +18,8 @@ from collections.abc import Callable
 from typing import Any, ClassVar, Final
 
 from emporium.compat.request_buffer import Parse, RequestBuffer
-from emporium.http.feeds import Viewer
-from emporium.http.request_queue import QueuedRequest
+from emporium.http._overload.request_queue import QueuedRequest
+from emporium.http._web.feeds import Viewer
 from emporium.ops.clock import SYSTEM
 
 READ_BYTES: Final = 16 * 1024

@@ -1,4 +1,4 @@
-"""The threaded gunicorn worker of release b93e8d8. Deprecated: roles use `http.asgi_worker`.
+"""The threaded gunicorn worker of release b93e8d8. Deprecated: roles use `AsgiWorker`.
 
 gunicorn closes its listener first when it stops; a replica has to transfer its leadership while it
 still answers, and a frontend stays open for a drain period, unready and answering, until the load
@@ -32,12 +32,12 @@ from gunicorn.workers.gthread import ThreadWorker
 from emporium.compat.malformed import parse_head, write_problem
 from emporium.compat.request_buffer import BufferState
 from emporium.compat.threaded_connections import READ_BYTES, Connection
-from emporium.http.documents import ERROR_FORM
-from emporium.http.feeds import Follows
-from emporium.http.malformed import RequestRefused
-from emporium.http.parent_death import die_with_parent
-from emporium.http.request_queue import Line, Queued, QueuedRequest, serving
-from emporium.http.request_threads import RequestThreads
+from emporium.http._overload.request_queue import Line, Queued, QueuedRequest, serving
+from emporium.http._process.parent_death import die_with_parent
+from emporium.http._server.malformed import RequestRefused
+from emporium.http._server.request_threads import RequestThreads
+from emporium.http._web.documents import ERROR_FORM
+from emporium.http._web.feeds import Follows
 from emporium.ops import descriptors
 from emporium.ops.clock import SYSTEM
 from emporium.ops.errors import FatalError

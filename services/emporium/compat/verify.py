@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from emporium.admin import verify
-from emporium.admin.digests import Digest
-from emporium.admin.findings import Finding
-from emporium.admin.replay import ReplicaLog
+from emporium.admin._inspect import verify
+from emporium.admin._inspect.digests import Digest
+from emporium.admin._inspect.findings import Finding
+from emporium.admin._inspect.replay import ReplicaLog
 from emporium.local.folder import StoreFolder
 
 __all__ = ["books_agree", "read_logs"]

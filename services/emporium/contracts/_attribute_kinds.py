@@ -103,7 +103,7 @@ class _Total(_Count):
 
 class _Label(Kind):
     _rule = f"must be 1 to {MAX_LABEL} characters, {RULE}"
-    json_type = Annotated[  # as `http.validation.string` describes a pattern
+    json_type = Annotated[  # as `http._web.validation.string` describes a pattern
         str,
         Meta(min_length=1, max_length=MAX_LABEL, pattern=rf"\A[^{NO_TEXT}\ud800-\udfff]*\Z"),
         Meta(extra_json_schema={"x-pattern": PATTERN}, extra={"rule": _rule}),

@@ -19,10 +19,10 @@ from emporium.frontend.api import (
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.ui import routes_page
-from emporium.http import documents, forwarded_prefix, web
-from emporium.http.application import make_app
-from emporium.http.edition_routes import add_edition
-from emporium.http.loop_routes import LOOP_ROUTES, LoopRoutes
+from emporium.http._web import documents, forwarded_prefix, web
+from emporium.http._web.application import make_app
+from emporium.http._web.edition_routes import add_edition
+from emporium.http._web.loop_routes import LOOP_ROUTES, LoopRoutes
 
 
 def create_app(dependencies: FrontendDependencies) -> Flask:

@@ -17,8 +17,8 @@ from emporium.frontend.monitor.upgrade import Upgrade
 from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.frontend.routing.purchasing import Writer
 from emporium.frontend.routing.reading import Reader
-from emporium.http import web
-from emporium.http.feeds import Feed
+from emporium.http._web import web
+from emporium.http._web.feeds import Feed
 from emporium.ops.clock import SYSTEM, Clock
 
 

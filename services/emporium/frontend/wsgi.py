@@ -34,11 +34,11 @@ from emporium.frontend.routing.purchasing import Writer
 from emporium.frontend.routing.reading import Reader
 from emporium.frontend.routing.traced_client import TracedClusterClient
 from emporium.frontend.routing.view import ClusterView
-from emporium.http import web
-from emporium.http.feeds import Feed
-from emporium.http.health import Health, HealthServer
-from emporium.http.loop_routes import LOOP_ROUTES, ON_LOOP_START
-from emporium.http.request_queue import RequestPermits
+from emporium.http._overload.request_queue import RequestPermits
+from emporium.http._process.health import Health, HealthServer
+from emporium.http._web import web
+from emporium.http._web.feeds import Feed
+from emporium.http._web.loop_routes import LOOP_ROUTES, ON_LOOP_START
 from emporium.leases.client import CacheClient
 from emporium.leases.holder import LeaseHolder
 from emporium.net import gathering, outgoing

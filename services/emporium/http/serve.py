@@ -17,7 +17,7 @@ import sys
 from collections.abc import Mapping
 from typing import Any, Final
 
-import emporium.http.gunicorn_environment  # noqa: F401 (must precede gunicorn)
+import emporium.http._process.gunicorn_environment  # noqa: F401 (must precede gunicorn)
 
 # isort: split
 from gunicorn.app.base import BaseApplication
@@ -25,8 +25,8 @@ from gunicorn.arbiter import Arbiter
 from gunicorn.errors import HaltServer
 from gunicorn.glogging import Logger
 
-from emporium.http import request_limits
-from emporium.http.asgi_worker import AsgiWorker, FrontendAsgiWorker
+from emporium.http._process.asgi_worker import AsgiWorker, FrontendAsgiWorker
+from emporium.http._server import request_limits
 from emporium.ops import descriptors
 from emporium.ops.config import settings
 from emporium.ops.errors import EmporiumError, FatalError, SettingsError

@@ -1,4 +1,4 @@
-"""Starts the processes of a store as forks of `http._fork_server`, which imports the roles once.
+"""Starts the processes of a store as forks of `fork_server`, which imports the roles once.
 
 This is only an optimization, for Linux: whenever it fails, the launcher executes the role instead.
 A program keeps its fork server until it ends, so that further stores start without any import.
@@ -24,7 +24,7 @@ from emporium.local import processes
 from emporium.ops.config.setting_kinds import PREFIX
 
 # Longer than the command line of any role, which a fork writes over it.
-COMMAND: Final = (sys.executable, "-P", "-m", "emporium.http._fork_server")
+COMMAND: Final = (sys.executable, "-P", "-m", "emporium.http._process.fork_server")
 RESPONSE_S: Final = 30.0
 
 

@@ -6,7 +6,7 @@ import msgspec
 from flask import Blueprint, Response
 
 from emporium.contracts._archive import MAX_PROBLEM, ROWS_PATH, ReadRows
-from emporium.http import web
+from emporium.http._web import web
 from emporium.node.app import ReplicaDependencies
 
 

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from flask import Flask
 
 from emporium.contracts.edition import Edition
-from emporium.http import replica_routes, web
-from emporium.http.application import make_app
-from emporium.http.edition_routes import add_edition
-from emporium.http.replica_routes import Replica
+from emporium.http._web import replica_routes, web
+from emporium.http._web.application import make_app
+from emporium.http._web.edition_routes import add_edition
+from emporium.http._web.replica_routes import Replica
 from emporium.node.replica import ReplicaHandle
 from emporium.ops.config.settings import ReplicaSettings
 

@@ -19,9 +19,9 @@ from typing import Any, TypeVar
 
 from emporium.contracts._replica_gauges import PERIOD_MS
 from emporium.contracts.edition import Edition
-from emporium.http import web
-from emporium.http.health import Health, HealthServer
-from emporium.http.request_queue import RequestPermits
+from emporium.http._overload.request_queue import RequestPermits
+from emporium.http._process.health import Health, HealthServer
+from emporium.http._web import web
 from emporium.leases.manager import LeaseManager
 from emporium.migrations.replica_directory import Migration
 from emporium.net import outgoing

@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from emporium.admin import backup_job
+from emporium.admin._backup.store_backup import read_store_backup
 from emporium.admin.backup_job import make_backup, make_backup_soon
-from emporium.admin.store_backup import read_store_backup
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.ops.files import JOURNAL

@@ -15,8 +15,8 @@ from typing import IO, Any, Final
 
 import pytest
 
-from emporium.admin import pods as admin_pods
-from emporium.admin.pods import waiting_pod
+from emporium.admin._backup import pods as admin_pods
+from emporium.admin._backup.pods import waiting_pod
 from emporium.cli import main as cli
 from emporium.local.folder import StoreFolder
 from emporium.ops.files import JOURNAL

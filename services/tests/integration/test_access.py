@@ -17,7 +17,7 @@ from emporium.cache import app as cache_app
 from emporium.cli.shop_hints import first_steps
 from emporium.editions import find_edition
 from emporium.frontend import app as frontend_app
-from emporium.http.limits import Limits
+from emporium.http._web.limits import Limits
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.readiness import wait_until_answers
 from emporium.node import app as replica_app

@@ -9,8 +9,8 @@ from datetime import datetime, timedelta
 import pytest
 import requests
 
-from emporium.admin import _restore_replica
-from emporium.admin._object_store import open_target
+from emporium.admin._archive import restore_replica as restore_replica_module
+from emporium.admin._backup.object_store import open_target
 from emporium.cli.main import main
 from emporium.client.addresses import direct_request
 from emporium.contracts._archive import ROWS_PATH
@@ -63,7 +63,7 @@ def lag(run, *where):
 def restore_replica(source, data, *words, peers="127.0.0.1:1"):
     """The exit code of the init container."""
     usual = ["--data", str(data), "--catalog", peers, "--edition=shop", "--price-decimals=2"]
-    return _restore_replica.main([str(source), *usual, *words])
+    return restore_replica_module.main([str(source), *usual, *words])
 
 
 def test_until_undoes_an_import_that_wrecked_the_prices(tmp_path, run):
@@ -140,9 +140,9 @@ def test_a_pod_never_starts_from_the_wrong_state(tmp_path, monkeypatch):
     with open_target(str(archive)) as objects:
         shop.sell_and_archive(objects, 2)
         assert restore_replica(archive, data, "--price-decimals=0") == 1
-        read = _restore_replica.read_archive
+        read = restore_replica_module.read_archive
         monkeypatch.setattr(
-            _restore_replica,
+            restore_replica_module,
             "read_archive",
             lambda *words, **named: (read(*words, **named), shop.sell_and_archive(objects))[0],
         )
@@ -256,7 +256,7 @@ def test_a_leftover_source_does_not_replace_the_store_s_own_archive(tmp_path):
 def test_peers_that_answer_late_still_prevent_a_restore(tmp_path, monkeypatch):
     """Their NetworkPolicies admit a new pod only after a moment."""
     statuses = iter([None, {"group": "formed"}])
-    monkeypatch.setattr(_restore_replica, "read_status", lambda _: next(statuses))
+    monkeypatch.setattr(restore_replica_module, "read_status", lambda _: next(statuses))
     with open_target(str(tmp_path / "archive")) as objects:
         Shop().sell_and_archive(objects)
         assert restore_replica(objects.url, tmp_path / "data") == 0

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium.admin import item_import
+from emporium.admin._importing import item_import
 from emporium.cli.main import main
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher

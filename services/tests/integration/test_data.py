@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium.admin.store_backup import read_store_backup, restore, write_store_backup
+from emporium.admin._backup.store_backup import read_store_backup, restore, write_store_backup
 from emporium.catalog.state_machine import CatalogState
 from emporium.cli import main as cli
 from emporium.local.folder import StoreFolder

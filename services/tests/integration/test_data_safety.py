@@ -16,9 +16,9 @@ from pathlib import Path
 
 import pytest
 
-from emporium.admin import in_pod
-from emporium.admin.pods import unpack
-from emporium.admin.store_backup import write_store_backup
+from emporium.admin._backup import in_pod
+from emporium.admin._backup.pods import unpack
+from emporium.admin._backup.store_backup import write_store_backup
 from emporium.cli import main as cli
 from emporium.lab.workload.store import Store
 from emporium.local.errors import LocalError

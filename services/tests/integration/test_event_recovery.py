@@ -8,7 +8,7 @@ from unittest.mock import ANY
 import pytest
 
 from emporium import Client, RejectedError
-from emporium.admin.replay import has_sales
+from emporium.admin._inspect.replay import has_sales
 from emporium.cli.main import main
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.folder import write_json

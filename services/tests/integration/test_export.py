@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from emporium.admin import tables
+from emporium.admin._inspect import tables
 from emporium.catalog.state_machine import data_set
 from emporium.cli.main import main
 from emporium.contracts.activity import InitialItem

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from emporium.admin import in_pod, pods
+from emporium.admin._backup import in_pod, pods
 from emporium.local.folder import StoreFolder
 from tests.support.forced_groups import force
 from tests.support.store_history import History, write_disk, write_disks

@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from emporium.admin.pods import starting_states
+from emporium.admin._backup.pods import starting_states
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_store
 from emporium.ops.files import JOURNAL

@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from emporium.admin.replay import read_log, replay
+from emporium.admin._inspect.replay import read_log, replay
 from emporium.local.folder import StoreFolder
 from tests.support import old_data
 from tests.support.forced_groups import force, recovered

@@ -9,7 +9,7 @@ from typing import Self
 
 import pytest
 
-from emporium.admin.verify import compare_running
+from emporium.admin._inspect.verify import compare_running
 from emporium.client.http_client import PurchaseOutcome, Recorded
 from emporium.client.orders import Order
 from emporium.lab.cluster.local import LocalCluster

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 import requests
 
-from emporium.admin.store_backup import write_store_backup
+from emporium.admin._backup.store_backup import write_store_backup
 from emporium.client.http_client import Recorded
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.cluster.port import MemberStatus

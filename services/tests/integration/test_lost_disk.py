@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium.admin.verify import compare_running
+from emporium.admin._inspect.verify import compare_running
 from emporium.client.http_client import Recorded
 from emporium.contracts.roles import GROUPS
 from emporium.lab.bench.sold_store import write_sold_store

@@ -11,7 +11,7 @@ from unittest.mock import Mock
 import pytest
 import requests
 
-from emporium.admin.pods import place
+from emporium.admin._backup.pods import place
 from emporium.cli import main as cli
 from emporium.local import ports, processes, readiness
 from emporium.local.errors import LocalError

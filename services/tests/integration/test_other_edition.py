@@ -20,7 +20,7 @@ from flask import Blueprint
 
 from emporium.contracts.activity import InitialItem, ItemUpdated
 from emporium.contracts.edition import Edition
-from emporium.http import web
+from emporium.http._web import web
 from emporium.ops import errors
 
 

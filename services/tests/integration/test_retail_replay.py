@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from emporium import Client, Order
-from emporium.admin.item_import import ItemImport
+from emporium.admin._importing.item_import import ItemImport
 from emporium.contracts.csv_table import csv_lines
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.drafts import ReadOptions

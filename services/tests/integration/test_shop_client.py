@@ -5,7 +5,7 @@ import json
 import pytest
 
 from emporium import Client, Line, RejectedError
-from emporium.admin.item_import import MAX_BATCH_ITEMS, ItemImport
+from emporium.admin._importing.item_import import MAX_BATCH_ITEMS, ItemImport
 from emporium.cli.main import main
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.drafts import ReadOptions

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium.admin import orders_files, verify
+from emporium.admin._inspect import orders_files, verify
 from emporium.cli.main import main
 from emporium.local.folder import StoreFolder
 from emporium.ops.files import JOURNAL

@@ -7,7 +7,7 @@ import json
 import pytest
 import requests
 
-from emporium.admin.replay import read_log
+from emporium.admin._inspect.replay import read_log
 from emporium.cli.main import main
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.acceptance
 OLD = "catalog-2"
 NEWER_RELEASE = """
 import os, pathlib, sys
-if "emporium.http._fork_server" in sys.orig_argv:
+if "emporium.http._process.fork_server" in sys.orig_argv:
     os._exit(1)  # forks would share one release, so each role is executed instead
 name = pathlib.Path(os.environ.get("EMPORIUM_DATA_DIR", "none")).name
 if pathlib.Path(__file__).with_name(name).exists():

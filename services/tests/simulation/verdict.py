@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from emporium.admin.digests import AutomaticRestock, Digest
-from emporium.admin.findings import Finding
+from emporium.admin._inspect.digests import AutomaticRestock, Digest
+from emporium.admin._inspect.findings import Finding
 from emporium.client.orders import Line, Order
 from emporium.contracts._used_items import used_lines
 from emporium.contracts.catalog_requests import Sale

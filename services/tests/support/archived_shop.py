@@ -1,7 +1,7 @@
 """A catalog in this process, with archivers that read it without HTTP."""
 
-from emporium.admin._archive_restore import read_archive
-from emporium.admin._archiver import Archiver
+from emporium.admin._archive.archiver import Archiver
+from emporium.admin._archive.restore import read_archive
 from emporium.catalog._archive_feed import page_of
 from emporium.catalog.state_machine import CatalogState, data_set
 from emporium.contracts import shop_requests as shop

@@ -13,7 +13,7 @@ from werkzeug import Request, Response
 
 from emporium.frontend.monitor.audit import FRESH_MS
 from emporium.frontend.ui import page_files
-from emporium.http.documents import problem_document
+from emporium.http._web.documents import problem_document
 from emporium.lab.scenarios.items import SEED_ITEMS
 from tests.support import fake_server
 from tests.support.fake_server import forward, json_response

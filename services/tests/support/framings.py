@@ -12,7 +12,7 @@ from gunicorn.http.parser import RequestParser
 from emporium.compat.malformed import parse_head
 from emporium.compat.request_buffer import BufferState, RequestBuffer
 from emporium.http import serve
-from emporium.http.malformed import RequestRefused
+from emporium.http._server.malformed import RequestRefused
 from emporium.ops.config.settings import read
 from tests.support.loop_server import Server
 

@@ -28,10 +28,10 @@ from emporium.frontend.routing.copies import Copies, NoCopies
 from emporium.frontend.routing.purchasing import Writer
 from emporium.frontend.routing.reading import Reader
 from emporium.frontend.routing.view import ClusterView
-from emporium.http import web
-from emporium.http.feeds import Feed
-from emporium.http.rates import PurchaseRate
-from emporium.http.request_queue import RequestPermits
+from emporium.http._overload.rates import PurchaseRate
+from emporium.http._overload.request_queue import RequestPermits
+from emporium.http._web import web
+from emporium.http._web.feeds import Feed
 from emporium.ops.clock import ManualClock
 from tests.support.contract import CheckedClient
 from tests.support.fake_store import FakeStore

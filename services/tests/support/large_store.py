@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from emporium.admin.store_backup import StoreBackup
+from emporium.admin._backup.store_backup import StoreBackup
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts.catalog_requests import BUY, Sale
 from emporium.contracts.order_requests import RecordSales

@@ -13,10 +13,10 @@ from typing import Any
 
 import uvloop
 
-from emporium.http import _request_log
-from emporium.http._connection import ClientConnection
-from emporium.http._dispatcher import Dispatcher, Responder
-from emporium.http.connection_table import ConnectionTable, State, Timeouts
+from emporium.http._server.connection import ClientConnection
+from emporium.http._server.connection_table import ConnectionTable, State, Timeouts
+from emporium.http._server.dispatcher import Dispatcher, Responder
+from emporium.http._web import request_log
 from emporium.ops import coroutines
 from emporium.ops.clock import ManualClock
 
@@ -35,7 +35,7 @@ class Loop:
 
     def __exit__(self, *_) -> None:
         self.cancel_tasks()
-        _request_log.flush()
+        request_log.flush()
         self.loop.close()
 
     def start(self, coroutine) -> asyncio.Task:

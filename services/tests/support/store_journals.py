@@ -8,7 +8,7 @@ import sqlite3
 from dataclasses import dataclass
 from pathlib import Path
 
-from emporium.admin.replay import read_log, replay
+from emporium.admin._inspect.replay import read_log, replay
 from emporium.catalog.state_machine import CatalogState, data_set
 from emporium.contracts.catalog_requests import (
     Register,

@@ -18,9 +18,10 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
 
-from emporium.http import asgi_worker, serve
-from emporium.http.connection_table import Timeouts
-from emporium.http.request_queue import RequestPermits
+from emporium.http import serve
+from emporium.http._overload.request_queue import RequestPermits
+from emporium.http._process import asgi_worker
+from emporium.http._server.connection_table import Timeouts
 from emporium.ops import errors
 from emporium.ops.lifecycle import PROCESS, leave_at_once
 from emporium.ops.telemetry import logs

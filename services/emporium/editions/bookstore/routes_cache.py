@@ -33,7 +33,7 @@ from emporium.contracts.catalog_requests import MOST_STOCK, ItemFound, ItemList,
 from emporium.contracts.limits import LONGEST_TITLE, LONGEST_TOPIC
 from emporium.editions.bookstore.routes_common import book, item_number, titles
 from emporium.editions.money import text_as_cents
-from emporium.http import web
+from emporium.http._web import web
 from emporium.ops import errors
 
 NO_STORE: Final = {"Cache-Control": "no-store"}

@@ -26,9 +26,9 @@ from emporium.contracts.limits import LONGEST_TOPIC, QUANTITY_LIMIT
 from emporium.editions.activity import AS_IT_IS
 from emporium.editions.bookstore.routes_common import book, item_number, titles
 from emporium.editions.money import text_as_cents
-from emporium.http import replica_routes, request_ids, web
-from emporium.http._nulls import without_nulls
-from emporium.http.web import KEY_HEADER
+from emporium.http._web import replica_routes, request_ids, web
+from emporium.http._web.nulls import without_nulls
+from emporium.http._web.web import KEY_HEADER
 from emporium.node.app import ReplicaDependencies
 from emporium.ops import errors
 

@@ -11,8 +11,8 @@ from emporium.contracts.catalog_requests import BUY, ItemView
 from emporium.contracts.limits import ITEM_ID
 from emporium.contracts.order_requests import Purchase
 from emporium.editions.money import cents_as_text
-from emporium.http import documents, request_ids, web
-from emporium.http.web import KEY_HEADER
+from emporium.http._web import documents, request_ids, web
+from emporium.http._web.web import KEY_HEADER
 
 SUCCESS, FAILED, UNKNOWN = "Success", "Failed", "Unknown"
 _ITEM_RULE: Final = "must be a book's item number, such as 1"

@@ -17,8 +17,8 @@ from emporium.frontend.api import fields
 from emporium.frontend.api.answer_headers import write_headers
 from emporium.frontend.api.routes_answers import read_answer
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.http import _public_keys, documents, web
-from emporium.http.web import KEY_HEADER
+from emporium.http._web import documents, public_keys, web
+from emporium.http._web.web import KEY_HEADER
 from emporium.ops import errors
 
 FORM = "bookstore"
@@ -92,7 +92,7 @@ def _add_buy(routes: Blueprint, dependencies: FrontendDependencies) -> None:
             outcome, timings = dependencies.writer.purchase(purchase, in_turn=True)
         except errors.OutcomeUnknown:
             return common.unknown(purchase.request_id)
-        _public_keys.note_outcome(dependencies.limits, outcome)
+        public_keys.note_outcome(dependencies.limits, outcome)
         if isinstance(outcome, PurchaseConflict):
             raise errors.Conflict
         headers = write_headers(timings, dependencies.clock.now_ms() - started)

@@ -10,8 +10,8 @@ from emporium.contracts.order_requests import (
     PurchaseRefused,
 )
 from emporium.editions.bookstore import routes_common as common
-from emporium.http import _public_keys, replica_routes, web
-from emporium.http.web import KEY_HEADER
+from emporium.http._web import public_keys, replica_routes, web
+from emporium.http._web.web import KEY_HEADER
 from emporium.node.app import ReplicaDependencies
 from emporium.ops import errors
 
@@ -31,7 +31,7 @@ def blueprint(dependencies: ReplicaDependencies) -> Blueprint:
             )
         except errors.OutcomeUnknown:
             return common.unknown(purchase.request_id)
-        _public_keys.note_outcome(dependencies.limits, answer)
+        public_keys.note_outcome(dependencies.limits, answer)
         headers = replica_routes.timing_headers(timings)
         headers[KEY_HEADER] = purchase.request_id
         match answer:

@@ -17,8 +17,8 @@ from emporium.contracts.limits import LINEARIZABLE, TEXT_LIMIT
 from emporium.editions.market import routes_requests as requests
 from emporium.editions.market.dialects import ITEM, Dialect
 from emporium.editions.market.routes_requests import reply
-from emporium.http import replica_routes, request_ids, web
-from emporium.http.web import KEY_HEADER
+from emporium.http._web import replica_routes, request_ids, web
+from emporium.http._web.web import KEY_HEADER
 from emporium.node.app import ReplicaDependencies
 from emporium.ops import errors
 

@@ -13,7 +13,7 @@ from emporium.editions.market.routes_requests import reply
 from emporium.frontend.api.answer_headers import write_headers
 from emporium.frontend.api.routes_answers import read_answer
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.http import _public_keys, documents, request_ids, web
+from emporium.http._web import documents, public_keys, request_ids, web
 from emporium.ops import errors
 
 FORM = "market"
@@ -71,7 +71,7 @@ def _add_purchases(routes: Blueprint, dependencies: FrontendDependencies, forms:
         started = dependencies.clock.now_ms()
         purchase = requests.purchase_of(forms, dependencies.limits, number_or_name)
         outcome, timings = dependencies.writer.purchase(purchase)
-        _public_keys.note_outcome(dependencies.limits, outcome)
+        public_keys.note_outcome(dependencies.limits, outcome)
         headers = write_headers(
             timings, dependencies.clock.now_ms() - started
         ) | requests.key_header(purchase)

@@ -13,7 +13,7 @@ from emporium.contracts.order_requests import OrderPage, OrdersSince, ReadOrder
 from emporium.editions.market import routes_requests as requests
 from emporium.editions.market.dialects import Dialect, with_lines
 from emporium.editions.market.routes_requests import reply
-from emporium.http import _public_keys, access, replica_routes, request_ids, web
+from emporium.http._web import access, public_keys, replica_routes, request_ids, web
 from emporium.node.app import ReplicaDependencies
 from emporium.ops import errors
 
@@ -36,7 +36,7 @@ def blueprint(dependencies: ReplicaDependencies, forms: Dialect) -> Blueprint:
         outcome, timings = dependencies.replica.ask(
             purchase, dependencies.timeout_ms, purchase.request_id
         )
-        _public_keys.note_outcome(dependencies.limits, outcome)
+        public_keys.note_outcome(dependencies.limits, outcome)
         headers = replica_routes.timing_headers(timings) | requests.key_header(purchase)
         return requests.purchased(forms, purchase, outcome, headers)
 

@@ -19,9 +19,9 @@ from emporium.contracts.order_requests import (
     PurchaseRefused,
 )
 from emporium.editions.market.dialects import ORDER, Dialect, Reply, with_lines
-from emporium.http import request_ids, web
-from emporium.http._nulls import without_nulls
-from emporium.http.web import JSON, KEY_HEADER
+from emporium.http._web import request_ids, web
+from emporium.http._web.nulls import without_nulls
+from emporium.http._web.web import JSON, KEY_HEADER
 from emporium.ops import errors
 
 FORM: Final = "application/x-www-form-urlencoded"

@@ -14,9 +14,9 @@ from emporium.frontend.api import responses
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.monitor.audit import Audit
-from emporium.http import documents, web
-from emporium.http._long_bodies import long_body
-from emporium.http._one_at_a_time import OneAtATime
+from emporium.http._overload.one_at_a_time import OneAtATime
+from emporium.http._server.long_bodies import long_body
+from emporium.http._web import documents, web
 
 _START: Final = b'{"items":['
 

@@ -28,10 +28,10 @@ from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.order_reader import OrderReader, Page
 from emporium.frontend.routing.permits import single_permit
 from emporium.frontend.routing.reading import _LEADER_FIRST
-from emporium.http import access, web
-from emporium.http.loop_routes import async_route
-from emporium.http.replies import Reply, json_reply
-from emporium.http.validation import Parameter, string
+from emporium.http._web import access, web
+from emporium.http._web.loop_routes import async_route
+from emporium.http._web.replies import Reply, json_reply
+from emporium.http._web.validation import Parameter, string
 from emporium.ops import errors
 
 CSV_ROUTE: Final = "/v1/orders.csv"

@@ -30,8 +30,8 @@ from emporium.contracts.shop_limits import (
 from emporium.contracts.text import PATTERN, RULE
 from emporium.frontend.api._attribute_fields import with_fields
 from emporium.frontend.monitor.controls import GROUPS, OF_PROCESSES, OF_REPLICAS
-from emporium.http import web
-from emporium.http.validation import Parameter, string
+from emporium.http._web import web
+from emporium.http._web.validation import Parameter, string
 from emporium.net.faults import MAXIMUM_DELAY_MS
 from emporium.replication.settings import GROUP_SIZES
 

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import msgspec
 
-from emporium.http.validation import PORTABLE_PATTERN
+from emporium.http._web.validation import PORTABLE_PATTERN
 
 Schema = dict[str, Any]
 _PREFIX: Final = "#/components/schemas/"

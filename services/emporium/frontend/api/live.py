@@ -1,4 +1,4 @@
-"""The cluster's events, which are made once for all viewers (`http/feeds.py`).
+"""The cluster's events, which are made once for all viewers (`http/_web/feeds.py`).
 
 There are five kinds of server-sent events: `cluster` has the whole document, after every change and
 each second, which also shows that the stream works; `change` has one change and its number as id,
@@ -14,7 +14,7 @@ from emporium.contracts.frontend_reports import HistoryChange
 from emporium.frontend.api import cluster_document
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.monitor.observer import REPORT_MS, News
-from emporium.http import documents
+from emporium.http._web import documents
 from emporium.ops.deprecated_names import CHANGES, cluster_with_aliases
 from emporium.ops.ticker import Ticker
 

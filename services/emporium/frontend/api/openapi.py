@@ -39,7 +39,8 @@ from emporium.frontend.api.openapi_blocks import (
 )
 from emporium.frontend.api.responses import _Problem
 from emporium.frontend.api.write_requests import CART_FIELDS
-from emporium.http import documents, malformed
+from emporium.http._server import malformed
+from emporium.http._web import documents
 from emporium.ops import errors
 from emporium.ops.telemetry.meanings import VERSION
 

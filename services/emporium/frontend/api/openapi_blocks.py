@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from emporium.frontend.api.json_schemas import schema_of
-from emporium.http.validation import Parameter
+from emporium.http._web.validation import Parameter
 
 Document = dict[str, Any]
 _ANY: Final = (400, 403, 413, 414, 431, 503)

@@ -10,8 +10,8 @@ from emporium.contracts._plain_purchases import is_cart
 from emporium.contracts.catalog_requests import Sale
 from emporium.frontend.api import responses
 from emporium.frontend.api.representations import order_of
-from emporium.http import access
-from emporium.http.limits import Limits
+from emporium.http._web import access
+from emporium.http._web.limits import Limits
 
 
 @dataclass(frozen=True, slots=True)

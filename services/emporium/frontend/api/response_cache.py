@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING, Final
 from emporium.frontend.api.answer_headers import read_headers
 from emporium.frontend.routing.copies import CachedAnswer, Encoder
 from emporium.frontend.routing.reading import ReadResult
-from emporium.http.application import ReadyAnswer
-from emporium.http.request_spans import ROUTE
+from emporium.http._web.application import ReadyAnswer
+from emporium.http._web.request_spans import ROUTE
 from emporium.ops.clock import SYSTEM
 from emporium.ops.coroutines import run_blocking
 

@@ -13,7 +13,7 @@ from emporium.contracts._attributes import LATER_ORDER_ATTRIBUTES, LATER_SHOWN_I
 from emporium.contracts.events import OrderStatus
 from emporium.frontend.api._attribute_fields import with_fields
 from emporium.frontend.api.fields import Action, ReplicaId
-from emporium.http.documents import SCOPE
+from emporium.http._web.documents import SCOPE
 
 Cents = Annotated[int, Meta(ge=0, description="The unit price in cents")]
 Timestamp = Annotated[str, Meta(extra_json_schema={"format": "date-time"})]

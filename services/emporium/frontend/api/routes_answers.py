@@ -10,9 +10,9 @@ from emporium.frontend.api.answer_headers import read_headers
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.routing.copies import Encoder
 from emporium.frontend.routing.reading import ReadResult
-from emporium.http import web
-from emporium.http.current import current_request
-from emporium.http.replies import Reply, encoded_reply
+from emporium.http._web import web
+from emporium.http._web.current import current_request
+from emporium.http._web.replies import Reply, encoded_reply
 from emporium.ops import errors
 
 

@@ -12,7 +12,7 @@ from emporium.frontend.api.order_access import Viewer
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.routing.order_reader import OrderReader
 from emporium.frontend.routing.permits import single_permit
-from emporium.http import access, web
+from emporium.http._web import access, web
 from emporium.ops.coroutines import blocking
 
 

@@ -9,11 +9,11 @@ from emporium.frontend.api import cluster_document
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.api.responses import _Access
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.http import web
-from emporium.http.access import _token_of
-from emporium.http.current import header
-from emporium.http.loop_routes import async_route
-from emporium.http.replies import Reply
+from emporium.http._web import web
+from emporium.http._web.access import _token_of
+from emporium.http._web.current import header
+from emporium.http._web.loop_routes import async_route
+from emporium.http._web.replies import Reply
 from emporium.ops.deprecated_names import cluster_with_aliases
 
 RETRY_MS = 1_000

@@ -11,7 +11,7 @@ from emporium.frontend.api import fields, responses
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.ui.lessons import LESSONS
-from emporium.http import validation, web
+from emporium.http._web import validation, web
 from emporium.ops.errors import BadRequest, NotServing
 
 

@@ -14,10 +14,10 @@ from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.events import cursors
 from emporium.frontend.events.feed import EventFeed
 from emporium.frontend.events.source import FeedSource
-from emporium.http import access, web
-from emporium.http.loop_routes import async_route
-from emporium.http.replies import Reply, encoded_reply
-from emporium.http.validation import Parameter, string
+from emporium.http._web import access, web
+from emporium.http._web.loop_routes import async_route
+from emporium.http._web.replies import Reply, encoded_reply
+from emporium.http._web.validation import Parameter, string
 from emporium.ops import errors
 
 MAX_WAIT_S: Final = 60

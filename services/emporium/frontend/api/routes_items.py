@@ -30,11 +30,11 @@ from emporium.frontend.api.answer_headers import write_headers
 from emporium.frontend.api.representations import item_of
 from emporium.frontend.api.routes_answers import read_reply
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.http import documents, logged_keys, validation, web
-from emporium.http.access import _require_manager
-from emporium.http.loop_routes import async_route
-from emporium.http.replies import Reply
-from emporium.http.web import KEY_HEADER
+from emporium.http._web import documents, logged_keys, validation, web
+from emporium.http._web.access import _require_manager
+from emporium.http._web.loop_routes import async_route
+from emporium.http._web.replies import Reply
+from emporium.http._web.web import KEY_HEADER
 from emporium.ops import errors
 from emporium.ops.random_ids import new_request_id
 

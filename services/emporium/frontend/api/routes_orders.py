@@ -39,13 +39,13 @@ from emporium.frontend.monitor.sales_meter import SalesMeter
 from emporium.frontend.routing.order_reader import OrderReader
 from emporium.frontend.routing.permits import single_permit
 from emporium.frontend.routing.purchasing import PurchaseOutcome
-from emporium.http import _public_keys, access, documents, request_ids, validation, web
-from emporium.http._passes import next_pass
-from emporium.http.current import header
-from emporium.http.loop_routes import _Queue, async_route
-from emporium.http.replies import Reply, encoded_reply, json_reply
-from emporium.http.request_queue import Line, _arrival_ms
-from emporium.http.web import KEY_HEADER
+from emporium.http._overload.passes import next_pass
+from emporium.http._overload.request_queue import Line, _arrival_ms
+from emporium.http._web import access, documents, public_keys, request_ids, validation, web
+from emporium.http._web.current import header
+from emporium.http._web.loop_routes import _Queue, async_route
+from emporium.http._web.replies import Reply, encoded_reply, json_reply
+from emporium.http._web.web import KEY_HEADER
 from emporium.ops import errors
 from emporium.ops.coroutines import run_blocking
 from emporium.ops.random_ids import new_request_id
@@ -122,7 +122,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         del body  # thousands of requests may wait below
         web.allow_purchase(limits, purchase.request_id)
         order, repeated, headers = await _place(dependencies, purchase, started)
-        _public_keys.note_outcome(limits, order)
+        public_keys.note_outcome(limits, order)
         encoded = documents.encode_struct(order_of(order))
         return encoded_reply(encoded, headers, 200 if repeated else 201)
 

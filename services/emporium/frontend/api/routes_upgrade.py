@@ -9,7 +9,7 @@ from flask import Blueprint, Response
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.api.responses import UpgradeStatus
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.http import web
+from emporium.http._web import web
 from emporium.replication import levels
 
 

@@ -22,9 +22,10 @@ from emporium.contracts.shop_requests import (
     PlaceOrder,
 )
 from emporium.frontend.api import fields
-from emporium.http import batch_bodies, validation, web
-from emporium.http._nulls import without_nulls
-from emporium.http.current import current_request
+from emporium.http._server import batch_bodies
+from emporium.http._web import validation, web
+from emporium.http._web.current import current_request
+from emporium.http._web.nulls import without_nulls
 from emporium.ops import errors
 
 Document = dict[str, Any]

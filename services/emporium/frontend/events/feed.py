@@ -7,8 +7,8 @@ from emporium.frontend.events import pages
 from emporium.frontend.events.cursors import Cursor
 from emporium.frontend.events.source import FeedSource
 from emporium.frontend.events.watcher import FeedWatcher
-from emporium.http.long_polls import LongPoll
-from emporium.http.request_queue import RequestPermits
+from emporium.http._overload.request_queue import RequestPermits
+from emporium.http._web.long_polls import LongPoll
 
 CONCURRENT_READS = 2
 

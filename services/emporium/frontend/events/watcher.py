@@ -13,7 +13,7 @@ from typing import Final
 from emporium.frontend.events import pages
 from emporium.frontend.events.cursors import Cursor
 from emporium.frontend.events.source import FeedSource
-from emporium.http.long_polls import LongPoll
+from emporium.http._web.long_polls import LongPoll
 from emporium.ops import errors
 from emporium.ops.clock import SYSTEM
 from emporium.ops.coroutines import run_blocking

@@ -17,7 +17,7 @@ from typing import Final, Self
 
 from emporium.contracts.frontend_reports import SalesSecond
 from emporium.frontend.monitor.latencies import bucket_of
-from emporium.http.request_queue import _arrival_ms
+from emporium.http._overload.request_queue import _arrival_ms
 from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.errors import ServiceError
 from emporium.ops.telemetry.metrics import FAILED, RECORDED, REFUSED, REPEATED, UNKNOWN

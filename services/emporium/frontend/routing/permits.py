@@ -1,6 +1,6 @@
 """Lets a request that makes several calls keep one permit, and one timeout, for all of them.
 
-In a thread, a request can be queued only before its first call (`http/request_queue.py`). If it
+In a thread, a request can be queued only before its first call (`request_queue.py`). If it
 released its permit between calls, a busy frontend would reject the second call every time.
 """
 

@@ -12,8 +12,8 @@ from emporium.contracts.edition import SHOP
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.monitor.peers import Peers
 from emporium.frontend.ui import page_files
-from emporium.http import web
-from emporium.http.validation import Parameter
+from emporium.http._web import web
+from emporium.http._web.validation import Parameter
 from emporium.ops import errors
 
 HOST_NAME = re.compile(r"[A-Za-z0-9.-]{1,253}")

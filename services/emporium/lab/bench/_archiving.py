@@ -17,8 +17,8 @@ from typing import Any, Final
 
 import psutil
 
-from emporium.admin._archive import History
-from emporium.admin._object_store import open_target
+from emporium.admin._archive.layout import History
+from emporium.admin._backup.object_store import open_target
 from emporium.lab.bench import systems_under_test, wrk, wrk_workloads
 from emporium.lab.bench._mass_expiry import ITEMS
 from emporium.lab.bench.cpu_time import tree_ms

@@ -18,7 +18,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import asdict, dataclass
 from typing import Any, Final
 
-from emporium.admin.findings import Finding
+from emporium.admin._inspect.findings import Finding
 from emporium.client.http_client import Client, NoAnswerError, StoreError
 from emporium.contracts.catalog_requests import OUT_OF_STOCK
 from emporium.contracts.events import EXPIRED

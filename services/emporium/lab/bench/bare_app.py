@@ -12,7 +12,7 @@ import os
 import sys
 from typing import Any
 
-import emporium.http.gunicorn_environment  # noqa: F401 (must precede gunicorn)
+import emporium.http._process.gunicorn_environment  # noqa: F401 (must precede gunicorn)
 
 # isort: split
 from flask import Flask, Response

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from werkzeug.test import create_environ
 
-from emporium.http.application import TRACE_FORM, Traced
+from emporium.http._web.application import TRACE_FORM, Traced
 from emporium.lab.bench.bare_app import create_app
 from emporium.lab.bench.measuring import Aim
 from emporium.lab.bench.scale import ScaleFigure

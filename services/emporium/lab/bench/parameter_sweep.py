@@ -15,9 +15,9 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass, field, replace
 
-from emporium.admin.digests import Digest
-from emporium.admin.findings import Finding
-from emporium.admin.orders_files import compare_orders_files
+from emporium.admin._inspect.digests import Digest
+from emporium.admin._inspect.findings import Finding
+from emporium.admin._inspect.orders_files import compare_orders_files
 from emporium.lab.bench import failover
 from emporium.lab.bench.systems_under_test import machine
 from emporium.lab.checkers.conservation import replicas_equal

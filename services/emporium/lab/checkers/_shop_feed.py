@@ -13,8 +13,8 @@ from typing import Any
 
 import msgspec
 
-from emporium.admin.digests import AutomaticRestock
-from emporium.admin.findings import Finding
+from emporium.admin._inspect.digests import AutomaticRestock
+from emporium.admin._inspect.findings import Finding
 from emporium.client import feed
 from emporium.client.http_client import Client, Order
 from emporium.client.orders import READ, RESTOCK, Line

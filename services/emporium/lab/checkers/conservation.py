@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Container, Iterable, Mapping, Sequence
 
-from emporium.admin.digests import Digest
-from emporium.admin.findings import Finding
+from emporium.admin._inspect.digests import Digest
+from emporium.admin._inspect.findings import Finding
 from emporium.client.orders import BUY, SELL, Line, Order
 from emporium.contracts.events import RELEASED
 from emporium.lab.checkers.history import REFUSED, Operation

@@ -11,7 +11,7 @@ import dataclasses
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from emporium.admin.digests import AutomaticRestock
+from emporium.admin._inspect.digests import AutomaticRestock
 from emporium.client.orders import BUY, READ, RESTOCK, SELL, Order
 from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
 

@@ -27,7 +27,7 @@ import dataclasses
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from emporium.admin.digests import AutomaticRestock
+from emporium.admin._inspect.digests import AutomaticRestock
 from emporium.client.orders import READ, RESTOCK, Order
 from emporium.lab.checkers.history import REFUSED, Operation
 from emporium.lab.checkers.item_histories import NEVER, HistorySorter, ItemHistory, Violation, delta

@@ -25,8 +25,8 @@ from itertools import accumulate, islice
 
 from msgspec import structs
 
-from emporium.admin.digests import AutomaticRestock
-from emporium.admin.findings import Finding
+from emporium.admin._inspect.digests import AutomaticRestock
+from emporium.admin._inspect.findings import Finding
 from emporium.contracts._extended import later_of
 from emporium.contracts.events import CONFIRMED, EXPIRED, HELD, ItemState
 from emporium.contracts.order_requests import Purchase

@@ -18,7 +18,7 @@ from typing import Any, Protocol
 
 import requests
 
-from emporium.admin.digests import DigestUnavailable, fetch_digest
+from emporium.admin._inspect.digests import DigestUnavailable, fetch_digest
 from emporium.client.addresses import direct_request
 from emporium.contracts.roles import GROUPS
 from emporium.ops.telemetry.scrape import (

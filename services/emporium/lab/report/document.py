@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from emporium.admin.findings import Finding
+from emporium.admin._inspect.findings import Finding
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from emporium.admin.findings import Finding
+from emporium.admin._inspect.findings import Finding
 from emporium.lab.report import scenarios, writer
 
 PASSED, FAILED, NOT_SHOWN = "passed", "failed", "not shown"

@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from emporium.admin.findings import Finding
+from emporium.admin._inspect.findings import Finding
 from emporium.client.shops import shop_of
 from emporium.lab.checkers.history import Recorder
 from emporium.lab.cluster.port import (

@@ -11,7 +11,7 @@ from functools import partial
 from itertools import islice
 from typing import Final
 
-from emporium.admin.digests import Digest
+from emporium.admin._inspect.digests import Digest
 from emporium.client.http_client import Client, Refused
 from emporium.contracts.events import EVENTS_LEVEL, EXPIRED
 from emporium.contracts.roles import GROUPS

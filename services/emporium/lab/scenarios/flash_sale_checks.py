@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from emporium.admin.findings import Finding
+from emporium.admin._inspect.findings import Finding
 from emporium.client.http_client import Order, ReadItem
 from emporium.contracts.catalog_requests import OUT_OF_STOCK
 from emporium.contracts.events import CONFIRMED, EXPIRED

@@ -8,8 +8,8 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Sequence
 
-from emporium.admin.digests import AutomaticRestock, Digest
-from emporium.admin.findings import Finding
+from emporium.admin._inspect.digests import AutomaticRestock, Digest
+from emporium.admin._inspect.findings import Finding
 from emporium.client.orders import READ, Order
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.roles import GROUPS

@@ -1,6 +1,6 @@
 """Traces by OpenTelemetry: off, unless its standard variables name a collector (OTLP over HTTP).
 
-Spans are made by decorators around parts of a process: `http.request_spans` around the app,
+Spans are made by decorators around parts of a process: `http._web.request_spans` around the app,
 `frontend.traced_client` around the calls, `node.traced_node` around the steps of a replica. They
 exist only while traces are on, so that none of these parts knows of traces, and traces that are
 off cost nothing.

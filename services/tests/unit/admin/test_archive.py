@@ -8,9 +8,9 @@ from functools import partial
 
 import pytest
 
-from emporium.admin import _archive, _archive_source
-from emporium.admin._archive_bases import Retention, maintain
-from emporium.admin._object_store import StorageError, open_target
+from emporium.admin._archive import layout, source
+from emporium.admin._archive.bases import Retention, maintain
+from emporium.admin._backup.object_store import StorageError, open_target
 from emporium.catalog import _archive_feed
 from emporium.contracts.events import ItemState
 from emporium.contracts.shop_requests import CreateItems, EditItems, ItemEdit
@@ -53,7 +53,7 @@ def restore(objects, tmp_path_factory):
 def small_objects(monkeypatch):
     """A few rows fill a page and an object."""
     monkeypatch.setattr(_archive_feed, "PAGE_CHARACTERS", 400)
-    monkeypatch.setattr(_archive_source, "OBJECT_CHARACTERS", 700)
+    monkeypatch.setattr(source, "OBJECT_CHARACTERS", 700)
 
 
 def key(row, run="ledger"):
@@ -63,7 +63,7 @@ def key(row, run="ledger"):
 
 def everything(objects, history):
     """The contents of a history's objects."""
-    found = _archive.History(objects, history)
+    found = layout.History(objects, history)
     runs = [found.ledger, *found.bases().values()]
     return [
         objects.get(f"{run.prefix}/{name}") for run in runs for name in objects.names(run.prefix)
@@ -73,7 +73,7 @@ def everything(objects, history):
 def maintained(shop, objects, history=A, **options):
     """Take a base backup and prune, where due."""
     steps = maintain(
-        shop.read, _archive.History(objects, history), Retention(2, 24), print, **options
+        shop.read, layout.History(objects, history), Retention(2, 24), print, **options
     )
     return list(steps)
 
@@ -168,7 +168,7 @@ def test_an_object_never_ends_inside_a_write(objects):
     inside = range(5, shop.state.ledger.length + 1)
     shop.sell(12)
     assert shop.archiver(objects).sync()
-    firsts = list(_archive.History(objects, A).ledger.firsts())
+    firsts = list(layout.History(objects, A).ledger.firsts())
     assert inside and len(firsts) > 2 and not set(firsts) & set(inside)
 
 
@@ -219,7 +219,7 @@ def test_an_emptied_target_is_filled_again(objects, restore):
     """Even while nothing is sold."""
     shop = Shop()
     archiver = shop.sell_and_archive(objects, 2)
-    _archive.History(objects, A).ledger.delete()
+    layout.History(objects, A).ledger.delete()
     shop.now += HOUR
     assert archiver.sync()
     assert contents(restore()) == contents(shop.state)
@@ -289,7 +289,7 @@ def test_an_unfinished_first_copy_is_not_taken_for_the_store(objects, restore):
 @pytest.mark.usefixtures("small_objects")
 def test_retention_bounds_the_objects_and_loses_no_row(objects, restore):
     """An interrupted base backup is resumed, and a bad one is named and read around."""
-    shop, history = Shop(), _archive.History(objects, A)
+    shop, history = Shop(), layout.History(objects, A)
     for _ in range(6):
         shop.sell_and_archive(objects, 4)
         shop.now += 24 * HOUR
@@ -307,7 +307,7 @@ def test_retention_bounds_the_objects_and_loses_no_row(objects, restore):
 
 def test_nothing_is_pruned_in_favor_of_a_corrupt_base(objects, restore):
     """The next base backup takes its place."""
-    shop, history = Shop(), _archive.History(objects, A)
+    shop, history = Shop(), layout.History(objects, A)
     shop.sell_and_archive(objects, 3)
     shop.now += 24 * HOUR
     maintained(shop, objects)
@@ -329,7 +329,7 @@ def test_more_objects_than_one_listing_has(objects):
     """S3 lists and deletes 1,000 at a time."""
     with ThreadPoolExecutor(4) as pool:
         list(pool.map(lambda row: objects.put(key(row), b"x"), range(1, 1_011)))
-    run = _archive.History(objects, A).ledger
+    run = layout.History(objects, A).ledger
     assert list(run.firsts(after=3)) == list(range(4, 1_011))
     run.delete()
     assert not list(run.firsts())
@@ -349,7 +349,7 @@ def test_a_history_begins_before_its_archiver_does(objects, restore):
 @pytest.mark.parametrize("days", [0, 5])
 def test_the_only_copy_of_a_row_is_repaired(objects, restore, days, place, read_back):
     """In the ledger or in the last base backup, although nothing is sold anymore."""
-    shop, history = Shop(), _archive.History(objects, A)
+    shop, history = Shop(), layout.History(objects, A)
     shop.sell_and_archive(objects, 12)
     for _ in range(days):
         shop.now += 24 * HOUR

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from emporium.admin import order_history
-from emporium.admin.store_backup import restore
-from emporium.admin.tables import table_of
+from emporium.admin._backup.store_backup import restore
+from emporium.admin._inspect import order_history
+from emporium.admin._inspect.tables import table_of
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.shop_requests import SettleOrder
 from emporium.editions import find_edition

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.admin.replay import ReplicaLog, choose_log
+from emporium.admin._inspect.replay import ReplicaLog, choose_log
 from emporium.local.errors import LocalError
 from emporium.replication import messages as m
 from emporium.replication.bootstrap import bootstrap_entry

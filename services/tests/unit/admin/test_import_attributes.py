@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from emporium import ReadItem
-from emporium.admin.import_plan import plan_import
+from emporium.admin._importing.import_plan import plan_import
 from emporium.contracts._extended import item_values
 from emporium.editions.files import FileError, items_as_lines, parse_items
 from emporium.editions.item_files import reader

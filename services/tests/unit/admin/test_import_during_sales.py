@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from emporium import ReadItem, RejectedError, StoreError
-from emporium.admin.item_import import ItemImport
+from emporium.admin._importing.item_import import ItemImport
 from emporium.cli import item_import
 from emporium.cli.main import main
 from emporium.editions.item_files import reader

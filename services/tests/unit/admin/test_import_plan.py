@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from emporium import ReadItem
-from emporium.admin import import_plan
+from emporium.admin._importing import import_plan
 from emporium.editions.files import FileError, items_as_lines, parse_items
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.drafts import ReadOptions

@@ -6,8 +6,8 @@ import dataclasses
 
 import pytest
 
-from emporium.admin.digests import Digest
-from emporium.admin.verify import RunningStates
+from emporium.admin._inspect.digests import Digest
+from emporium.admin._inspect.verify import RunningStates
 from emporium.ledger.compared_states import item_errors
 
 

@@ -21,7 +21,7 @@ from emporium.contracts.catalog_requests import ItemFound, ItemList, ItemView
 from emporium.contracts.failures import Malformed
 from emporium.editions import find_edition
 from emporium.editions.activity import line_of
-from emporium.http import web
+from emporium.http._web import web
 from emporium.leases.client import CacheClient
 from emporium.leases.holder import LeaseHolder
 from emporium.ops.clock import ManualClock

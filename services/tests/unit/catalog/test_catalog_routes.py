@@ -12,7 +12,7 @@ from emporium.contracts.activity import FaultHookCalled
 from emporium.contracts.catalog_requests import AskDigest, StateDigest
 from emporium.contracts.failures import NotLeader, Unavailable
 from emporium.editions import find_edition
-from emporium.http import web
+from emporium.http._web import web
 from emporium.node.app import ReplicaDependencies, create_app
 from tests.support.fake_store import FakeStore
 from tests.support.fakes import FakeReplica

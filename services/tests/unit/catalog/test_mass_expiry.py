@@ -7,8 +7,8 @@ from unittest import mock
 
 import pytest
 
-from emporium.admin.catalog_catch_up import catalog_from_baseline, catch_up
-from emporium.admin.order_history import OrderHistory
+from emporium.admin._inspect.order_history import OrderHistory
+from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, catch_up
 from emporium.contracts.events import ItemState
 from emporium.contracts.shop_requests import CreateItems, ReadFeed
 from emporium.frontend.events import pages

@@ -10,7 +10,7 @@ import pytest
 from werkzeug import Request, Response
 
 from emporium import Client, NoAnswerError, Recorded, Refused, RejectedError, StoreError, Unknown
-from emporium.http.documents import problem_document
+from emporium.http._web.documents import problem_document
 from emporium.lab.workload import customers
 from emporium.lab.workload.store import Store
 from tests.support.frontend import TOKEN, Frontend, make_frontend

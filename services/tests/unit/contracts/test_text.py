@@ -13,7 +13,7 @@ import pytest
 from emporium.contracts.limits import text_problem
 from emporium.contracts.text import in_a_line, is_text
 from emporium.editions.files import FileError, parse_items
-from emporium.http import web
+from emporium.http._web import web
 from emporium.ops import errors
 from emporium.ops.telemetry import activity_log, logs
 from emporium.ops.telemetry.activity_log import ActivityLog

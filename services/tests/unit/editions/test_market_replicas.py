@@ -16,7 +16,7 @@ from emporium.editions import find_edition
 from emporium.editions.market.dialects import DIALECTS
 from emporium.editions.market.routes_requests import MESSAGES
 from emporium.frontend.routing.copies import CacheServer, OwnCopies
-from emporium.http import web
+from emporium.http._web import web
 from emporium.leases.client import CacheClient
 from emporium.leases.holder import LeaseHolder
 from emporium.node.app import ReplicaDependencies, create_app

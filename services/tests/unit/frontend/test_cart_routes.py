@@ -12,8 +12,8 @@ from emporium.frontend.api.order_access import Viewer
 from emporium.frontend.monitor.sales_meter import SalesMeter
 from emporium.frontend.routing import order_reader
 from emporium.frontend.routing.purchasing import Writer
-from emporium.http.access import Scope
-from emporium.http.request_queue import RequestPermits
+from emporium.http._overload.request_queue import RequestPermits
+from emporium.http._web.access import Scope
 from tests.support.cart_frontend import CART, CART_KEY, CannedStore, cart_frontend
 from tests.support.frontend import OPERATOR, make_frontend
 

@@ -8,7 +8,7 @@ import pytest
 
 from emporium.contracts.frontend_reports import FrontendReport
 from emporium.frontend.monitor.peers import Peers
-from emporium.http.feeds import Follows
+from emporium.http._web.feeds import Follows
 from emporium.ops.clock import SYSTEM
 from tests.support.frontend import Frontend
 from tests.unit.frontend.test_frontend_v1 import is_problem

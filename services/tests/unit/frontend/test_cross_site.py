@@ -8,7 +8,7 @@ from collections.abc import Callable
 import pytest
 from flask.testing import FlaskClient
 
-from emporium.http import cross_site, web
+from emporium.http._web import cross_site, web
 from emporium.ops.config.settings import read
 from tests.support.frontend import OPERATOR, make_frontend
 from tests.unit.cache import test_cache_routes as test_cache

@@ -9,7 +9,7 @@ from emporium.frontend.monitor.checks import LATE_MS, Checks
 from emporium.frontend.monitor.divergence import DivergenceMonitor
 from emporium.frontend.routing.copies import NoCopies
 from emporium.frontend.routing.reading import Reader
-from emporium.http.request_queue import RequestPermits
+from emporium.http._overload.request_queue import RequestPermits
 from emporium.ops.errors import NotServing
 from tests.support.catalog_data import change, open_catalog
 from tests.support.fake_context import Replica

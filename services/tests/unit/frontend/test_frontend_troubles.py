@@ -21,7 +21,7 @@ from emporium.contracts.order_requests import Purchase
 from emporium.frontend.api.response_cache import REMEMBERED, ResponseCache
 from emporium.frontend.routing.copies import CacheServer, OwnCopies
 from emporium.frontend.routing.reading import ReadResult
-from emporium.http.request_queue import QueuedRequest, serving
+from emporium.http._overload.request_queue import QueuedRequest, serving
 from emporium.leases.client import CacheClient
 from emporium.leases.holder import LeaseHolder
 from emporium.ops import errors

@@ -10,7 +10,7 @@ from emporium.compat.plain_purchases import PlainPurchases
 from emporium.contracts.failures import Unavailable
 from emporium.contracts.order_requests import Purchase
 from emporium.frontend.app import create_app
-from emporium.http.loop_routes import LOOP_ROUTES
+from emporium.http._web.loop_routes import LOOP_ROUTES
 from tests.support import frontend as frontends
 from tests.support.frontend import OPERATOR, make_frontend
 from tests.support.loop_server import THREADS, Server

@@ -7,8 +7,8 @@ from emporium.contracts.failures import Overloaded
 from emporium.contracts.shop_requests import SearchItems
 from emporium.frontend.routing.copies import NoCopies
 from emporium.frontend.routing.reading import Reader
-from emporium.http._one_at_a_time import OneAtATime
-from emporium.http.request_queue import RequestPermits
+from emporium.http._overload.one_at_a_time import OneAtATime
+from emporium.http._overload.request_queue import RequestPermits
 from emporium.ops import errors
 from tests.support.frontend import make_frontend
 

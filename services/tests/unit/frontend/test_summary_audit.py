@@ -10,7 +10,7 @@ from emporium.catalog import audit_queries as catalog_queries
 from emporium.contracts.audit_requests import AskSummary, CopyDigest
 from emporium.frontend.monitor.audit import Auditor
 from emporium.frontend.monitor.checks import LATE_MS
-from emporium.http.digest_response import digest_response
+from emporium.http._web.digest_response import digest_response
 from emporium.order import audit_queries as order_queries
 from emporium.replication import wire
 from tests.support.frontend import make_frontend
@@ -160,7 +160,7 @@ def test_an_audit_that_fails_halfway_is_visibly_incomplete(served):
 
 def test_concurrent_long_audits_are_limited(served, monkeypatch):
     """Pages stay available, and a client that leaves frees its slot."""
-    monkeypatch.setattr("emporium.http._long_bodies.MAX_BODIES", 1)
+    monkeypatch.setattr("emporium.http._server.long_bodies.MAX_BODIES", 1)
     client = stalled(served)
     assert served.ask(AUDIT).status == 503
     assert served.ask(AUDIT.replace(b"audit", b"audit?limit=5")).status == 200

@@ -8,13 +8,13 @@ import pytest
 
 from emporium.frontend.api.routes_orders import _order_queue
 from emporium.frontend.monitor.sales_meter import SalesMeter
-from emporium.http import web
-from emporium.http._passes import MIN_ORDERS, next_pass
-from emporium.http.application import make_app
-from emporium.http.limits import Limits
-from emporium.http.loop_routes import LOOP_ROUTES, LoopRoutes, _Queue, async_route
-from emporium.http.replies import Reply
-from emporium.http.request_queue import RequestPermits
+from emporium.http._overload.passes import MIN_ORDERS, next_pass
+from emporium.http._overload.request_queue import RequestPermits
+from emporium.http._web import web
+from emporium.http._web.application import make_app
+from emporium.http._web.limits import Limits
+from emporium.http._web.loop_routes import LOOP_ROUTES, LoopRoutes, _Queue, async_route
+from emporium.http._web.replies import Reply
 from emporium.ops.errors import Unauthorized
 from emporium.ops.telemetry.request_load import REQUEST_LOAD
 from tests.support.loop_server import Server

@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium.http.connection_table import UNSENT_BYTES, ConnectionTable, State, Timeouts
+from emporium.http._server.connection_table import UNSENT_BYTES, ConnectionTable, State, Timeouts
 from emporium.ops.clock import ManualClock
 from tests.support.loop_server import Server
 

@@ -2,10 +2,10 @@
 
 from uvicorn import Config
 
-from emporium.http._dispatcher import LARGE_BODY_BYTES, PROMPT_REJECTIONS
-from emporium.http._lanes import ROOM
-from emporium.http.loop_routes import LOOP_ROUTES
-from emporium.http.replies import Reply
+from emporium.http._overload.lanes import ROOM
+from emporium.http._server.dispatcher import LARGE_BODY_BYTES, PROMPT_REJECTIONS
+from emporium.http._web.loop_routes import LOOP_ROUTES
+from emporium.http._web.replies import Reply
 from tests.support.loop_server import Echo, Server
 
 GET = b"GET / HTTP/1.1\r\n\r\n"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.http.feeds import LOOKING_MS, REMEMBERED_FACTS, Feed
+from emporium.http._web.feeds import LOOKING_MS, REMEMBERED_FACTS, Feed
 from emporium.ops.clock import ManualClock
 from emporium.ops.errors import Overloaded
 

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from emporium.http.request_queue import RequestPermits
+from emporium.http._overload.request_queue import RequestPermits
 from emporium.ops.errors import Overloaded
 from tests.support.loop_server import Loop
 

@@ -5,8 +5,8 @@ import threading
 
 import pytest
 
-from emporium.http._connection import UNREAD_BYTES
-from emporium.http.connection_table import State, Timeouts
+from emporium.http._server.connection import UNREAD_BYTES
+from emporium.http._server.connection_table import State, Timeouts
 from tests.support.frontend import make_frontend
 from tests.support.loop_server import Echo, Server
 

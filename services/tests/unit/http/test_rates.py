@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from emporium.http.rates import KEY, PurchaseRate
+from emporium.http._overload.rates import KEY, PurchaseRate
 from emporium.ops.clock import ManualClock
 
 

@@ -4,8 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.http.health import Health, page
-from emporium.http.request_queue import Line, Queued, QueuedRequest, RequestPermits, serving
+from emporium.http._overload.request_queue import (
+    Line,
+    Queued,
+    QueuedRequest,
+    RequestPermits,
+    serving,
+)
+from emporium.http._process.health import Health, page
 from emporium.ops.clock import ManualClock
 from emporium.ops.errors import Overloaded
 from emporium.ops.telemetry.metrics import Metrics

@@ -11,7 +11,7 @@ from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanE
 from opentelemetry.trace import StatusCode
 from werkzeug.test import EnvironBuilder, run_wsgi_app
 
-from emporium.http.request_spans import ROUTE, RequestSpans
+from emporium.http._web.request_spans import ROUTE, RequestSpans
 from emporium.ops.telemetry.tracing import Tracer
 
 

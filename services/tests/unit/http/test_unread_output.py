@@ -5,7 +5,7 @@ import socket
 
 import pytest
 
-from emporium.http.connection_table import State, Timeouts
+from emporium.http._server.connection_table import State, Timeouts
 from tests.support.loop_server import Server
 
 BODY = b"x" * 60_000
@@ -51,7 +51,7 @@ class Reader:
 @pytest.fixture
 def server(monkeypatch):
     """A server with room for ten unread bodies."""
-    monkeypatch.setattr("emporium.http.connection_table.UNSENT_BYTES", 10 * len(BODY))
+    monkeypatch.setattr("emporium.http._server.connection_table.UNSENT_BYTES", 10 * len(BODY))
     with Server(app) as made, contextlib.ExitStack() as made.sockets:
         yield made
 

@@ -7,7 +7,7 @@ from jsonschema import Draft202012Validator
 from msgspec import UNSET, Meta, Struct, UnsetType, defstruct
 
 from emporium.frontend.api import fields, json_schemas
-from emporium.http.validation import convert
+from emporium.http._web.validation import convert
 from emporium.ops.errors import BadRequest
 
 

@@ -7,8 +7,8 @@ from dataclasses import replace
 
 import pytest
 
-from emporium.admin.digests import Digest
-from emporium.admin.findings import Finding
+from emporium.admin._inspect.digests import Digest
+from emporium.admin._inspect.findings import Finding
 from emporium.client.orders import BUY, SELL, Order
 from emporium.lab.checkers.conservation import check_all
 from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation

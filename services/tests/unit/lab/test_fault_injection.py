@@ -16,7 +16,7 @@ from typing import Any
 
 import pytest
 
-from emporium.admin.findings import Finding
+from emporium.admin._inspect.findings import Finding
 from emporium.lab.cluster import fault_injection
 from emporium.lab.cluster import kubernetes as kubernetes_cluster
 from emporium.lab.cluster.kubernetes import KubernetesCluster, RefusedError

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from emporium.admin.findings import Finding
+from emporium.admin._inspect.findings import Finding
 from emporium.client.orders import BUY
 from emporium.lab.checkers.history import OK, Operation, now_ns
 from emporium.lab.report.results import Report, ScenarioResult

@@ -6,7 +6,7 @@ import random
 from dataclasses import replace
 from functools import cache
 
-from emporium.admin.digests import AutomaticRestock
+from emporium.admin._inspect.digests import AutomaticRestock
 from emporium.client.orders import BUY, READ, RESTOCK, SELL, Order
 from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
 from emporium.lab.checkers.linearizability import check

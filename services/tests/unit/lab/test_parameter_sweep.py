@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium.admin.findings import Finding
+from emporium.admin._inspect.findings import Finding
 from emporium.cli.console import Console
 from emporium.cli.main import build_parser
 from emporium.cli.parameter_sweep import run_parameter_sweep

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from emporium.admin.pods import starting_states
+from emporium.admin._backup.pods import starting_states
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts.roles import GROUPS
 from emporium.lab.bench.held_store import write_held_store

@@ -9,7 +9,7 @@ import sys
 import pytest
 from msgspec.structs import replace
 
-from emporium.admin.replay import read_log, replay
+from emporium.admin._inspect.replay import read_log, replay
 from emporium.catalog.refusals import Refusals
 from emporium.catalog.state_machine import CatalogState
 from emporium.leases.manager import LeaseManager

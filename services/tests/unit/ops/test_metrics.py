@@ -14,8 +14,8 @@ import pytest
 import requests
 from prometheus_client.parser import text_string_to_metric_families
 
-from emporium.http import health
-from emporium.http.health import Health, HealthServer
+from emporium.http._process import health
+from emporium.http._process.health import Health, HealthServer
 from emporium.ops import descriptors
 from emporium.ops.errors import FatalError
 from emporium.ops.permits import ConnectionPermits

@@ -8,7 +8,7 @@ import pytest
 from flask import Flask
 
 from emporium.admin import upgrade
-from emporium.http import access, web
+from emporium.http._web import access, web
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.net.connection_manager import credentials_from

@@ -6,7 +6,7 @@ from collections import Counter
 import pytest
 from msgspec.structs import replace
 
-from emporium.admin.catalog_catch_up import catalog_from_baseline, catch_up
+from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, catch_up
 from emporium.contracts import _reports as reports
 from emporium.contracts import shop_requests as requests
 from emporium.contracts._extended import batch_of, editing, without_resets

@@ -8,7 +8,7 @@ from flask.testing import FlaskClient
 from emporium.contracts.failures import Overloaded
 from emporium.contracts.order_requests import AskOrderDigest, OrderDigest
 from emporium.editions import find_edition
-from emporium.http import web
+from emporium.http._web import web
 from emporium.node.app import ReplicaDependencies, create_app
 from emporium.replication import messages as m
 from tests.support.fake_store import FakeStore

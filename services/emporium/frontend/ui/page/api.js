@@ -76,7 +76,7 @@ export function withQuery(path, parameters) {
  * successful response to it. Throws RequestError for anything else. */
 export async function request(path, expected, { method = "GET", body, key, token, timeoutMs } = {}) {
   const headers = {};
-  if (method !== "GET") headers["Emporium-Same-Origin"] = "1"; // see http/cross_site.py
+  if (method !== "GET") headers["Emporium-Same-Origin"] = "1"; // see http/_web/cross_site.py
   if (body) headers["Content-Type"] = "application/json";
   if (key) headers["Idempotency-Key"] = key;
   if (token) headers.Authorization = `Bearer ${token}`;

@@ -1,0 +1,1 @@
+"""The continuous archive: its layout, the archiver, base backups and the restore."""

@@ -1,0 +1,233 @@
+"""Turns an archive into a backup of both groups. Their state is rebuilt from the ledger alone."""
+
+from __future__ import annotations
+
+import argparse
+import time
+from bisect import bisect_right
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from itertools import chain
+from pathlib import Path
+
+from emporium.admin._archive.choice import choose
+from emporium.admin._archive.layout import BadObject, Header, History, Say
+from emporium.admin._backup.object_store import Objects
+from emporium.admin._backup.store_backup import Progress, StoreBackup, _edition, _modes
+from emporium.admin._inspect.replay import ReplayedState, UnsupportedState
+from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, catch_up
+from emporium.catalog.state_machine import CatalogState
+from emporium.contracts._archive import StoreInfo
+from emporium.contracts._attribute_kinds import _Time, time_text
+from emporium.contracts.catalog_requests import LedgerRecord
+from emporium.contracts.roles import GROUPS
+from emporium.ledger.sales import _keys, _sale, _sales
+from emporium.local.errors import LocalError
+from emporium.local.layout import GROUP_SIZES
+from emporium.ops.errors import JournalError
+from emporium.ops.terminal import plural
+from emporium.order.state_machine import OrderState
+from emporium.replication import levels
+from emporium.replication.wire import Unsupported
+from emporium.storage.restore import write_rows
+from emporium.storage.row_table import RowsOfFile
+
+_PROGRESS_S = 2.0
+
+
+@dataclass(frozen=True)
+class Restored:
+    """`tips` has the end of each history when this one was chosen, and `table` has the rows."""
+
+    backup: StoreBackup
+    history: History
+    tips: dict[str, Header]
+    table: Path
+
+    @property
+    def tip(self) -> Header:
+        """The end of the restored history."""
+        return self.tips[self.history.name]
+
+    def summary(self) -> str:
+        """What the backup has, and what it omits."""
+        part, orders = self.backup.catalog, self.backup.orders("catalog")
+        text = f"History {self.history.name}: {plural(orders, 'order')}, hash chain verified"
+        text += f", last change at {time_text(part.stamp)}." if part.stamp else "."
+        if (rows := self.tip.last - part.ledger_length) > 0:
+            later = plural(self.tip.orders - orders, "order")
+            text += f" Omitted: {plural(rows, 'later ledger row')} with {later}."
+        return text
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options that `read_archive` takes."""
+    parser.add_argument(
+        "--until",
+        type=_time,
+        default=0,
+        metavar="TIME",
+        help="omit an archive's changes after this time, such as 2030-05-04T10:00:00+02:00"
+        " (default: restore all)",
+    )
+    parser.add_argument(
+        "--history",
+        default="",
+        metavar="ID",
+        help="history to restore if the archive has several (default: the current one)",
+    )
+
+
+def _time(text: str) -> int:
+    try:
+        return _Time().from_json(text)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(f"{text!r} {error}") from None
+
+
+def occasionally(say: Say) -> Progress:
+    """Progress for a log, which cannot replace its last line."""
+    shown = time.monotonic()
+
+    def show(text: str) -> None:
+        nonlocal shown
+        if text and time.monotonic() - shown >= _PROGRESS_S:
+            shown = time.monotonic()
+            say(text)
+
+    return show
+
+
+def read_archive(
+    objects: Objects,
+    scratch: Path,
+    warn: Say,
+    progress: Progress,
+    *,
+    until: int = 0,
+    history: str = "",
+) -> Restored:
+    """The store after its last change at or before `until` (0: at the end). The backup needs a file
+    in the directory `scratch`. Raises LocalError."""
+    progress(f"reading {objects.url}")
+    try:
+        name, tips = choose(objects, history, until, warn)
+        chosen, tip = History(objects, name), tips[name]
+        store, table = tip.store, scratch / "rows.sqlite"
+        preset = {"like": store.like, "dialect": store.dialect}
+        edition, modes = _edition(objects.url, store.edition, preset), _modes(store.modes)
+        levels.checked(store.level)
+        if any(store.replicas.get(role) not in GROUP_SIZES for role in GROUPS):
+            raise BadObject(f"history {name} has the invalid replica counts {store.replicas}")
+        rows = chain.from_iterable(_pages(chosen, tip, until, warn, progress))
+        write_rows(table, rows, lambda _, verified: list(map(_keys, _sales(verified))))
+        states = _rebuild(RowsOfFile(table), store, progress)
+    except Unsupported as error:
+        raise UnsupportedState(objects.url, error) from None
+    except (JournalError, OSError, RuntimeError, LookupError, ValueError) as error:
+        raise LocalError(f"cannot restore {objects.url}: {error}", "nothing was changed") from None
+    finally:
+        progress("")
+    ledger, stamp = states[0].ledger, states[0].stamp
+    if ledger.chain_at(tip.last) not in (None, tip.chain):
+        raise BadObject(f"row {tip.last} does not have the hash in {chosen.ledger.key()}")
+    machines: dict[str, CatalogState | OrderState] = {"catalog": states[0], "order": states[1]}
+    catalog, order = (
+        replace(
+            ReplayedState(role, ledger.length, 0, ledger.chain, machine).backup(
+                role, chosen.name, store.replicas[role]
+            ),
+            stamp=stamp,
+        )
+        for role, machine in machines.items()
+    )
+    backup = StoreBackup(
+        edition,
+        time_text(stamp or tip.origin.time),
+        store.replicas,
+        order,
+        catalog,
+        modes,
+        lambda _: ledger.rows.texts(),
+        preset,
+        store.settings,
+        dict.fromkeys(store.replicas, ledger.orders),
+        store.price_decimals,
+        table,
+    )
+    return Restored(backup, chosen, tips, table)
+
+
+def _pages(
+    history: History, tip: Header, until: int, warn: Say, progress: Progress
+) -> Iterator[list[str]]:
+    """The verified rows up to the time `until`."""
+    stamp = 0
+    try:
+        for rows in _all_pages(history, tip, warn):
+            last = _sale(rows[-1])
+            progress(f"verifying rows: {last.number:,} of {max(tip.last, last.number):,}")
+            if until and last.stamp > until:
+                count = bisect_right(rows, until, key=lambda row: _sale(row).stamp)
+                stamp = _sale(rows[count - 1]).stamp if count else stamp
+                if not stamp and until < tip.origin.time:
+                    earliest = time_text(min(_sale(rows[count]).stamp, tip.origin.time))
+                    raise LocalError(f"--until {time_text(until)} must be {earliest} or later")
+                yield rows[:count]
+                return
+            stamp = last.stamp
+            yield rows
+    except BadObject as error:
+        if not until or stamp < until:
+            hint = "nothing was changed; recover the object, for example from an earlier version"
+            rest = f", or discard all later changes with --until {time_text(stamp)}"
+            raise LocalError(str(error), hint + rest * bool(stamp)) from None
+        warn(f"{error}; the restore ends before it")
+
+
+def _all_pages(history: History, tip: Header, warn: Say) -> Iterator[list[str]]:
+    """Every row, from the newest base backup and the ledger after it. The rows of a bad object are
+    taken from any other run that has them. Raises BadObject."""
+    history.ledger.marker(warn)
+    end = max([tip.last, *history.ledger.firsts(tip.last)])  # an unreadable object counts too
+    runs = [(run, found.last) for run in history.bases().values() if (found := run.tip())]
+    runs = [*reversed(runs), (history.ledger, end)]
+    previous, done = "", 0
+    failed: dict[str, BadObject] = {}  # by run, for the next row
+    while done < end:
+        run, last = next(
+            (each for each in runs if each[1] > done and each[0].prefix not in failed), (None, 0)
+        )
+        if run is None:
+            raise next(iter(failed.values()))
+        try:
+            for rows in run.read(previous, last):
+                while failed:
+                    warn(f"{failed.popitem()[1]}; reading {run.prefix} instead")
+                previous, done = rows[-1], done + len(rows)
+                yield rows
+        except BadObject as error:
+            failed[run.prefix] = error
+
+
+def _rebuild(
+    table: RowsOfFile, store: StoreInfo, progress: Progress
+) -> tuple[CatalogState, OrderState]:
+    order, length = OrderState(table), table.last
+    order.level = store.level
+    order.orders.resume(length, _sale(table.text(length) or "").chain)
+    catalog = catalog_from_baseline(order.orders, sells_within_stock=store.sells_within_stock)
+    if catalog is None:
+        raise LocalError(
+            "the ledger does not list the items at that point",
+            "choose a time after the store reached feature level 3",
+        )
+    catalog.ledger.base = store.base
+
+    def count(page: tuple[LedgerRecord, ...]) -> None:
+        order._count(page)  # noqa: SLF001 - not a released name
+        progress(f"rebuilding the stock: {page[-1].number:,} of {length:,}")
+
+    catch_up(catalog, order.orders, store.level, count)
+    order.level = catalog.level
+    return catalog, order

@@ -1,0 +1,127 @@
+"""The init container that restores one catalog replica from an archive.
+
+Each replica restores for itself. The group forms only if all of them have the same state (PROTOCOL
+1.8), and the order group then copies its ledger. Once the group exists, this program does nothing.
+"""
+
+from __future__ import annotations
+
+import argparse
+import shutil
+import sys
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+
+from emporium.admin._archive.choice import survey
+from emporium.admin._archive.restore import Restored, add_options, occasionally, read_archive
+from emporium.admin._backup.object_store import open_target
+from emporium.admin._inspect.replay import read_log
+from emporium.admin.backup_job import _remove_abandoned, _scratch
+from emporium.local.errors import LocalError
+from emporium.ops.config.arguments import _of_kind
+from emporium.ops.config.setting_kinds import ADDRESSES
+from emporium.ops.errors import FatalError
+from emporium.ops.files import JOURNAL, REJOIN
+from emporium.ops.telemetry.scrape import read_status
+from emporium.storage._decimals_file import record_decimals
+from emporium.storage.data_folder import DataFolder, locked, set_aside
+from emporium.storage.journal import RESTORED_ROWS
+from emporium.storage.restore import _has_old, place, placed_backup
+
+_OWN: Final = "init-container"
+"""The group name in a state that this program has placed, as opposed to `emporium pods place`."""
+_REJOINS: Final = "Not restoring: the store is running, and this replica recovers from its peers."
+
+
+def _rejoins(given: argparse.Namespace) -> bool:
+    """If a peer has a group, keep this replica from forming another, and return True."""
+    if formed := any((read_status(str(peer)) or {}).get("group") for peer in given.catalog):
+        (given.data / REJOIN).touch()
+    return formed
+
+
+def _is_in_use(data: Path) -> bool:
+    """An own restore that has not formed a group yet is repeated: its options may have changed."""
+    if placed := placed_backup(data, "catalog"):
+        if placed.group != _OWN or not (data / JOURNAL).exists():
+            return placed.group != _OWN
+        report = read_log("catalog", data).report
+        return bool(report.group or report.problems)
+    return _has_old(data) or DataFolder(data).had_journal
+
+
+def _check(found: Restored, given: argparse.Namespace) -> None:
+    """Raise LocalError if the store must not start from this state."""
+    store, rows = found.tip.store, found.backup.catalog.ledger_length
+    if (store.edition, store.price_decimals) != (given.edition, given.price_decimals):
+        raise LocalError(
+            f"the archive needs edition={store.edition} and priceDecimals={store.price_decimals},"
+            f" but the chart has {given.edition} and {given.price_decimals}"
+        )
+    tips = found.tips
+    if given.archive not in ("", given.source):
+        with open_target(given.archive, patient=True) as own:
+            tips = tips | survey(own)[0]
+    for name, tip in tips.items():
+        if tip.origin.time > found.tip.origin.time and tip.last > tip.origin.inherited == rows:
+            raise LocalError(
+                f"this state was restored before, and history {name} has continued from it",
+                "set restore.from to its archive, and remove restore.until and restore.history; to"
+                f" discard its changes, set restore.history={name} with restore.until",
+            )
+    if found.tip.last <= rows and (found.history.ledger.tip() or found.tip).last > found.tip.last:
+        raise LocalError(
+            "the archive is still growing, so the replicas would restore different states",
+            "stop its store or set restore.until to a past time, then uninstall and install again",
+        )
+
+
+def _restore(given: argparse.Namespace) -> str:
+    data: Path = given.data
+    data.mkdir(parents=True, exist_ok=True)
+    _remove_abandoned(data)
+    if _is_in_use(data):
+        return "Not restoring: this volume already has a store."
+    if _rejoins(given):
+        return _REJOINS
+    with (
+        locked(data),
+        _scratch(data) as scratch,
+        open_target(given.source, patient=True) as objects,
+    ):
+        found = read_archive(
+            objects, scratch, print, occasionally(print), until=given.until, history=given.history
+        )
+        if _rejoins(given):  # the peers' NetworkPolicies admit a new pod only after a moment
+            return _REJOINS
+        _check(found, given)
+        if _has_old(data):  # a journal that never joined a group
+            shutil.rmtree(set_aside(data))
+        table = found.table.replace(data / f"{RESTORED_ROWS}.new")
+        record_decimals(data, given.price_decimals)
+        place(data, replace(found.backup.catalog, group=_OWN), table)
+    return found.summary()
+
+
+def main(arguments: Sequence[str] | None = None) -> int:
+    """The command line."""
+    parser = argparse.ArgumentParser(prog="restore_replica")
+    parser.add_argument("source")
+    parser.add_argument("--data", type=Path, required=True)
+    parser.add_argument("--catalog", type=_of_kind(ADDRESSES), required=True, help="health ports")
+    parser.add_argument("--edition", required=True)
+    parser.add_argument("--price-decimals", type=int, required=True)
+    parser.add_argument("--archive", default="", help="where the restored store will archive")
+    add_options(parser)
+    try:
+        print(_restore(parser.parse_args(arguments)))
+    except (LocalError, FatalError, OSError) as error:
+        print(f"NOT RESTORED: {error}\n{getattr(error, 'hint', '')}".strip(), file=sys.stderr)
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

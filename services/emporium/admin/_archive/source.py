@@ -1,0 +1,104 @@
+"""Reads committed rows from the catalog's leader, an archive object's worth at a time."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from http import HTTPStatus
+from typing import Any, Final
+from urllib.parse import urlencode
+
+import msgspec
+from msgspec.structs import asdict, replace
+
+from emporium.admin._archive.layout import Header, History
+from emporium.contracts._archive import ROWS_PATH, ReadRows, RowPage
+from emporium.ledger.records import order_count
+from emporium.ledger.sales import _sale, _with_index
+from emporium.local.errors import LocalError
+from emporium.ops.config.setting_kinds import Address
+from emporium.ops.errors import NotServing
+from emporium.ops.json_client import ask_json
+
+OBJECT_CHARACTERS: Final = 2 * 1024 * 1024
+TIMEOUT_S: Final = 1.5
+"""An unresponsive leader has been replaced by then."""
+
+Source = Callable[[ReadRows], RowPage]
+
+
+class NoLeader(LocalError):
+    """No catalog replica has returned rows."""
+
+
+class OtherHistory(LocalError):
+    """The store's ledger does not continue a history."""
+
+
+class CatalogLeader:
+    """A `Source` over HTTP. `known` has fields of `StoreInfo` that the replicas lack."""
+
+    def __init__(
+        self,
+        addresses: Callable[[], Sequence[Address]],
+        token: Callable[[], str],
+        known: Mapping[str, Any] | None = None,
+    ) -> None:
+        self._addresses, self._token, self._known = addresses, token, known or {}
+        self._leader: Address | None = None
+
+    def __call__(self, query: ReadRows) -> RowPage:
+        """Raises NoLeader."""
+        path = f"{ROWS_PATH}?{urlencode({k: v for k, v in asdict(query).items() if v})}"
+        reasons = []
+        for address in sorted(self._addresses(), key=lambda each: each != self._leader):
+            try:
+                status, body = ask_json(address, "GET", path, self._token(), TIMEOUT_S)
+            except NotServing as error:
+                reasons.append(str(error))
+                continue
+            if status == HTTPStatus.OK:
+                self._leader, page = address, msgspec.convert(body, RowPage)
+                return replace(page, store=replace(page.store, **self._known))
+            unset = status == HTTPStatus.NOT_FOUND
+            reasons.append(
+                f"{address}: {'EMPORIUM_ARCHIVE is not set' if unset else body.get('detail')}"
+            )
+        raise NoLeader(f"cannot read the ledger: {'; '.join(reasons)}")
+
+
+def read_after(source: Source, history: History, row: int, chain: str, last: int = 0) -> RowPage:
+    """The page after a row of `history` that has the hash `chain`. Raises OtherHistory."""
+    page = source(ReadRows(row, last))
+    if page.previous != chain or not history.belongs_to(page.group):
+        raise OtherHistory(f"the store does not continue history {history.name} at row {row}")
+    return page
+
+
+def next_object(
+    source: Source, history: History, tip: Header, last: int
+) -> tuple[Header, list[str]]:
+    """The object that follows `tip` and ends at or before row `last`. It ends with a whole log
+    entry, so that a restore never has half of an item batch or of a replacement."""
+    rows: list[str] = []
+    chain, characters = tip.chain, 0
+    while True:
+        page = read_after(source, history, tip.last + len(rows), chain, last)
+        if not page.rows:
+            raise OtherHistory(f"the store no longer has row {last}")
+        rows += page.rows
+        chain, characters = _sale(rows[-1]).chain, characters + sum(map(len, page.rows))
+        if tip.last + len(rows) == last:
+            break
+        if characters >= OBJECT_CHARACTERS and (whole := _in_whole_entries(rows)):
+            del rows[whole:]
+            break
+    end = _sale(rows[-1])
+    tip = replace(tip, last=end.number, chain=end.chain, orders=order_count(end), stamp=end.stamp)
+    return replace(tip, store=page.store, written=page.now), [_with_index(row, 0) for row in rows]
+
+
+def _in_whole_entries(rows: Sequence[str]) -> int:
+    """The number of rows before those of the last log entry, which may continue. The rows that a
+    group began with all have index 0."""
+    index = rows[-1][rows[-1].rindex(",") :]
+    return len(rows) if index == ",0]" else sum(not row.endswith(index) for row in rows)

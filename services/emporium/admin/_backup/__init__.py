@@ -1,0 +1,1 @@
+"""Backup files: their contents and rotation, copies from and to pods, and object storage."""

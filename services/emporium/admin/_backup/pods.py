@@ -1,0 +1,449 @@
+"""The data of a store on Kubernetes: from its pods into a data folder and back, by `kubectl`.
+
+`verify`, `backup` and `group force-new` read a folder that was pulled; the volumes get what
+`restore` or `force-new` wrote into one. The text of `in_pod.py` runs in a pod for both.
+
+No replica may run while volumes are written: the StatefulSets are scaled to zero, each volume is
+mounted by a pod that only waits (with the StatefulSet's own image and rights), and the StatefulSets
+are scaled back when every volume is done. After an interruption the command can be run again.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import statistics
+import subprocess
+import tarfile
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import IO, Any, Final, Protocol
+
+from emporium.admin._backup import in_pod
+from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
+from emporium.contracts.edition import COURSE
+from emporium.contracts.roles import GROUPS
+from emporium.local.errors import LocalError
+from emporium.local.folder import NOT_PULLED, StoreFolder, read_store, write_json
+from emporium.local.layout import GROUP_SIZES
+from emporium.migrations import backups
+from emporium.migrations.offline import read_any_journal
+from emporium.ops._paths import exists
+from emporium.ops.errors import JournalError
+from emporium.storage._decimals_file import stored_decimals
+from emporium.storage.backup import backup_lines
+from emporium.storage.data_folder import RESTORE, use_up
+from emporium.storage.restore import placed_lines
+from emporium.storage.row_table import Progress
+
+COMMAND_S: Final = 600.0
+"""How long a command may last in which no data moves."""
+SHOWN_S: Final = 1.0
+GONE_S: Final = 180.0
+POLL_S: Final = 0.5
+_DROPPED: Final = ("livenessProbe", "readinessProbe", "startupProbe", "lifecycle", "ports")
+_MADE_BY: Final = "emporium/made-by"
+
+
+class Source(Protocol):
+    """Where journals are pulled from. All methods raise LocalError."""
+
+    @property
+    def namespace(self) -> str:
+        """That of the release."""
+
+    @property
+    def store(self) -> str:
+        """The prefix of its StatefulSets' names."""
+
+    def statefulset(self, role: str) -> dict[str, Any]:
+        """The StatefulSet of a group."""
+
+    def journal(self, pod: str, folder: Path) -> None:
+        """Copy the journal of a running pod into `folder`."""
+
+    def claim(self, pod: str) -> str:
+        """The volume claim of a replica; empty when it was deleted."""
+
+
+@dataclass(frozen=True, slots=True)
+class Pods:
+    """The pods of one release. `store` is the prefix of its StatefulSets' names."""
+
+    namespace: str
+    store: str
+    kubectl: str = "kubectl"
+    progress: Progress = lambda _: None
+
+    def statefulset(self, role: str) -> dict[str, Any]:
+        """The StatefulSet of a group. Raises LocalError."""
+        name = f"{self.store}-{role}"
+        found: dict[str, Any] = json.loads(self._run("get", "statefulset", name, "-o", "json"))
+        return found
+
+    def journal(self, pod: str, folder: Path) -> None:
+        """Copy the journal of a running pod into `folder`. Raises LocalError."""
+        with tempfile.TemporaryFile() as copied:
+            self._run_in(pod, "copy", out=copied)
+            copied.seek(0)
+            self.progress(f"{pod}: unpacking the journal")
+            unpack(pod, copied, folder)
+
+    def claim(self, pod: str) -> str:
+        """The volume claim of a replica, as kubectl names it; empty when it was deleted. Raises
+        LocalError."""
+        return self._run("get", "pvc", f"data-{pod}", "--ignore-not-found", "-o", "name").strip()
+
+    def scale(self, role: str, replicas: int) -> None:
+        """Set the number of pods of a group. Raises LocalError."""
+        self._run("scale", "statefulset", f"{self.store}-{role}", f"--replicas={replicas}")
+
+    def wait_until_gone(self, names: list[str]) -> None:
+        """Wait until pods have ended. Raises LocalError after `GONE_S`."""
+        self.progress(f"waiting for {', '.join(names)} to terminate")
+        until = time.monotonic() + GONE_S
+        while left := self._run("get", "pod", *names, "--ignore-not-found", "-o", "name").split():
+            if time.monotonic() > until:
+                raise LocalError(f"pods did not terminate within {GONE_S:.0f} s: {', '.join(left)}")
+            time.sleep(POLL_S)
+
+    def place(self, statefulset: dict[str, Any], number: int, state: IO[bytes]) -> str:
+        """Write a starting state into the volume of a stopped replica. Returns a sentence. Raises
+        LocalError."""
+        state.seek(0)
+        with self._waiting(waiting_pod(statefulset, number)) as name:
+            done = self._run_in(name, "place", source=state)
+        # The answer starts with the folder, which is the same in every pod.
+        return f"{statefulset['metadata']['name']}-{number}:{done.strip().partition(':')[2]}"
+
+    def fetch(self, path: Path) -> None:
+        """Copy the newest backup of the release's CronJob out of its volume. Raises LocalError."""
+        name = f"{self.store}-backup"
+        cronjob = json.loads(self._run("get", "cronjob", name, "-o", "json"))
+        template = cronjob["spec"]["jobTemplate"]["spec"]["template"]
+        with self._waiting(_waiting(template, f"{name}-volume")) as pod, path.open("xb") as file:
+            self._run_in(pod, "newest", out=file)
+
+    @contextlib.contextmanager
+    def _waiting(self, pod: dict[str, Any]) -> Iterator[str]:
+        """The name of a pod that runs meanwhile. Raises LocalError."""
+        name = pod["metadata"]["name"]
+        self.progress(f"{name}: starting")
+        self._run("delete", "pod", name, "--ignore-not-found", "--wait")
+        self._run("create", "-f", "-", given=json.dumps(pod))
+        try:
+            self._run("wait", "--for=condition=Ready", f"pod/{name}", f"--timeout={GONE_S:.0f}s")
+            yield name
+        finally:
+            self._run("delete", "pod", name, "--ignore-not-found", "--wait")
+
+    def _run_in(
+        self,
+        pod: str,
+        command: str,
+        *,
+        source: IO[bytes] | None = None,
+        out: IO[bytes] | None = None,
+    ) -> str:
+        """Run a command of `in_pod` in a pod, with `source` as its input. Returns its output; empty
+        when it goes to `out`. Raises LocalError."""
+        words = ["exec", *(["-i"] if source else []), pod]
+        words += ["--", "python3", "-c", in_pod_source(), command]
+        return self._run(*words, source=source, out=out, about=pod)
+
+    def _run(
+        self,
+        *words: str,
+        given: str = "",
+        source: IO[bytes] | None = None,
+        out: IO[bytes] | None = None,
+        about: str = "",
+    ) -> str:
+        """The output of a kubectl command with the input `given` or `source`; empty when it goes to
+        `out`. Raises LocalError."""
+        try:
+            with tempfile.TemporaryFile() as text:
+                text.write(given.encode())
+                text.seek(0)
+                with subprocess.Popen(
+                    [self.kubectl, "--namespace", self.namespace, *words],
+                    stdin=source or text,
+                    stdout=out or subprocess.PIPE,
+                    stderr=subprocess.PIPE,
+                ) as process:
+                    output, told = wait_for_end(
+                        process,
+                        source or out,
+                        lambda size: self.progress(f"{about}: {size / 1e6:,.0f} MB"),
+                    )
+        except FileNotFoundError:
+            raise LocalError(f"{self.kubectl} not found", "install it and add it to PATH") from None
+        except subprocess.TimeoutExpired:
+            raise LocalError(
+                f"kubectl {words[0]} timed out after {COMMAND_S:.0f} s without progress"
+            ) from None
+        if process.returncode:
+            errors = told.decode(errors="replace").strip().splitlines() or ["no output"]
+            # kubectl's own last line only repeats that the command failed.
+            lines = [line for line in errors if not line.startswith("command terminated")]
+            raise LocalError(f"kubectl {' '.join(words[:3])}: {(lines or errors)[-1]}")
+        return (output or b"").decode()
+
+
+def wait_for_end(
+    process: subprocess.Popen[bytes], data: IO[bytes] | None, show: Callable[[int], object]
+) -> tuple[bytes, bytes]:
+    """The output and the errors of a process, when it has ended. `show` gets the number of bytes
+    that it has read from, or written to, the file `data`. Raises subprocess.TimeoutExpired when
+    nothing moves for `COMMAND_S`."""
+    moved, until = 0, time.monotonic() + COMMAND_S
+    try:
+        while True:
+            try:
+                return process.communicate(timeout=SHOWN_S)
+            except subprocess.TimeoutExpired:
+                # Both processes have one offset in the file.
+                offset = os.lseek(data.fileno(), 0, os.SEEK_CUR) if data else 0
+                if offset != moved:
+                    moved, until = offset, time.monotonic() + COMMAND_S
+                    show(moved)
+                elif time.monotonic() > until:
+                    raise
+    except BaseException:
+        process.kill()
+        raise
+
+
+def in_pod_source() -> str:
+    """The text of the program that runs in a replica's pod."""
+    return Path(in_pod.__file__).read_text("utf-8")
+
+
+def unpack(pod: str, stream: IO[bytes], folder: Path) -> None:
+    """Write the files of a pod's journal. Raises LocalError."""
+    try:
+        _unpack(stream, folder)
+    except (tarfile.TarError, OSError) as error:
+        raise LocalError(f"{pod}: cannot unpack the journal: {error}") from None
+
+
+def _unpack(stream: IO[bytes], folder: Path) -> None:
+    """Raises OSError for any other file."""
+    folder.mkdir(parents=True)
+    with tarfile.open(fileobj=stream, mode="r|") as tar:
+        for member in tar:
+            content = tar.extractfile(member)
+            if member.name not in in_pod.COPIED or content is None:
+                raise OSError(f"unexpected file {member.name!r} in the archive")
+            with (folder / member.name).open("xb") as file:
+                while piece := content.read(1 << 20):
+                    file.write(piece)
+
+
+def waiting_pod(statefulset: dict[str, Any], number: int) -> dict[str, Any]:
+    """A pod that mounts the volume of a replica and runs nothing of the store."""
+    name = f"{statefulset['metadata']['name']}-{number}"
+    pod = _waiting(statefulset["spec"]["template"], f"{name}-volume")
+    pod["spec"]["volumes"] = [
+        *(volume for volume in pod["spec"].get("volumes", []) if volume["name"] != "data"),
+        {"name": "data", "persistentVolumeClaim": {"claimName": f"data-{name}"}},
+    ]
+    return pod
+
+
+def _waiting(template: dict[str, Any], name: str) -> dict[str, Any]:
+    """A pod with the rights and volumes of a template, whose first container waits."""
+    spec: dict[str, Any] = json.loads(json.dumps(template["spec"]))
+    for field in ("affinity", "topologySpreadConstraints"):
+        spec.pop(field, None)
+    spec["automountServiceAccountToken"] = False
+    container = spec["containers"][0]  # the others are the user's, and may write
+    spec["containers"] = [container]
+    for field in _DROPPED:
+        container.pop(field, None)
+    container["command"] = ["python3", "-c", in_pod_source(), "wait"]
+    return {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {
+            "name": name,
+            "labels": {_MADE_BY: "emporium-pods"},
+        },
+        "spec": {**spec, "restartPolicy": "Never"},
+    }
+
+
+def _setting(statefulset: dict[str, Any], name: str, default: str | None = None) -> str:
+    """A setting of a group's pods. Raises LocalError if it is absent and has no default."""
+    container = statefulset["spec"]["template"]["spec"]["containers"][0]
+    for variable in container.get("env", []):
+        if variable["name"] == f"EMPORIUM_{name}":
+            return str(variable.get("value", ""))
+    if default is not None:
+        return default
+    raise LocalError(
+        f"EMPORIUM_{name} is not set in StatefulSet {statefulset['metadata']['name']}",
+        "--store must be the prefix of the release's StatefulSet names",
+    )
+
+
+def _dialect(statefulset: dict[str, Any]) -> str:
+    """The dialect of a group's pods; empty for the default, which the chart does not set."""
+    return _setting(statefulset, "DIALECT", "")
+
+
+def _decimals(statefulset: dict[str, Any]) -> int:
+    return int(_setting(statefulset, "PRICE_DECIMALS", "") or DEFAULT_DECIMALS)
+
+
+# --- the commands ---
+
+
+def pull(pods: Source, folder: StoreFolder) -> Iterator[str]:
+    """Copy every journal that can be reached into a fresh folder. Yields a sentence for each. A
+    replica whose volume still exists is marked, so that it doesn't count as lost. Raises
+    LocalError."""
+    if any((folder.root / "replicas").glob("*/*")) or exists(folder.store_file):
+        raise LocalError(
+            f"{folder.root} already contains data", "choose a new directory with --data"
+        )
+    store: dict[str, Any] = {}
+    for role in GROUPS:
+        statefulset = pods.statefulset(role)
+        store["edition"] = _setting(statefulset, "EDITION")
+        store[role] = len(_setting(statefulset, role.upper()).split(","))
+        store[f"{role}_mode"] = _setting(statefulset, "MODE")
+        if dialect := _dialect(statefulset):
+            store["dialect"] = dialect
+        configured = _decimals(statefulset)
+    folder.make()
+    store["made"] = f"{pods.namespace}/{pods.store}, {time.strftime('%Y-%m-%d %H:%M:%S')}"
+    write_json(folder.store_file, store | decimals_record(configured))
+    recorded: list[int] = []
+    # Orders first: the catalog's ledger, read later, then includes them all.
+    for name in (
+        f"{role}-{number}" for role in ("order", "catalog") for number in range(store[role])
+    ):
+        target = folder.replica(name)
+        try:
+            pods.journal(f"{pods.store}-{name}", target)
+        except LocalError as error:
+            yield f"{name}: NOT pulled: {error}{_mark_unless_lost(pods, name, target, error)}"
+            continue
+        report, _ = read_any_journal(target)
+        state = f"intact, up to entry {report.last_index}" if report.group else "empty journal"
+        yield f"{name}: {'; '.join(report.problems) or state}"
+        try:
+            if report.group and (decimals := stored_decimals(target)) is not None:
+                recorded.append(decimals)
+        except JournalError as error:
+            yield f"{name}: {error}"
+    if recorded:  # the StatefulSets may have a changed value, which their new pods reject
+        write_json(folder.store_file, store | decimals_record(statistics.mode(recorded)))
+
+
+def _mark_unless_lost(pods: Source, name: str, target: Path, error: LocalError) -> str:
+    """Write `NOT_PULLED` in place of a journal, unless its volume claim was deleted. Returns the
+    consequence."""
+    try:
+        lost = not pods.claim(f"{pods.store}-{name}")
+    except LocalError:  # unknown: the volume may still exist
+        lost = False
+    if lost:
+        return "; its volume claim was deleted, so the journal counts as lost"
+    target.mkdir(parents=True, exist_ok=True)
+    (target / NOT_PULLED).write_text(f"{error}\n", "utf-8")
+    return "; the journal may still be intact in its volume"
+
+
+def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
+    """Write the starting states that `restore` or `force-new` made into the volumes. Yields a
+    sentence for each step. Stops the groups before and starts them after. Raises LocalError, and
+    then the groups stay stopped."""
+    parts = starting_states(folder)
+    sets = {role: pods.statefulset(role) for role in parts}
+    for role, states in parts.items():
+        have = len(_setting(sets[role], role.upper()).split(","))
+        if have != len(states):
+            raise LocalError(
+                f"the release has {have} {role} replicas, but {folder.root} has {len(states)}",
+                "install a release with the same number of replicas first",
+            )
+    decimals = decimals_in(read_store(folder) or {})
+    if any(_decimals(each) != decimals for each in sets.values()):
+        raise LocalError(
+            f"the prices in {folder.root} have {decimals} decimal places; install a release with"
+            f" priceDecimals={decimals} first"
+        )
+    lines = {role: _placed_lines(states[0].parent, role) for role, states in parts.items()}
+    dialect = (read_store(folder) or {}).get("dialect")
+    if dialect and any((_dialect(each) or COURSE) != dialect for each in sets.values()):
+        yield f"warning: the data uses dialect {dialect}; set the chart's `dialect` to match"
+    for role in parts:
+        pods.scale(role, 0)
+        yield f"{role}: stopped"
+    for role, states in parts.items():
+        pods.wait_until_gone([f"{pods.store}-{role}-{number}" for number in range(len(states))])
+        with tempfile.TemporaryFile() as state:
+            pods.progress(f"{role}: reading the bootstrap state")
+            state.writelines(line.encode() for line in lines[role])
+            for number in range(len(states)):
+                yield pods.place(sets[role], number, state)
+    for role, states in parts.items():
+        pods.scale(role, len(states))
+        _use_up(folder, role, len(states))
+        yield f"{role}: starting {len(states)} replicas"
+    for role, states in parts.items():
+        for number in range(len(states), GROUP_SIZES[-1]):
+            with contextlib.suppress(LocalError):  # the store runs; this is only a hint
+                if claim := pods.claim(f"{pods.store}-{role}-{number}"):
+                    yield (
+                        f"{claim} holds the old group's data: delete it before adding {role}"
+                        " replicas"
+                    )
+
+
+def _placed_lines(directory: Path, role: str) -> Iterator[str]:
+    try:
+        old = backups.read_placed(directory, role)
+        return backup_lines(*old) if old else placed_lines(directory, role)
+    except (JournalError, OSError) as error:
+        raise LocalError(f"{directory.name}: {error}") from None
+
+
+def _use_up(folder: StoreFolder, role: str, replicas: int) -> None:
+    """Mark starting states as used: a second start from one would undo all that the group did
+    since. Raises LocalError."""
+    try:
+        for number in range(replicas):
+            use_up(folder.replica(f"{role}-{number}"))
+    except OSError as error:
+        raise LocalError(f"cannot mark the bootstrap state as used: {error}") from None
+
+
+def starting_states(folder: StoreFolder) -> dict[str, list[Path]]:
+    """The files of the starting states in a folder, by role and id. Raises LocalError when there is
+    none, or not one for every replica of a group."""
+    store = read_store(folder) or {}
+    found: dict[str, list[Path]] = {}
+    for role in GROUPS:
+        files = [folder.replica(f"{role}-{n}") / RESTORE for n in range(int(store.get(role, 0)))]
+        existing = [file for file in files if exists(file)]
+        if existing and len(existing) < len(files):
+            raise LocalError(
+                f"{folder.root} has a bootstrap state for only {len(existing)} of {len(files)}"
+                f" {role} replicas"
+            )
+        if existing:
+            found[role] = files
+    if not found:
+        raise LocalError(
+            f"{folder.root} contains no unused bootstrap state",
+            f"run {folder.command('restore FILE')} or {folder.command('group force-new ROLE')}"
+            " first",
+        )
+    return found

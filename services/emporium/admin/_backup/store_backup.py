@@ -1,0 +1,489 @@
+"""`emporium backup` and `restore`: both groups in one file.
+
+    {"format": "emporium-store-backup", "version": 3, "edition": …, "made": …,
+     "replicas": {"catalog": 3, "order": 3}, "modes": {"catalog": …, "order": …},
+     "like": …, "dialect": …, "price_decimals": …, "settings": {…}}
+    the lines of the order group's backup
+    the lines of the catalog's
+
+Each group's part has its own checksums (`storage/backup.py`). The catalog's part is taken after the
+order's, so that the ledger includes every order. `restore` puts each part into the data folder of
+every replica of its group. They start as new groups (PROTOCOL 1.8), so that no part of the old
+groups can mix with them. Files are read and written line by line. Versions 1 and 2 are read whole,
+by `migrations.backups`.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import re
+import stat
+import time
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass, field, replace
+from itertools import islice
+from pathlib import Path
+from typing import Any
+
+from emporium.admin._inspect.replay import (
+    DamagedState,
+    ReplayedState,
+    UnsupportedState,
+    choose_log,
+    read_log,
+    replay,
+)
+from emporium.catalog.state_machine import CatalogState
+from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
+from emporium.contracts.edition import COURSE
+from emporium.contracts.roles import GROUPS
+from emporium.editions import EditionError, find_edition
+from emporium.ledger.sales import keys_of_rows
+from emporium.local import modes
+from emporium.local.errors import LocalError
+from emporium.local.folder import FORCED_ROLE, StoreFolder, read_json, read_store, write_json
+from emporium.local.launcher import Launcher
+from emporium.local.layout import GROUP_SIZES
+from emporium.local.lost_data import record_formed
+from emporium.migrations import backups
+from emporium.migrations.states import MALFORMED
+from emporium.ops._paths import exists
+from emporium.ops.errors import FatalError, JournalError
+from emporium.ops.files import JOURNAL, replace_lines, sync_folder
+from emporium.order.state_machine import OrderState
+from emporium.replication import unsupported
+from emporium.replication.policies import policy_of
+from emporium.replication.wire import Unsupported
+from emporium.storage._decimals_file import record_decimals
+from emporium.storage.backup import (
+    VERSIONS,
+    Backup,
+    backup_lines,
+    decode_backup,
+    encode_backup,
+    read_lines,
+    read_rows,
+)
+from emporium.storage.restore import _staged_rows, retire
+
+FORMAT, VERSION = "emporium-store-backup", 3
+ROLES = ("order", "catalog")
+"""The parts of a file, in their order."""
+PRESET = ("like", "dialect")
+"""Fields of store.json that a backup keeps. Backups of earlier releases lack them."""
+SHOWN_ROWS = 100_000
+
+Progress = Callable[[str], None]
+RowTexts = Callable[[str], Iterable[str]]
+"""The rows of a group, by its role."""
+
+
+@dataclass(frozen=True, slots=True)
+class StoreBackup:
+    """Both groups of a store. `replicas` has the number of replicas of each group."""
+
+    edition: str
+    made: str
+    replicas: dict[str, int]
+    order: Backup
+    catalog: Backup
+    modes: dict[str, str]  # of each group; `restore` may choose others
+    row_texts: RowTexts
+    preset: dict[str, str] = field(default_factory=dict)  # see PRESET
+    settings: dict[str, str] = field(default_factory=dict)  # that `up` remembers
+    order_counts: dict[str, int] = field(default_factory=dict)  # by role; default: one per row
+    _price_decimals: int = DEFAULT_DECIMALS
+    _table: Path | None = None  # the catalog's rows, if they are in a table already
+
+    def orders(self, role: str) -> int:
+        """The number of orders in one group's part."""
+        return self.order_counts.get(role, self.part(role).ledger_length)
+
+    def part(self, role: str) -> Backup:
+        """The backup of one group."""
+        return self.order if role == "order" else self.catalog
+
+    def lines(self, role: str, progress: Progress) -> Iterator[str]:
+        """The lines of one group's part."""
+        part = self.part(role)
+        return backup_lines(part, _counted(self.row_texts(role), part, progress))
+
+
+def _counted(texts: Iterable[str], part: Backup, progress: Progress) -> Iterator[str]:
+    """The same texts; shows how many there were."""
+    progress(f"{part.role}: 0 of {part.ledger_length:,}")  # the first one may be far into a file
+    for count, text in enumerate(texts, 1):
+        yield text
+        if count % SHOWN_ROWS == 0:
+            progress(f"{part.role}: {count:,} of {part.ledger_length:,}")
+    progress("")
+
+
+def back_up(
+    folder: StoreFolder,
+    store: dict[str, Any],
+    path: Path,
+    warn: Callable[[str], object],
+    progress: Progress,
+) -> StoreBackup:
+    """Write a backup of a store, running or not, to `path`. `store` is its store.json. A journal
+    whose damage is found on the way is left out, and the others are read from the start. Raises
+    LocalError, also when they are no majority."""
+    damaged: set[str] = set()
+    while True:
+        try:
+            backup = _take_backup(folder, store, damaged)
+            write_store_backup(path, backup, progress)
+        except DamagedState as error:
+            progress("")
+            warn(f"{error}; skipping this journal")
+            damaged.add(error.name)
+        else:
+            return backup
+
+
+def _take_backup(folder: StoreFolder, store: dict[str, Any], damaged: set[str]) -> StoreBackup:
+    replicas = {role: int(store[role]) for role in GROUPS}
+    states: dict[str, ReplayedState] = {}
+    parts: dict[str, Backup] = {}
+    for role in ROLES:
+        names = [f"{role}-{number}" for number in range(replicas[role])]
+        logs = [read_log(name, folder.replica(name)) for name in names]
+        log = choose_log(
+            role, [replace(e, contents=None) if e.name in damaged else e for e in logs]
+        )
+        states[role] = replay(role, log)
+        parts[role] = states[role].backup(role, log.report.group, replicas[role])
+    if not states["catalog"].has_sales(parts["order"].ledger_length, parts["order"].ledger_chain):
+        raise _apart(parts["order"], parts["catalog"])
+    return StoreBackup(
+        edition=str(store["edition"]),
+        made=time.strftime("%Y-%m-%d %H:%M:%S"),
+        replicas=replicas,
+        order=parts["order"],
+        catalog=parts["catalog"],
+        modes=modes.recorded(store),
+        row_texts=lambda role: states[role].row_texts(),
+        preset={name: str(store.get(name, "")) for name in PRESET},
+        settings=_portable_settings(folder),
+        order_counts={role: states[role].sales.orders for role in ROLES},
+        _price_decimals=decimals_in(store),
+    )
+
+
+def _settings(folder: StoreFolder) -> dict[str, str]:
+    recorded = read_json(folder.settings_file) or {}
+    return {name: value for name, value in recorded.items() if name != "format"}
+
+
+def _portable_settings(folder: StoreFolder) -> dict[str, str]:
+    """Without the archive's target, to which a copy that is restored for a drill must not write."""
+    return {name: value for name, value in _settings(folder).items() if name != "ARCHIVE"}
+
+
+def _apart(order: Backup, catalog: Backup) -> LocalError:
+    """The error for orders that aren't in the catalog's ledger."""
+    return LocalError(
+        f"catalog and order histories have diverged: the order group's {order.ledger_length}"
+        f" ledger rows do not match the catalog's {catalog.ledger_length}",
+        "one group has lost entries; use an earlier backup",
+    )
+
+
+KINDS = (
+    (stat.S_ISLNK, "a symbolic link"),
+    (stat.S_ISDIR, "a directory"),
+    (stat.S_ISFIFO, "a FIFO"),
+    (stat.S_ISSOCK, "a socket"),
+)
+
+
+def check_target(path: Path) -> None:
+    """Refuse to replace anything but a file: a link, a device or a folder. Raises LocalError."""
+    try:
+        mode = path.lstat().st_mode
+    except FileNotFoundError:
+        if not path.parent.is_dir():
+            raise LocalError(f"{path.parent}: no such directory") from None
+        return
+    except OSError as error:
+        raise LocalError(f"{path}: {error.strerror}") from None
+    if not stat.S_ISREG(mode):
+        kind = next((name for is_one, name in KINDS if is_one(mode)), "a device")
+        raise LocalError(
+            f"{path} is {kind}; a backup can only replace a regular file",
+            "choose another file name",
+        )
+
+
+def write_store_backup(path: Path, backup: StoreBackup, progress: Progress) -> None:
+    """Write the whole file or none, for its owner only. Raises LocalError, and what the rows of the
+    backup raise."""
+    check_target(path)
+    try:
+        replace_lines(path, _file_lines(backup, progress))
+    except OSError as error:
+        raise LocalError(f"{path}: {error.strerror}") from None
+
+
+def _file_lines(backup: StoreBackup, progress: Progress) -> Iterator[str]:
+    head = {
+        "format": FORMAT,
+        "version": max(backup.order.version, backup.catalog.version),
+        "edition": backup.edition,
+        "made": backup.made,
+        "replicas": backup.replicas,
+        "modes": backup.modes,
+        **backup.preset,
+        **decimals_record(backup._price_decimals),  # noqa: SLF001
+        "settings": backup.settings,
+    }
+    yield json.dumps(head) + "\n"
+    for role in ROLES:
+        yield from backup.lines(role, progress)
+
+
+def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
+    """Read and verify a backup, every line of it. Raises LocalError."""
+    head = _head(path)
+    progress(f"reading {path}")
+    try:
+        replicas = {role: head["replicas"][role] for role in GROUPS}
+        if head["version"] in backups.VERSIONS:
+            found = backups.read_parts(path)
+            parts = {role: found[role][0] for role in ROLES}
+            texts: RowTexts = lambda role: found[role][1]  # noqa: E731 - the other is a method
+        else:
+            parts, texts = _read_parts(path), lambda role: _texts_of(path, role)
+        preset = {name: str(head[name]) for name in PRESET if name in head}
+        backup = StoreBackup(
+            _edition(path, head["edition"], preset),
+            _date(head["made"]),
+            replicas,
+            parts["order"],
+            parts["catalog"],
+            _modes(dict(head.get("modes", {}))),
+            texts,
+            preset,
+            dict(head.get("settings", {})),
+            _price_decimals=decimals_in(head),
+        )
+        if any(type(count) is not int or count not in GROUP_SIZES for count in replicas.values()):
+            raise LocalError(
+                f"{path}: the backup is corrupt: replica counts must be 1, 3 or 5, got"
+                f" {backup.replicas}"
+            )
+        for part, machine in ((backup.order, OrderState), (backup.catalog, CatalogState)):
+            with unsupported.located(f"{part.role} snapshot at index {part.index}"):
+                machine.check_snapshot(part.head)
+        backup = replace(backup, order_counts=_check_rows(backup, progress))
+    except Unsupported as error:
+        raise UnsupportedState(str(path), error) from None
+    except JournalError as error:
+        raise LocalError(f"{path}: the backup is corrupt: {error}") from None
+    except (*MALFORMED, RuntimeError):
+        raise LocalError(f"{path}: the backup is corrupt: a section is malformed") from None
+    return backup
+
+
+def _read_parts(path: Path) -> dict[str, Backup]:
+    """The first line of each group's part. Raises JournalError and ValueError."""
+    lines, parts = read_lines(path), {}
+    next(lines)
+    for role in ROLES:
+        part = decode_backup(next(lines, ""))
+        if part.role != role:
+            raise ValueError("a backup section has the wrong role")
+        parts[role] = part
+        next(islice(lines, part.ledger_length, None), "")  # its rows and its last line
+    return parts
+
+
+def _texts_of(path: Path, role: str) -> Iterator[str]:
+    """The rows of one group's part. Raises JournalError at the end of a damaged one."""
+    lines = read_lines(path)
+    next(lines)
+    for each in ROLES:
+        part = decode_backup(next(lines))
+        if each == role:
+            yield from read_rows(lines, part.ledger_length)
+            return
+        next(islice(lines, part.ledger_length, None), "")
+
+
+def _check_rows(backup: StoreBackup, progress: Progress) -> dict[str, int]:
+    """Check that the rows are intact, and that the orders are in the catalog's ledger. Returns each
+    group's number of orders. Raises JournalError, and LocalError."""
+    order, newest, counts = backup.order, "[]", {}
+    for role in ROLES:
+        text = ""
+        for number, text in enumerate(
+            _counted(backup.row_texts(role), backup.part(role), progress), 1
+        ):
+            if role == "catalog" and number == order.ledger_length:
+                newest = text
+        counts[role] = _orders_up_to(text) if text else 0
+    if order.ledger_length and order.ledger_chain not in json.loads(newest):
+        raise _apart(order, backup.catalog)
+    return counts
+
+
+def _orders_up_to(row: str) -> int:
+    """An event has the order count where a sale has its item."""
+    number, _, orders, *_ = json.loads(row)
+    return orders if isinstance(orders, int) else int(number)
+
+
+def _edition(path: Path | str, name: object, preset: dict[str, str]) -> str:
+    try:
+        return find_edition(str(name), preset.get("like", ""), preset.get("dialect") or COURSE).name
+    except EditionError as error:
+        raise LocalError(f"{path}: cannot restore this backup: {error}") from None
+
+
+def _modes(found: dict[str, str]) -> dict[str, str]:
+    """The modes of a backup; one of an earlier version has none. Raises ValueError."""
+    chosen = {role: str(found.get(role, modes.DEFAULT_MODE)) for role in GROUPS}
+    for mode in chosen.values():
+        policy_of(mode)
+    return chosen
+
+
+def _date(text: object) -> str:
+    """The date of a backup, in the form of `write_store_backup`. Raises ValueError."""
+    if not isinstance(text, str) or not re.fullmatch(r"[0-9T :.+-]{10,40}", text):
+        raise ValueError("invalid date")
+    return text
+
+
+def _head(path: Path) -> dict[str, Any]:
+    """The JSON object in the first line of a file; a file of version 2 is one object. Raises
+    LocalError with a text for the user who named a wrong file."""
+    try:
+        if not stat.S_ISREG(path.stat().st_mode):
+            raise LocalError(f"{path}: not a regular file")
+        first = next(read_lines(path), "")
+        document = json.loads(path.read_text("utf-8") if backups.is_document(first) else first)
+    except OSError as error:
+        raise LocalError(f"{path}: {error.strerror}") from None
+    except (ValueError, RecursionError, JournalError):
+        raise LocalError(f"{path}: the backup is truncated or is not valid JSON") from None
+    if not isinstance(document, dict) or document.get("format") != FORMAT:
+        raise LocalError(
+            f"{path}: not an Emporium backup", "create backups with `emporium backup FILE`"
+        )
+    if document.get("version") not in (*VERSIONS, *backups.VERSIONS):
+        version = repr(document.get("version"))[:40]
+        raise LocalError(
+            f"{path}: unsupported backup version {version}; this release reads versions"
+            f" {backups.VERSIONS[0]} to {VERSIONS[-1]}",
+            "nothing was changed; restore it with the newer release that wrote it",
+        )
+    missing = [name for name in ("edition", "made", "replicas") if name not in document]
+    if missing:
+        raise LocalError(f"{path}: the backup is corrupt: missing {', '.join(missing)}")
+    return document
+
+
+def dropped_by(folder: StoreFolder, backup: StoreBackup) -> str:
+    """A sentence about what a restore would drop of the store in `folder`; empty for nothing."""
+    if (unfinished := read_json(folder.restoring_file)) is not None:
+        if FORCED_ROLE in unfinished:
+            return "the store's data and an unfinished `group force-new` will be discarded"
+        same = unfinished.get("backup") == backup.catalog.chain
+        return "" if same else "an unfinished restore of another backup will be discarded"
+    if not exists(folder.store_file) and not any(folder.root.glob(f"replicas/*/{JOURNAL}")):
+        return ""
+    store = read_store(folder)
+    if store is None:
+        return ""
+    names = [f"catalog-{number}" for number in range(store["catalog"])]
+    try:
+        logs = [read_log(name, folder.replica(name)) for name in names]
+        state = replay("catalog", choose_log("catalog", logs))
+        length = backup.catalog.ledger_length
+        has_sales = state.has_sales(length, backup.catalog.ledger_chain)
+    except LocalError:
+        return "the store's sales cannot be read; any made after the backup will be discarded"
+    total = state.sales.orders
+    if not has_sales:
+        return f"the store's items and {total} sales do not match the backup and will be discarded"
+    sales = total - backup.orders("catalog")
+    lost = [f"the last {sales} of {total} sales"] if sales else []
+    if state.sales.length > length + sales:
+        lost.append("changes made to orders and items after the backup")
+    if lost:
+        return f"{' and '.join(lost)} will be discarded"
+    if json.loads(state.machine.head())["items"] != json.loads(backup.catalog.head)["items"]:
+        return "item changes made after the backup will be discarded"
+    return ""
+
+
+def check_stopped(folder: StoreFolder) -> None:
+    """Raise LocalError when a process of the store runs."""
+    launcher = Launcher.recorded(folder)
+    running = launcher.alive_names() if launcher is not None else []
+    if running:
+        raise LocalError(
+            f"the store in {folder.root} is running ({', '.join(running)})",
+            f"stop it with {folder.command('down')}",
+        )
+
+
+def restore(
+    folder: StoreFolder, backup: StoreBackup, chosen: dict[str, str], progress: Progress
+) -> list[str]:
+    """Put a backup into the folders of all replicas. The new groups have the modes of the backup,
+    but for the `chosen` ones. Returns a sentence for each. Raises LocalError when the store
+    runs."""
+    check_stopped(folder)
+    folder.make()
+    store = {"edition": backup.edition, **backup.replicas, **_preset(folder, backup)}
+    store |= modes.as_record(backup.modes | chosen) | decimals_record(backup._price_decimals)  # noqa: SLF001
+    settings = backup.settings | _settings(folder)
+    try:
+        done = _replace_groups(folder, backup, progress)
+        write_json(folder.store_file, {**store, "made": f"the backup of {backup.made}"})
+        if settings:
+            write_json(folder.settings_file, settings)
+        record_formed(folder)
+        folder.restoring_file.unlink()
+        sync_folder(folder.root)
+    except (FatalError, OSError, LocalError) as error:
+        raise LocalError(
+            f"restore failed: {error}", "no data was deleted; run the command again"
+        ) from None
+    return done
+
+
+def _replace_groups(folder: StoreFolder, backup: StoreBackup, progress: Progress) -> list[str]:
+    """Stage both groups, then replace them. The marker keeps a mix of old and new from starting."""
+    with contextlib.ExitStack() as stack:
+        commits, tables = {}, dict[tuple[int, str], Path]()
+        if table := backup._table:  # noqa: SLF001
+            tables[backup.catalog.ledger_length, backup.catalog.ledger_chain] = table
+        for role in ROLES:
+            folders = [folder.replica(f"{role}-{n}") for n in range(backup.replicas[role])]
+            part = decode_backup(encode_backup(backup.part(role)))  # checks the fields' types
+            texts = _counted(backup.row_texts(role), part, progress)
+            staged = _staged_rows(folders, part, texts, keys_of_rows, progress, tables)
+            commits[role] = stack.enter_context(staged)
+        write_json(folder.restoring_file, {"backup": backup.catalog.chain})
+        done: list[str] = []
+        for role, commit in commits.items():
+            done += commit() + retire(folder.removed(role, backup.replicas[role]))
+            for number in range(backup.replicas[role]):
+                record_decimals(folder.replica(f"{role}-{number}"), backup._price_decimals)  # noqa: SLF001
+        return done
+
+
+def _preset(folder: StoreFolder, backup: StoreBackup) -> dict[str, str]:
+    """The backup's design and dialect. If it records neither, a store of the same edition keeps its
+    own."""
+    source = backup.preset
+    if not source:
+        with contextlib.suppress(LocalError):  # a restore also replaces a corrupt store.json
+            store = read_json(folder.store_file) or {}
+            source = store if store.get("edition") == backup.edition else {}
+    return {name: source[name] for name in PRESET if source.get(name)}

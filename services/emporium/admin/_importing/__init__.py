@@ -1,0 +1,1 @@
+"""Imports an item file into a running store."""

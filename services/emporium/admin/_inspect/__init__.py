@@ -1,0 +1,1 @@
+"""Reads a store's data without changing it: replay, verification and export."""

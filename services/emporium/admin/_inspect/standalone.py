@@ -1,0 +1,180 @@
+"""The data of replicas that were started by hand, which have no store.json.
+
+A journal identifies its replica: the bootstrap entry has role and edition, and the voter set maps
+the journal's incarnation to an id. So a data directory may have any name. The optional service.json
+beside the journal adds the course design and the place of the CSV file, and identifies a replica
+whose journal cannot.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from emporium.admin._inspect.replay import read_log, voters_at_end
+from emporium.contracts._price_decimals import DEFAULT_DECIMALS
+from emporium.contracts.roles import GROUPS
+from emporium.editions import DEFAULT
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.ops.config.csv_directory import csv_directory, output_directory
+from emporium.ops.config.settings import ReplicaSettings
+from emporium.ops.errors import JournalError
+from emporium.ops.files import JOURNAL, replace_file
+from emporium.storage._decimals_file import DECIMALS_FILE, stored_decimals
+
+DEFAULT_ROOT: Final = Path("data")
+SERVICE_FILE: Final = "service.json"
+_NAME: Final = re.compile(rf"({'|'.join(GROUPS)})-[0-9]")
+
+
+class ServiceRecord(msgspec.Struct):
+    """The content of service.json: how the replica was last started."""
+
+    name: str = ""
+    edition: str = ""
+    like: str = ""
+    output: str = ""  # absolute; empty without an output directory
+    _price_decimals: int = msgspec.field(default=DEFAULT_DECIMALS, name="price_decimals")
+
+
+def prepare_directory(settings: ReplicaSettings, like: str) -> None:
+    """Create the data directory of a replica that is about to start, unless another process uses
+    it. Raises OSError, and LocalError if its prices would change their meaning."""
+    data = Path(settings.data_dir)
+    if _in_use(data):
+        return
+    last = _record(data)
+    recorded, decimals = last._price_decimals, settings.price_decimals  # noqa: SLF001
+    # The replica checks the value itself once it has recorded it, which 0.3.0 did not.
+    unrecorded = (data / JOURNAL).exists() and not (data / DECIMALS_FILE).exists()
+    if last.name and recorded != decimals and unrecorded:
+        raise LocalError(
+            f"the prices in {data} have {recorded} decimal places, not {decimals}",
+            f"pass --price-decimals {recorded}, or choose another directory",
+        )
+    data.mkdir(parents=True, exist_ok=True, mode=0o700)
+    output = settings.output_dir and str(Path(settings.output_dir).absolute())
+    if not output:
+        csv_directory(data).mkdir(exist_ok=True)
+    record = ServiceRecord(settings.name, settings.edition, like, output, decimals)
+    replace_file(data / SERVICE_FILE, json.dumps(msgspec.to_builtins(record)) + "\n")
+
+
+def _in_use(data: Path) -> bool:
+    """Whether a process holds the lock of a data directory. Writes nothing."""
+    try:
+        with (data / "lock").open("rb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except OSError as error:
+        return isinstance(error, BlockingIOError)
+    return False
+
+
+def _record(data: Path) -> ServiceRecord:
+    try:
+        return msgspec.json.decode((data / SERVICE_FILE).read_bytes(), type=ServiceRecord)
+    except (OSError, ValueError, msgspec.DecodeError):
+        return ServiceRecord()
+
+
+@dataclass(frozen=True, slots=True)
+class StandaloneFolder(StoreFolder):
+    """The data directory of one replica, or the parent of those of a whole store. `directories` has
+    an entry for each replica that should be there."""
+
+    directories: Mapping[str, Path]
+    edition: str
+    like: str
+    _price_decimals: int = DEFAULT_DECIMALS
+
+    def replica(self, name: str) -> Path:
+        """The data directory of a replica."""
+        return self.directories[name]
+
+    @property
+    def single(self) -> bool:
+        """Whether this is the data directory of one replica."""
+        return self.root in self.directories.values()
+
+    def names(self, role: str) -> list[str]:
+        """The replicas of a group."""
+        return sorted(name for name in self.directories if name.startswith(role))
+
+    def all_running(self) -> bool:
+        """Whether every replica has a process."""
+        return all(map(_in_use, self.directories.values()))
+
+    def csv_file(self, name: str, file: str) -> Path:
+        """The CSV file that a replica writes."""
+        data = self.replica(name)
+        output = _record(data).output
+        return (output_directory(Path(output), name) if output else csv_directory(data)) / file
+
+
+def replica_directories(root: Path) -> list[Path]:
+    """`root` if it is a replica's data directory, otherwise those of its children that are."""
+    for prefix in ("", "*/"):
+        files = [path for name in (JOURNAL, SERVICE_FILE) for path in root.glob(prefix + name)]
+        if found := {path.parent for path in files}:
+            return sorted(found)
+    return []
+
+
+def find_standalone(root: Path) -> StandaloneFolder | None:
+    """The replicas in `root`; None without any. Raises LocalError if they aren't of one store."""
+    directories: dict[str, Path] = {}
+    expected = {f"{role}-0" for role in GROUPS}
+    editions: set[str] = set()
+    like, decimals = "", DEFAULT_DECIMALS
+    for data in replica_directories(root):
+        record, voters = _identify(data)
+        if not _NAME.fullmatch(record.name):
+            continue  # if it is a voter's, that voter is reported as missing
+        if record.name in directories:
+            raise LocalError(
+                f"{directories[record.name]} and {data} both hold {record.name}",
+                "move one of them elsewhere, or select one with --data",
+            )
+        directories[record.name] = data
+        expected.update(voters)
+        editions.add(record.edition)
+        like = like or record.like
+        if voters and decimals == DEFAULT_DECIMALS:
+            decimals = record._price_decimals  # noqa: SLF001
+    if not directories:
+        return None
+    editions.discard("")
+    if len(editions) > 1:
+        raise LocalError(f"{root} has replicas of several editions: {', '.join(sorted(editions))}")
+    if root not in directories.values():
+        for name in expected - directories.keys():
+            taken = root / name in directories.values()  # by a replica with another id
+            directories[name] = root / (f"{name} (missing)" if taken else name)
+    return StandaloneFolder(root, directories, min(editions, default=DEFAULT), like, decimals)
+
+
+def _identify(data: Path) -> tuple[ServiceRecord, list[str]]:
+    """The replica's record, corrected by its journal, and the names of its group's voters."""
+    record = _record(data)
+    record.name = record.name or data.name
+    log = read_log(record.name, data)
+    if log.contents is None or log.contents.bootstrap is None:
+        return record, []
+    group = json.loads(log.contents.bootstrap.command)
+    voters = {incarnation: f"{group['role']}-{n}" for n, incarnation in voters_at_end(log)}
+    record.name = voters.get(log.report.incarnation, record.name)
+    record.edition = group["edition"]
+    try:
+        if (decimals := stored_decimals(data)) is not None:
+            record._price_decimals = decimals  # noqa: SLF001
+    except JournalError as error:
+        raise LocalError(str(error)) from None
+    return record, list(voters.values())

@@ -1,0 +1,182 @@
+"""`emporium export`: the items and the orders of every replica as tables."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from pathlib import Path
+
+from emporium.admin._inspect.order_history import DETAILS, OrderHistory, detail_lines
+from emporium.admin._inspect.orders_files import sha256_of
+from emporium.admin._inspect.replay import (
+    DamagedState,
+    UnsupportedState,
+    read_log,
+    replay,
+)
+from emporium.catalog.inventory import details_of
+from emporium.catalog.state_machine import CatalogState
+from emporium.contracts._extended import in_use
+from emporium.contracts._spreadsheet import is_converted
+from emporium.contracts.csv_table import Table
+from emporium.contracts.edition import SHOP, Edition
+from emporium.ledger.json_text import BadState
+from emporium.ledger.tables import item_lines, order_lines
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.ops.errors import JournalError
+from emporium.ops.files import sync_file
+from emporium.replication.wire import Unsupported
+
+Progress = Callable[[str], None]
+TEXT_COLUMNS = ("title", "topic")
+SALE_COLUMNS = ("held", "on_sale", "limit_per_customer")
+DESIGNS_WITH_ITEM_FILES = ("002", "003", "004")
+BOM = "\ufeff"  # without it, Excel reads a CSV file in the system's legacy encoding
+
+
+def table_of(
+    folder: StoreFolder,
+    name: str,
+    edition: Edition,
+    progress: Progress = lambda _: None,
+    *,
+    like: str = "",
+    decimals: int = 2,
+) -> tuple[str, Iterator[str]]:
+    """The relative path of a replica's table, and its text in chunks, replayed from the journal.
+    `like` is the store's course design. Raises LocalError, also while iterating."""
+    return _tables_of(folder, name, edition, progress, like, details=False, decimals=decimals)[0]
+
+
+def _tables_of(
+    folder: StoreFolder,
+    name: str,
+    edition: Edition,
+    progress: Progress,
+    like: str,
+    *,
+    details: bool,
+    decimals: int,
+) -> list[tuple[str, Iterator[str]]]:
+    """The edition's table, then the order details if there are any or `details` is set."""
+    role, _, number = name.partition("-")
+    log = read_log(name, folder.replica(name))
+    if not log.report.whole:
+        raise LocalError(f"{name}: {'; '.join(log.report.problems)}")
+    state = replay(role, log)
+    if isinstance(state.machine, CatalogState):
+        path = f"{role}{number}/{edition.items_table.file}"
+        return [(path, _items(state.machine, edition, like, decimals))]
+    with _reading(name, progress):
+        history = OrderHistory(state.sales, lambda text: progress(f"{name}: {text}"))
+    tables = [edition.orders_table, *([DETAILS] if details or history.has_details else [])]
+    return [
+        (f"{role}{number}/{each.file}", _orders(name, history, each, progress, decimals))
+        for each in tables
+    ]
+
+
+def _items(catalog: CatalogState, edition: Edition, like: str, decimals: int) -> Iterator[str]:
+    items = [details_of(item, 0) for item in catalog.inventory.all()]
+    table = edition.items_table
+    implied = all((item.title, item.topic) == (item.item, edition.name) for item in items)
+    if not (implied and like in DESIGNS_WITH_ITEM_FILES):
+        added = tuple(column for column in TEXT_COLUMNS if column not in table.columns)
+        table = replace(table, columns=table.columns + added)
+    extended = edition.name == SHOP or any(
+        item.held or item.limit_per_customer or not item.on_sale for item in items
+    )
+    if extended:
+        table = replace(table, columns=tuple(dict.fromkeys(table.columns + SALE_COLUMNS)))
+    later = tuple(each.name for each in in_use(items) if each.name not in table.columns)
+    table = replace(table, columns=table.columns + later)
+    if "title" in table.columns and any(is_converted(item.item) for item in items):
+        # The reader prefers this protected column. Programs still find the plain id in `name`.
+        table = replace(table, columns=(*table.columns, "id"))
+    text = table.header + item_lines(table, items, decimals)
+    yield text if text.isascii() else BOM + text
+
+
+def _orders(
+    name: str, history: OrderHistory, table: Table, progress: Progress, decimals: int
+) -> Iterator[str]:
+    later = history._attributes_in_use() if table is DETAILS else []  # noqa: SLF001
+    header = replace(table, columns=(*table.columns, *(each.name for each in later))).header
+    yield BOM + header if table is DETAILS and not history.is_ascii else header
+    with _reading(name, progress):
+        if table is DETAILS:
+            yield from (detail_lines(page, later, decimals) for page in history.pages())
+        else:
+            pages = history._confirmed_sales()  # noqa: SLF001
+            yield from (order_lines(table, page, decimals) for page in pages)
+
+
+@contextlib.contextmanager
+def _reading(name: str, progress: Progress) -> Iterator[None]:
+    try:
+        yield
+    except Unsupported as error:
+        raise UnsupportedState(name, error) from None
+    except (JournalError, BadState, LookupError) as error:
+        raise DamagedState(name, error) from None
+    finally:
+        progress("")
+
+
+def export(
+    folder: StoreFolder,
+    names: list[str],
+    edition: Edition,
+    target: Path,
+    progress: Progress,
+    *,
+    like: str = "",
+    decimals: int = 2,
+) -> Iterator[str]:
+    """Write the tables of these replicas into `target`, whether the store runs or not. Yields a
+    line for each file. After trying every replica, raises LocalError if any has failed."""
+    failures = []
+    for name in names:
+        earlier = target / name.replace("-", "") / DETAILS.file  # must not be left outdated
+        details = edition.name == SHOP or os.path.lexists(earlier)
+        try:
+            for place, texts in _tables_of(
+                folder, name, edition, progress, like, details=details, decimals=decimals
+            ):
+                _write(target / place, texts)
+                yield f"{target / place}  sha256 {sha256_of(target / place)}"
+        except LocalError as error:
+            failures.append(str(error))
+    if failures:
+        summary = f"exported {len(names) - len(failures)} of {len(names)} replicas"
+        raise LocalError(
+            "\n  ".join([summary, *failures]),
+            f"files in {target} that are not listed above are unchanged",
+        )
+
+
+def _write(path: Path, texts: Iterable[str]) -> None:
+    """Replace a file atomically. As with a plain write, it follows a symbolic link and keeps the
+    file's permissions. Raises LocalError."""
+    real = Path(os.path.realpath(path))
+    temporary = real.with_name(f".{real.name}.{os.getpid()}")
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        if real.exists() and not real.is_file():
+            raise LocalError(f"{path}: not a regular file")
+        try:
+            if path.name == DETAILS.file:  # it contains customer ids
+                temporary.touch(mode=0o600)
+            with temporary.open("w", encoding="utf-8") as file:
+                if real.exists():
+                    temporary.chmod(real.stat().st_mode)
+                file.writelines(texts)
+            sync_file(temporary)
+            temporary.replace(real)
+        finally:
+            temporary.unlink(missing_ok=True)
+    except OSError as error:
+        raise LocalError(f"{path}: {error.strerror}") from None

@@ -1,0 +1,298 @@
+"""`emporium verify`: every journal is whole, and the replicas have the same state.
+
+Journals are checked entry by entry, whether the store runs or not; the sales in them are walked on
+request. The replicas are compared by the state that their processes report while the whole group
+runs, otherwise by replaying the journals.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Container, Iterable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from emporium.admin._inspect.digests import (
+    Digest,
+    DigestUnavailable,
+    QueryUnsupported,
+    fetch_digest,
+    fetch_summary,
+)
+from emporium.admin._inspect.findings import Finding
+from emporium.admin._inspect.replay import (
+    ReplicaLog,
+    UnsupportedState,
+    choose_log,
+    read_log,
+    replay,
+)
+from emporium.contracts.roles import GROUPS
+from emporium.ledger.compared_states import ComparedStates, Counts, item_errors
+from emporium.ledger.compared_summaries import ComparedSummaries
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.layout import Endpoint
+from emporium.local.readiness import fetches, status_of
+from emporium.ops.terminal import plural
+from emporium.storage.row_table import Progress
+
+EQUAL_S = 10.0
+POLL_S = 0.02
+SHOWN = 5  # failures that a finding lists
+EQUAL, CONSERVATION = "replicas equal", "stock = initial + restocked + sold back - bought"
+
+
+@dataclass(frozen=True, slots=True)
+class StoreMembers:
+    """The replicas of a store by group, and its launcher while it runs."""
+
+    names: dict[str, list[str]]
+    launcher: Launcher | None
+
+
+def members_of(folder: StoreFolder, store: dict[str, Any]) -> StoreMembers:
+    """The replicas of the store in `folder`. `store` is its store.json."""
+    names = {role: [f"{role}-{n}" for n in range(int(store[role]))] for role in GROUPS}
+    try:
+        return StoreMembers(names, Launcher.running(folder))
+    except LocalError:
+        return StoreMembers(names, None)
+
+
+def read_logs(
+    folder: StoreFolder, names: list[str], progress: Progress, *, every_row: bool
+) -> list[ReplicaLog]:
+    """The journals of a group, checked; `every_row` of their sales, too. Raises LocalError."""
+
+    def read(name: str) -> ReplicaLog:
+        progress(f"checking {name}")
+        shown: Progress = lambda text: progress(f"checking {name}: {text}")  # noqa: E731
+        return read_log(name, folder.replica(name), shown if every_row else None)
+
+    return [read(name) for name in names]
+
+
+def read_groups(
+    folder: StoreFolder, names: dict[str, list[str]], progress: Progress, *, every_row: bool
+) -> dict[str, list[ReplicaLog]]:
+    """The journals of both groups. The orders are read first, so that the catalog's ledger includes
+    them all even while the store sells."""
+    logs = {
+        role: read_logs(folder, names[role], progress, every_row=every_row)
+        for role in ("order", "catalog")
+    }
+    progress("")
+    return logs
+
+
+def fetching_rows(replicas: Iterable[Endpoint]) -> dict[str, str]:
+    """Those of these replicas that fetch their rows from others, and how far they are: they have no
+    journal yet, or one without a state."""
+    found = {each.name: fetches(status_of(each)) for each in replicas}
+    return {name: how_far for name, how_far in found.items() if how_far}
+
+
+def check_journals(logs: list[ReplicaLog]) -> list[Finding]:
+    """A finding for each journal."""
+    findings = []
+    for log in logs:
+        if problem := _unsupported_in(log):
+            name = f"journal of {log.name} is supported"
+            findings.append(Finding(name, passed=False, detail=problem))
+            continue
+        report = log.report
+        detail = (
+            f"{report.last_index} entries, snapshot at {report.snapshot_index}"
+            if report.whole
+            else "; ".join(report.problems)
+        )
+        findings.append(Finding(f"journal of {log.name} is intact", report.whole, detail))
+    return findings
+
+
+def _unsupported_in(log: ReplicaLog) -> str:
+    """Replay a journal to its end, because the comparison stops at the last common entry."""
+    if log.report.unsupported:
+        return "; ".join(log.report.problems)
+    try:
+        replay(log.name.partition("-")[0], log)
+    except LocalError as error:  # other findings report the other errors
+        if isinstance(error, UnsupportedState):
+            return str(error).removeprefix(f"{log.name}: ")
+    return ""
+
+
+# --- by the processes ---
+
+
+def compare_running(launcher: Launcher, without: Container[str] = ()) -> list[Finding]:
+    """Compare the states that all replicas report, `without` these, until each could be compared or
+    `EQUAL_S` has passed."""
+    token = launcher.folder.token()
+    groups = {
+        role: [each for each in launcher.plan.of(role) if each.name not in without]
+        for role in GROUPS
+    }
+    try:
+        try:
+            return _compare_summaries(groups, token)
+        except QueryUnsupported:
+            return _compare_digests(groups, token)
+    except DigestUnavailable as error:
+        return [Finding(EQUAL, passed=False, detail=str(error))]
+
+
+def _compare_summaries(groups: dict[str, list[Endpoint]], token: str) -> list[Finding]:
+    """Compare digests, then check every item of one catalog replica."""
+    compared = ComparedSummaries()
+    deadline = time.monotonic() + EQUAL_S
+    while not compared.complete and time.monotonic() <= deadline:
+        for role, group in groups.items():
+            rows = compared.rows
+            compared.add(
+                role, {r.name: fetch_summary(r.name, r.address, token, rows) for r in group}
+            )
+        time.sleep(POLL_S)
+    named = RunningStates()  # after a mismatch, it names the items if the store is idle
+    named.add(
+        _digests(groups if compared.mismatches else {"catalog": groups["catalog"][:1]}, token)
+    )
+    items = f"{compared.items} items" if compared.groups_compared else ""
+    return _findings(compared.states, named.wrong or compared.mismatches, items)
+
+
+def _compare_digests(groups: dict[str, list[Endpoint]], token: str) -> list[Finding]:
+    """Compare replicas of older releases, which report all their items in every round."""
+    states = RunningStates()
+    deadline = time.monotonic() + EQUAL_S
+    while True:
+        states.add(_digests(groups, token))
+        findings = states.findings()
+        if all(found.passed for found in findings) or time.monotonic() > deadline:
+            return findings
+        time.sleep(POLL_S)
+
+
+def _digests(groups: dict[str, list[Endpoint]], token: str) -> list[Digest]:
+    return [
+        Digest.of(each.name, role, fetch_digest(each.name, each.address, token))
+        for role, group in groups.items()
+        for each in group
+    ]
+
+
+class RunningStates:
+    """The findings on what the replicas have reported in all rounds."""
+
+    def __init__(self) -> None:
+        """Nothing was reported."""
+        self._states = ComparedStates[Counts]()
+        self.wrong: set[str] = set()  # with the items of a catalog
+        self._compared = ""  # with the orders
+
+    def add(self, digests: Sequence[Digest]) -> None:
+        """Take one round, and check the items at the numbers of sales that are in it."""
+        for each in digests:
+            state = (each.digest, each.rows or each.length, each.chain)
+            self._states.add(each.role, each.name, each.applied, state, each.inventory)
+        for length in {each.rows or each.length for each in digests}:
+            catalogs, orders = self._states.inventories[length].values()
+            for name, inventory in catalogs.items():
+                if orders:
+                    self._compared = f"{len(inventory)} items"
+                for sums in orders.values() or [None]:
+                    self.wrong |= {f"{name}, {error}" for error in item_errors(inventory, sums)}
+
+    def findings(self) -> list[Finding]:
+        """The replicas of each group are equal and both have the same sales; the stock of each item
+        is conserved at every catalog replica, and equals the orders."""
+        return _findings(self._states, self.wrong, self._compared)
+
+
+def _findings(states: ComparedStates[Any], errors: set[str], compared: str) -> list[Finding]:
+    unequal = "; ".join(sorted(states.differences)[:SHOWN])
+    wrong = "; ".join(sorted(errors)[:SHOWN])
+    detail = f"{sum(map(len, states.replicas.values()))} replicas"
+    if alone := ", ".join(states.alone()):
+        detail = f"cannot compare {alone}: never observed at the same index as another replica"
+    items = compared or "the groups were never observed at the same ledger length"
+    return [
+        Finding(EQUAL, not unequal and not alone, unequal or detail),
+        Finding(CONSERVATION, bool(compared) and not wrong, wrong or items),
+    ]
+
+
+# --- by the journals ---
+
+
+def compare_journals(role: str, logs: list[ReplicaLog]) -> list[Finding]:
+    """A finding: the whole journals, replayed up to their last common entry, give the same state. A
+    journal whose snapshot is after that entry must have the same sales up to there."""
+    whole = [log for log in logs if log.contents is not None and log.report.group]
+    name = f"{role} journals agree"
+    if not whole:
+        return [Finding(name, passed=False, detail="no usable journal to compare")]
+    if len({log.report.group for log in whole}) > 1:
+        return [Finding(name, passed=False, detail="the journals belong to different groups")]
+    common = common_index(whole)
+    try:
+        reaching = [log for log in whole if log.report.snapshot_index <= common]
+        states = {log.name: replay(role, log, common) for log in reaching}
+        ahead = {log.name: replay(role, log) for log in whole if log not in reaching}
+        first = next(iter(states.values()))
+        sales = first.sales
+        wrong = [n for n, s in states.items() if (s.chain, s.digest) != (first.chain, first.digest)]
+        wrong += [n for n, s in ahead.items() if not s.has_sales(sales.length, sales.chain)]
+    except LocalError as error:
+        return [Finding(name, passed=False, detail=str(error))]
+    detail = f"{len(states)} replayed up to entry {common}, {plural(sales.orders, 'sale')}"
+    if wrong:
+        detail = f"{', '.join(wrong)} and {whole[0].name} differ at entry {common}"
+    findings = [Finding(name, not wrong, detail)]
+    return findings + [_tail(log, common) for log in whole if log.report.last_index > common]
+
+
+def common_index(logs: list[ReplicaLog]) -> int:
+    """The last index at which all logs have the same chain hash. Without one, the logs differ, and
+    it is the least last index. A replica that is behind is no error, nor are entries at the end
+    that were never acknowledged: a leader will replace them."""
+    least = min(log.report.last_index for log in logs)
+    lowest = max(log.report.snapshot_index for log in logs)
+    for index in range(least, max(lowest, 1) - 1, -1):
+        chains = {log.chains.get(index, "") for log in logs}
+        if len(chains) == 1 and chains != {""}:
+            return index
+    return least
+
+
+def _tail(log: ReplicaLog, common: int) -> Finding:
+    count = log.report.last_index - common
+    detail = f"{count} more after entry {common}, the last entry common to all journals"
+    return Finding(f"journal of {log.name} is ahead", passed=True, detail=detail)
+
+
+def compare_groups(logs: dict[str, list[ReplicaLog]]) -> list[Finding]:
+    """Findings: the orders are a prefix of the catalog's ledger, and the stock of each item is
+    conserved. Each group is replayed from the log that a new leader would choose."""
+    name = "orders are in the ledger"
+    try:
+        states = {role: replay(role, choose_log(role, logs[role])) for role in GROUPS}
+        catalog, order = states["catalog"], states["order"]
+        orders, sales = order.sales, catalog.sales
+        holds = catalog.has_sales(orders.length, orders.chain)
+    except LocalError as error:
+        return [Finding(name, passed=False, detail=str(error))]
+    detail = f"{plural(orders.orders, 'order')}, {plural(sales.orders, 'sale')}"
+    inventory = catalog.inventory()
+    wrong = list(item_errors(inventory))
+    if (
+        orders.length == sales.length
+        and order.machine.totals_digest != catalog.machine.totals_digest
+    ):
+        wrong.append(f"the groups have different item totals at ledger row {sales.length}")
+    return [
+        Finding(name, holds, detail),
+        Finding(CONSERVATION, not wrong, "; ".join(wrong[:SHOWN]) or f"{len(inventory)} items"),
+    ]

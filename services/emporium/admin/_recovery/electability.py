@@ -1,0 +1,45 @@
+"""Whether the journals of a stopped group can elect a leader (PROTOCOL 1.5, 1.6 and 1.13).
+
+Counting the voters of the newest log is not enough. Suppose that replica 2 lost its disk, leader 0
+sent "replace 2" only to the new incarnation, and then lost its own disk. By the log of 2, replicas
+1 and 2 are a majority. However, 2 cannot know that the entry is committed, so it does not campaign,
+and 1 still expects the vote of the old incarnation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from emporium.admin._inspect.replay import ReplicaLog, voter_changes
+from emporium.replication.follower import TWO_DISKS
+
+
+def can_elect(logs: Sequence[ReplicaLog]) -> bool:
+    """Whether any of these intact journals of one group would win an election among them."""
+    return any(_wins(candidate, logs) for candidate in logs)
+
+
+def _wins(candidate: ReplicaLog, logs: Sequence[ReplicaLog]) -> bool:
+    """Count the votes, sync the newest log among them, and recount by its voter set."""
+    commit, synced = _known_commit(candidate), candidate
+    while True:
+        voters = voter_changes(synced)
+        votes = [log for log in logs if voters.counts(log.replica, log.report.incarnation, commit)]
+        if len(votes) < voters.majority or all(log is not candidate for log in votes):
+            return False
+        newest = max(votes, key=lambda log: log.last_position)
+        if newest.last_position <= synced.last_position:
+            return True
+        synced = newest
+
+
+def _known_commit(log: ReplicaLog) -> int:
+    """The commit index that a replica knows after a restart (`Follower.commit_replacement`)."""
+    report, voters = log.report, voter_changes(log)
+    commit = report.snapshot_index
+    index = voters.replacing(commit)
+    if not index or log.contents is None or voters.majority > TWO_DISKS:
+        return commit
+    epoch = next(entry.epoch for entry in log.contents.entries if entry.index == index)
+    follows = report.voted_epoch == epoch and report.candidate != log.replica
+    return index if follows and voters.counts(log.replica, report.incarnation, commit) else commit

@@ -1,0 +1,40 @@
+"""The outcome that `group force-new` has computed, for the report and for writing it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from emporium.admin._inspect.replay import ReplayedState, ReplicaLog
+from emporium.admin._recovery.recovered_state import Additions
+from emporium.admin._recovery.survivors import defect
+from emporium.local.folder import StoreFolder
+
+
+@dataclass(frozen=True)
+class ForceNewPlan:
+    """A new group of `role`, before anything is changed."""
+
+    folder: StoreFolder
+    role: str
+    logs: tuple[ReplicaLog, ...]  # of all replicas, by id
+    chosen: ReplicaLog
+    state: ReplayedState  # that of `chosen`, with the additions
+    other: ReplayedState | None  # of the other group; None when it has lost its majority
+    additions: Additions = field(default_factory=Additions)
+    other_is_empty: bool = False  # the other group has no journal left
+    electable: bool = False  # the group has a majority, but its ledger lacks orders
+    placed: bool = False  # `chosen` has a bootstrap state instead of a journal
+
+    @property
+    def missing(self) -> list[str]:
+        """The replicas without a usable journal, each with the reason."""
+        return [f"{log.name}: {defect(log)}" for log in self.logs if defect(log)]
+
+    @property
+    def contradicts(self) -> bool:
+        """Whether the orders include sales that the catalog's ledger lacks."""
+        if self.other is None:
+            return False
+        both = (self.state, self.other)
+        catalog, order = both if self.role == "catalog" else both[::-1]
+        return not catalog.has_sales(order.sales.length, order.sales.chain)

@@ -1,0 +1,136 @@
+"""Explains a plan of `group force-new`: what is left, what is recovered and what is lost."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from emporium.admin._recovery.force_new_plan import ForceNewPlan
+from emporium.admin._recovery.survivors import defect
+from emporium.catalog.item_writes import ROW_CHARACTERS
+from emporium.contracts.events import BASELINE, EVENTS_LEVEL, ItemBatch
+from emporium.ledger.records import change_of, payload_bytes
+from emporium.ops.terminal import plural
+
+_COUNTED = {"catalog": "sale", "order": "order"}
+
+
+def explain(plan: ForceNewPlan) -> list[str]:
+    """The plan in sentences. Those that require action begin with WARNING."""
+    left = ", ".join(
+        f"{log.name} up to entry {log.report.last_index} of epoch {log.report.last_epoch}"
+        for log in plan.logs
+        if not defect(log)
+    )
+    reason = (
+        "has a majority, but its ledger lacks recorded orders"
+        if plan.electable
+        else "cannot elect a leader, because too few journals belong to confirmed voters"
+    )
+    return [
+        f"The {plan.role} group {reason}.",
+        f"Lost {plan.role} journals: {'; '.join(plan.missing) or 'none'}.",
+        f"Surviving journals: {left or 'none'}.",
+        *_sources(plan),
+        "The old journals would be quarantined in set-aside-N in each replica's directory.",
+        *(_catalog_losses(plan) if plan.role == "catalog" else ()),
+        _other_group(plan),
+    ]
+
+
+def _sources(plan: ForceNewPlan) -> Iterator[str]:
+    state, added = plan.state, plan.additions
+    own = plural(state.sales.orders - added.orders, _COUNTED[plan.role])
+    if plan.placed:
+        yield (
+            f"A new {plan.role} group would start from the bootstrap state that was placed in"
+            f" {plan.chosen.name}: {own}."
+        )
+    elif state.index:
+        yield (
+            f"A new {plan.role} group would start from {plan.chosen.name}: entry {state.index} of"
+            f" epoch {state.epoch}, {own}."
+        )
+    else:
+        yield "A new catalog group would be rebuilt from the ledger alone."
+    if added.rows:
+        yield (
+            f"It would also get from {added.source}: {plural(added.orders, 'order')} in"
+            f" {plural(added.rows, 'ledger row')}."
+        )
+    yield "Order numbers, their idempotency keys and the ledger's hash chain are preserved."
+    if added.dropped:
+        yield (
+            f"WARNING: the committed ledger rows of {', '.join(added.dropped)} contradict the"
+            " recovered ledger and would not be used. Check whether those disks belong to this"
+            " store."
+        )
+
+
+def _catalog_losses(plan: ForceNewPlan) -> Iterator[str]:
+    ledger, added = plan.state.sales, plan.additions
+    yield (
+        f"Any orders after number {ledger.orders} are lost, even if they were acknowledged, and a"
+        " client that retries one makes a new purchase. The surviving journals cannot show whether"
+        " such orders existed."
+    )
+    if added.level < EVENTS_LEVEL:
+        yield (
+            f"WARNING: below feature level {EVENTS_LEVEL}, the ledger does not record restocks and"
+            f" price changes. Any after entry {plan.state.index} may be lost, so check each item's"
+            " stock and price."
+        )
+    else:
+        yield (
+            f"Any restocks, item changes, confirmations and cancellations after ledger row"
+            f" {ledger.length} are lost as well."
+        )
+    yield (
+        "The idempotency keys of rejected requests and of single restocks or price changes cannot"
+        " be recovered from the orders. A retry with such a key may be executed again."
+    )
+    for item, units in added.restocked.items():
+        yield (
+            f"WARNING: the orders for item {item} prove a lost restock of at least"
+            f" {plural(units, 'unit')}. Only that quantity is added; restock the rest."
+        )
+    if added.contradicting:
+        yield (
+            f"WARNING: the last entries of {', '.join(added.contradicting)} contradict committed"
+            " ledger rows and would be discarded, with any item changes among them."
+        )
+    if added.rows and _may_end_within_a_batch(plan):
+        yield (
+            "WARNING: the ledger ends in a large item batch whose last items may be lost. Check"
+            " them, and send any that are missing with a new idempotency key."
+        )
+
+
+def _may_end_within_a_batch(plan: ForceNewPlan) -> bool:
+    """A batch continues only after a full row, whose JSON is longer than half the limit."""
+    last = plan.state.sales.record(plan.state.sales.length)
+    change = change_of(last)
+    is_write = isinstance(change, ItemBatch) and change.action != BASELINE
+    return is_write and payload_bytes(last) > ROW_CHARACTERS // 2
+
+
+def _other_group(plan: ForceNewPlan) -> str:
+    other = "order" if plan.role == "catalog" else "catalog"
+    command = plan.folder.command(f"group force-new {other}")
+    if plan.other_is_empty:
+        return "The order group has no journal left and would rebuild itself from the new catalog."
+    if plan.other is None:
+        return (
+            f"WARNING: the {other} group has also lost its majority. Run {command} before you"
+            " start the store."
+        )
+    if plan.contradicts:
+        return (
+            "WARNING: the catalog's ledger lacks some of these orders, so the store would reject"
+            f" every purchase (ledger_mismatch). Run {command} before you start the store."
+        )
+    if plan.role == "order":
+        return (
+            f"The catalog's ledger holds {plural(plan.other.sales.orders, 'sale')}. The new group"
+            " rebuilds missing orders from it with the same numbers, so no order is lost."
+        )
+    return "The new ledger includes every recorded order, so the order group can continue."

@@ -1,0 +1,110 @@
+"""Replaces the journals of one group with a bootstrap state, so that an interruption loses nothing.
+
+1. The rows are staged in every replica's directory. A failure up to here changes nothing.
+2. The marker `restoring` is written. It keeps a mix of old and new replicas from starting.
+3. Each replica gets the state, and then its journal is quarantined.
+4. The marker is removed.
+
+The state may combine several journals, so it cannot be computed again once one is quarantined. By
+then a replica has the complete state, and a second run copies it to the others.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterable, Iterator
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import Any
+
+from emporium.admin._backup.store_backup import check_stopped
+from emporium.ledger.sales import keys_of_rows
+from emporium.local.errors import LocalError
+from emporium.local.folder import FORCED_ROLE, StoreFolder, forced_role, read_json, write_json
+from emporium.local.lost_data import record_formed
+from emporium.ops._paths import exists
+from emporium.ops.errors import FatalError
+from emporium.ops.files import sync_folder
+from emporium.storage.backup import Backup, backup_lines, digest_of_body
+from emporium.storage.journal import RESTORED_ROWS
+from emporium.storage.restore import placed_backup, placed_lines, retire, staged_restore
+
+
+@dataclass(frozen=True)
+class UnfinishedRun:
+    """An interrupted replacement. Without a `source`, no journal was quarantined yet."""
+
+    folder: StoreFolder
+    role: str
+    store: dict[str, Any]  # the store.json
+    digest: str  # of the bootstrap state
+    source: Path | None  # a replica directory that has the complete state
+
+    def finish(self) -> list[str]:
+        """Give the state to the other replicas. Returns a sentence for each. Raises LocalError."""
+        check_stopped(self.folder)
+        paths = _directories(self.folder, self.role, int(self.store[self.role]))
+        paths.sort(key=lambda path: path == self.source)  # it is rewritten only once copies exist
+        with _failing():
+            lines = placed_lines(paths[-1], self.role)
+            return _replace(self.folder, self.role, paths, lines, self.digest)
+
+
+def unfinished(folder: StoreFolder, role: str) -> UnfinishedRun | None:
+    """The interrupted replacement of this group, if there is one. Raises LocalError."""
+    if forced_role(folder) != role:
+        return None
+    store = read_json(folder.store_file) or {}
+    if not isinstance(store.get(role), int):
+        raise LocalError(f"{folder.store_file} is missing or has no {role} replica count")
+    digest = str((read_json(folder.restoring_file) or {}).get("state"))
+    with _failing():
+        paths = _directories(folder, role, store[role])
+        source = next((path for path in paths if _has_state(path, role, digest)), None)
+    return UnfinishedRun(folder, role, store, digest, source)
+
+
+def place_group(
+    folder: StoreFolder, backup: Backup, rows: Iterable[str], source: str = ""
+) -> list[str]:
+    """Give the state to every replica. `source` names the replica whose bootstrap state it is based
+    on. Returns a sentence for each. Raises LocalError."""
+    paths = _directories(folder, backup.role, len(backup.voters))
+    paths.sort(key=lambda path: path.name == source)  # it is rewritten only once copies exist
+    with _failing():
+        return _replace(folder, backup.role, paths, backup_lines(backup, rows), _digest(backup))
+
+
+def _replace(
+    folder: StoreFolder, role: str, paths: list[Path], lines: Iterable[str], digest: str
+) -> list[str]:
+    with staged_restore(paths, lines, keys_of_rows, lambda _: None) as commit:
+        write_json(folder.restoring_file, {FORCED_ROLE: role, "state": digest})
+        done = commit() + retire(folder.removed(role, len(paths)))
+    record_formed(folder)
+    folder.restoring_file.unlink()
+    sync_folder(folder.root)
+    return done
+
+
+def _directories(folder: StoreFolder, role: str, replicas: int) -> list[Path]:
+    return [folder.replica(f"{role}-{number}") for number in range(replicas)]
+
+
+def _has_state(path: Path, role: str, digest: str) -> bool:
+    backup = placed_backup(path, role) if exists(path / RESTORED_ROWS) else None
+    return backup is not None and _digest(backup) == digest
+
+
+def _digest(backup: Backup) -> str:
+    return digest_of_body(asdict(backup))
+
+
+@contextlib.contextmanager
+def _failing() -> Iterator[None]:
+    try:
+        yield
+    except (FatalError, OSError) as error:
+        raise LocalError(
+            f"force-new failed: {error}", "no data was deleted; run the command again"
+        ) from None

@@ -1,0 +1,254 @@
+"""Combines the surviving disks of both groups into the state of a new group. Nothing is written.
+
+The order group records only rows that the catalog has committed, so every order journal is a prefix
+of the true ledger, whatever its epoch and whether or not it belongs to a voter. The rows of a state
+transfer or a bootstrap state are committed too. A catalog journal may instead end in entries that
+were never committed, so it is compared with the longest committed copy, the reference.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field
+from typing import cast
+
+from emporium.admin._inspect.replay import ReplayedState, ReplicaLog, reading, replay
+from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, catch_up, records
+from emporium.admin._recovery.survivors import LedgerCopy, Remains, Survivor, defect
+from emporium.catalog.inventory import BrokenInventory
+from emporium.catalog.state_machine import CatalogState
+from emporium.contracts._ledger_rows import ROWS_LEVEL, RecordRows
+from emporium.contracts.events import EVENTS_LEVEL
+from emporium.contracts.order_requests import RecordSales
+from emporium.ledger._received_rows import required_level
+from emporium.ledger.sales import BrokenLedger, Ledger
+from emporium.local.errors import LocalError
+from emporium.replication import levels, wire
+from emporium.replication.messages import SetLevel
+
+RESTORE_HINT = "restore both groups with `emporium restore FILE`"
+_DIVERGED_HINT = f"move away the directories that do not belong to this store, or {RESTORE_HINT}"
+
+
+@dataclass(frozen=True)
+class Additions:
+    """How a new group's state differs from the journal that it starts from."""
+
+    source: str = ""  # the replica that supplied more ledger rows
+    rows: int = 0
+    orders: int = 0
+    level: int = levels.BASE  # of the journal, before the additions
+    restocked: dict[str, int] = field(default_factory=dict)  # inferred units by item
+    contradicting: tuple[str, ...] = ()  # replicas whose last entries are discarded
+    dropped: tuple[str, ...] = ()  # replicas whose committed rows contradict the new ledger
+
+
+@dataclass(frozen=True)
+class Recovered:
+    """The state of a new group. If the catalog was rebuilt, `log` has supplied the ledger."""
+
+    log: ReplicaLog
+    state: ReplayedState
+    additions: Additions
+
+
+def contains(ledger: Ledger, prefix: Ledger) -> bool:
+    """Whether `ledger` begins with all rows of `prefix`."""
+    return not prefix.length or ledger.holds(prefix.length, prefix.chain)
+
+
+def longest_orders(order: Remains) -> Survivor | None:
+    """The order journal with the most rows. Raises LocalError if another one contradicts it."""
+    longest = max(order.states, key=lambda each: each.state.sales.length, default=None)
+    for each in order.states:
+        if longest is not None and not contains(longest.state.sales, each.state.sales):
+            raise _diverged(each.state, LedgerCopy(longest.log.name, longest.state.sales))
+    return longest
+
+
+def recover_orders(order: Remains, catalog: ReplayedState | None) -> Recovered:
+    """The newest order journal, with the rows of the others unless `catalog` can supply them.
+    Raises LocalError without a journal."""
+    if not order.survivors:
+        raise _no_journal(order, f"{RESTORE_HINT}, or start the store if its catalog is intact")
+    newest = order.survivors[0]
+    state, ledger = newest.state, newest.state.sales
+    copies = [*_copies(order.survivors), *order.transfers]
+    source = _longest(copies, ledger)
+    dropped = _contradicting(copies, ledger if source is None else source.ledger)
+    if source is None or (catalog is not None and contains(catalog.sales, source.ledger)):
+        return Recovered(newest.log, state, Additions(level=state.machine.level, dropped=dropped))
+    rows, orders = source.ledger.length - ledger.length, source.ledger.orders - ledger.orders
+    additions = Additions(source.name, rows, orders, state.machine.level, dropped=dropped)
+    with reading(source.name):
+        for record in records(source.ledger, ledger.length, source.ledger.length):
+            machine = state.machine
+            if machine.level < (level := required_level(record)):
+                machine.apply(state.index, wire.encode(SetLevel(level)))
+            text = source.ledger.rows.text(record.number)
+            as_text = machine.level >= ROWS_LEVEL
+            command = RecordRows((text,)) if as_text else RecordSales((record,))
+            machine.apply(state.index, wire.encode(command))
+    return Recovered(newest.log, state, additions)
+
+
+def recover_catalog(
+    catalog: Remains, order: Remains, sells_within_stock: Callable[[], bool]
+) -> Recovered:
+    """The newest catalog state that agrees with the committed rows, plus all later rows.
+    Raises LocalError if the histories have diverged or the items are unknown."""
+    orders = longest_orders(order)
+    copies = [*_copies(order.states), *order.transfers, *catalog.transfers]
+    reference = _reference(copies, orders)
+    known = [] if reference is None else [reference.ledger]
+    contradicting = _contradicting(_copies(catalog.survivors), *known)
+    start = _agreeing(catalog, reference, orders) or _rebuilt(
+        catalog, order, reference, sells_within_stock
+    )
+    machine = cast("CatalogState", start.state.machine)
+    source = _longest(copies, machine.ledger, *known) or LedgerCopy("", machine.ledger)
+    dropped = _contradicting(copies, source.ledger)
+    rows = source.ledger.length - machine.ledger.length
+    added_orders, own_level = source.ledger.orders - machine.ledger.orders, machine.level
+    level = max((each.state.machine.level for each in order.states), default=levels.BASE)
+    try:
+        restocked = catch_up(machine, source.ledger, level)
+    except (BrokenLedger, BrokenInventory, KeyError) as error:
+        raise LocalError(
+            f"the ledger of {source.name} does not continue the catalog of {start.log.name}:"
+            f" {error}",
+            _DIVERGED_HINT,
+        ) from None
+    additions = Additions(
+        source.name, rows, added_orders, own_level, restocked, contradicting, dropped
+    )
+    return Recovered(start.log, start.state, additions)
+
+
+def _copies(survivors: Iterable[Survivor]) -> list[LedgerCopy]:
+    return [LedgerCopy(each.log.name, each.state.sales) for each in survivors]
+
+
+def _reference(copies: Iterable[LedgerCopy], orders: Survivor | None) -> LedgerCopy | None:
+    """The longest committed copy that includes the recorded orders."""
+    agreeing = [
+        copy for copy in copies if orders is None or contains(copy.ledger, orders.state.sales)
+    ]
+    return max(agreeing, key=lambda copy: copy.ledger.length, default=None)
+
+
+def _contradicting(copies: Iterable[LedgerCopy], *ledgers: Ledger) -> tuple[str, ...]:
+    """The replicas whose copy differs from any of the ledgers in a row that both have."""
+    names = (
+        copy.name
+        for copy in copies
+        if any(_first_difference(copy.ledger, ledger) for ledger in ledgers)
+    )
+    return tuple(dict.fromkeys(names))
+
+
+def _longest(copies: Iterable[LedgerCopy], own: Ledger, *others: Ledger) -> LedgerCopy | None:
+    """The longest copy that extends `own` and includes the `others`."""
+    extending = [
+        copy
+        for copy in copies
+        if copy.ledger.length > own.length
+        and all(contains(copy.ledger, prefix) for prefix in (own, *others))
+    ]
+    return max(extending, key=lambda copy: copy.ledger.length, default=None)
+
+
+def _first_difference(one: Ledger, other: Ledger) -> int:
+    """The first row in which two ledgers differ; 0 if one is a prefix of the other."""
+    rows = range(1, min(one.length, other.length) + 1)
+    equal = bisect_left(rows, 1, key=lambda row: int(one.chain_at(row) != other.chain_at(row)))
+    return rows[equal] if equal < len(rows) else 0
+
+
+def _agreeing(
+    catalog: Remains, reference: LedgerCopy | None, orders: Survivor | None
+) -> Survivor | None:
+    """The newest journal if it agrees with the reference, otherwise the longest state that does."""
+    if not catalog.survivors:
+        return None
+    newest = catalog.survivors[0]
+    if reference is None or not _first_difference(newest.state.sales, reference.ledger):
+        return newest
+    found = [
+        _rewound(each, reference, orders, electable=catalog.electable) for each in catalog.survivors
+    ]
+    return max(
+        (each for each in found if each is not None),
+        key=lambda each: (each.state.sales.length, each.state.epoch, each.state.index),
+        default=None,
+    )
+
+
+def _rewound(
+    survivor: Survivor, reference: LedgerCopy, orders: Survivor | None, *, electable: bool
+) -> Survivor | None:
+    """The state before the first entry that contradicts the reference; None if a snapshot covers
+    that entry. Raises LocalError instead of discarding an order that is known to be committed."""
+    log, state, ledger = survivor.log, survivor.state, survivor.state.sales
+    row = _first_difference(ledger, reference.ledger)
+    if not row:
+        return survivor
+    index = ledger.index_of(row)
+    in_snapshot = index <= max(log.report.snapshot_index, 1)
+    committed = electable or in_snapshot or log.table.text(row) == ledger.rows.text(row)
+    fenced = (
+        orders is not None
+        and row <= orders.state.sales.length
+        and orders.log.report.group in cast("CatalogState", state.machine).former_groups
+    )
+    has_orders = ledger.orders > ledger.orders_at(row - 1)
+    if fenced or (committed and has_orders) or (in_snapshot and row == 1):
+        raise _diverged(state, reference)
+    return None if in_snapshot else Survivor(log, replay("catalog", log, index - 1))
+
+
+def _rebuilt(
+    catalog: Remains,
+    order: Remains,
+    reference: LedgerCopy | None,
+    sells_within_stock: Callable[[], bool],
+) -> Survivor:
+    if catalog.replaced:
+        raise LocalError(
+            "cannot rebuild the catalog from the ledger, because a used or unusable bootstrap state"
+            f" in {', '.join(catalog.replaced)} may have had more orders",
+            "after `emporium pods place`, run `emporium pods pull` with a new directory; otherwise"
+            f" {RESTORE_HINT}, or move those directories away to rebuild without their orders",
+        )
+    if reference is not None:
+        try:
+            machine = catalog_from_baseline(
+                reference.ledger, sells_within_stock=sells_within_stock()
+            )
+        except BrokenInventory as error:
+            raise LocalError(
+                f"the ledger of {reference.name} has an invalid baseline: {error}", RESTORE_HINT
+            ) from None
+        if machine is not None:
+            logs = [each.log for each in order.states]
+            logs += [*order.logs, *order.removed, *catalog.logs, *catalog.removed]
+            log = next(each for each in logs if each.name == reference.name)
+            return Survivor(log, ReplayedState(log.name, 0, 0, "", machine))
+        if catalog.survivors:
+            raise _diverged(catalog.survivors[0].state, reference)
+    reason = f"no order journal lists the items, which needs feature level {EVENTS_LEVEL}"
+    raise _no_journal(catalog, f"{reason}; {RESTORE_HINT}")
+
+
+def _no_journal(group: Remains, hint: str) -> LocalError:
+    defects = "; ".join(f"{log.name}: {defect(log)}" for log in group.logs)
+    return LocalError(f"the {group.role} group has no usable journal ({defects})", hint)
+
+
+def _diverged(one: ReplayedState, other: LedgerCopy) -> LocalError:
+    return LocalError(
+        f"the histories of {one.name} and {other.name} have diverged at ledger row"
+        f" {_first_difference(one.sales, other.ledger)} and cannot be merged",
+        _DIVERGED_HINT,
+    )

@@ -1,0 +1,206 @@
+"""Reads what is left of a group: the state in each intact journal, and every copy of the ledger."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+
+from emporium.admin._inspect.replay import (
+    DamagedState,
+    ReplayedState,
+    ReplicaLog,
+    UnsupportedState,
+    read_log,
+    reading,
+    replay,
+)
+from emporium.admin._recovery.electability import can_elect
+from emporium.catalog.state_machine import CatalogState
+from emporium.ledger.sales import Ledger, keys_of_rows
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder, forced_role
+from emporium.ops._paths import exists
+from emporium.order.state_machine import OrderState
+from emporium.replication.rows import PAGE_CHARACTERS, PAGE_ROWS, Rows
+from emporium.replication.wire import Unsupported
+from emporium.storage.backup import Backup
+from emporium.storage.data_folder import RESTORE, RESTORED
+from emporium.storage.journal import RESTORED_ROWS
+from emporium.storage.restore import placed_backup, restore_bootstrap
+from emporium.storage.row_table import Progress, RowsOfFile
+
+
+@dataclass(frozen=True)
+class Survivor:
+    """A replica's journal, and the state that it yields."""
+
+    log: ReplicaLog
+    state: ReplayedState
+
+
+@dataclass(frozen=True)
+class LedgerCopy:
+    """The ledger rows on the disk of replica `name`."""
+
+    name: str
+    ledger: Ledger
+
+
+@dataclass(frozen=True)
+class Remains:
+    """The disks of one group."""
+
+    role: str
+    logs: tuple[ReplicaLog, ...]  # of the configured replicas, by id
+    removed: tuple[ReplicaLog, ...]  # of replicas that the group had before it shrank
+    survivors: tuple[Survivor, ...]  # voters or not, by descending log position
+    electable: bool
+    prepared: Survivor | None  # the bootstrap state that every replica of an unformed group has
+    transfers: tuple[LedgerCopy, ...]  # committed rows of state transfers and bootstrap states
+    placed: bool  # the survivors are bootstrap states, which have replaced the journals
+    replaced: tuple[str, ...]  # replicas with a bootstrap state, even a used or corrupt state
+
+    @property
+    def states(self) -> tuple[Survivor, ...]:
+        """The survivors, or the prepared state that has replaced them."""
+        return self.survivors if self.prepared is None else (self.prepared,)
+
+    @property
+    def starts(self) -> bool:
+        """Whether the group gets a leader without `force-new`."""
+        return self.electable or self.prepared is not None
+
+
+def defect(log: ReplicaLog) -> str:
+    """The reason why a journal has no state; empty if it has one."""
+    if log.contents is None:
+        return "; ".join(log.report.problems)
+    return "" if log.report.group else "the journal is empty"
+
+
+def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progress) -> Remains:
+    """Check and replay every journal of a group. Raises UnsupportedState."""
+    paths = [folder.replica(f"{role}-{number}") for number in range(replicas)]
+    found = [_check(path, progress) for path in (*paths, *folder.removed(role, replicas))]
+    group = _group_of(found[:replicas]) if _groups(found[:replicas]) else _group_of(found)
+    read = [_replay(role, log, group) for log in found]
+    logs = tuple(log for log, _ in read[:replicas])
+    survivors = [Survivor(log, state) for log, state in read if state is not None]
+    survivors.sort(key=lambda each: each.log.last_position, reverse=True)
+    transfers = [_transferred(log, state) for log, state in read if log.report.group in ("", group)]
+    placed = [each for each in map(partial(_placed, role), paths, logs) if each is not None]
+    states = [Survivor(log, state) for _, log, state in placed]
+    states.sort(key=lambda each: each.state.sales.length, reverse=True)
+    transfers += [LedgerCopy(each.log.name, each.state.sales) for each in states]
+    unformed = bool(placed) and not _groups(logs)
+    complete = len(placed) == replicas and all(each[0] == placed[0][0] for each in placed)
+    # An interrupted run may have left a partial state of its own, but has quarantined nothing.
+    marks = () if forced_role(folder) == role else (RESTORE, RESTORED)
+    return Remains(
+        role,
+        logs,
+        tuple(log for log, _ in read[replicas:]),
+        tuple(states if unformed else survivors),
+        can_elect(_members(logs, group)),
+        states[0] if unformed and complete else None,
+        tuple(each for each in transfers if each is not None),
+        unformed,
+        tuple(
+            path.name
+            for path, log in zip(paths, logs, strict=True)
+            if not log.report.inaccessible and any(exists(path / mark) for mark in marks)
+        ),
+    )
+
+
+def _check(path: Path, progress: Progress) -> ReplicaLog:
+    """Check every row, so that a corrupt journal is never preferred to an intact one."""
+    progress(f"checking {path.name}")
+    log = read_log(path.name, path, lambda text: progress(f"checking {path.name}: {text}"))
+    if log.report.unsupported:
+        raise UnsupportedState(log.name, Unsupported(log.report.unsupported))
+    return log
+
+
+def _groups(logs: Sequence[ReplicaLog]) -> set[str]:
+    return {log.report.group for log in logs if not defect(log)}
+
+
+def _members(logs: Sequence[ReplicaLog], group: str) -> list[ReplicaLog]:
+    return [log for log in logs if not defect(log) and log.report.group == group]
+
+
+def _group_of(logs: Sequence[ReplicaLog]) -> str:
+    """The id of the only group, or of the one that can elect a leader; otherwise empty."""
+    groups = sorted(_groups(logs))
+    if len(groups) == 1:
+        return groups[0]
+    return next((group for group in groups if can_elect(_members(logs, group))), "")
+
+
+def _replay(role: str, log: ReplicaLog, group: str) -> tuple[ReplicaLog, ReplayedState | None]:
+    """The log, marked as corrupt if it cannot be replayed, and its state."""
+    if defect(log) or log.report.group != group:
+        return log, None
+    try:
+        return log, replay(role, log)
+    except UnsupportedState:
+        raise
+    except LocalError as error:
+        problem = str(error).removeprefix(f"{log.name}: ")
+        return ReplicaLog(log.name, replace(log.report, problems=(problem,)), None), None
+
+
+def _transferred(log: ReplicaLog, state: ReplayedState | None) -> LedgerCopy | None:
+    """The rows that a replica has fetched ahead of its state, if they are intact."""
+    if log.contents is None:
+        return None
+    rows = Rows(log.table, keys_of_rows)
+    ledger = Ledger(rows)
+    checked = log.contents.snapshot.rows if log.contents.snapshot else 0
+    try:
+        with reading(log.name):
+            last = rows.table.last
+            if last <= (0 if state is None else state.sales.length):
+                return None
+            _check_rows(rows, checked, last)
+            ledger.resume(last, ledger.record(last).chain)
+    except DamagedState:
+        return None
+    return LedgerCopy(log.name, ledger)
+
+
+def _check_rows(rows: Rows, checked: int, last: int) -> None:
+    rows.resume(last)
+    while page := rows.after(checked, last, PAGE_ROWS, PAGE_CHARACTERS):
+        keys_of_rows(rows.known_text(checked), page)
+        checked += len(page)
+
+
+def _placed(
+    role: str, path: Path, log: ReplicaLog
+) -> tuple[Backup, ReplicaLog, ReplayedState] | None:
+    """The intact state that `restore` or `force-new` has placed instead of a replica's journal,
+    with a log that names the group from which the state came."""
+    if not defect(log):
+        return None
+    try:
+        with reading(log.name):
+            backup = placed_backup(path, role)
+            if backup is None:
+                return None
+            # A replica's first start turns the placed rows into its journal.
+            table = log.table if log.contents else RowsOfFile(path / RESTORED_ROWS)
+            machine = CatalogState(table) if role == "catalog" else OrderState(table)
+            machine.start(restore_bootstrap(backup, table))
+            _check_rows(Rows(table, keys_of_rows), 0, backup.ledger_length)
+    except (DamagedState, OSError):
+        return None
+    origin = ReplicaLog(log.name, replace(log.report, group=backup.group), log.contents)
+    return (
+        backup,
+        origin,
+        ReplayedState(log.name, backup.index, backup.epoch, backup.chain, machine),
+    )

@@ -1,0 +1,1 @@
+"""Protection from overload: admission, request queues, lanes and rate limits."""

@@ -1,0 +1,76 @@
+"""Queues a request for its permit before it is routed.
+
+Under overload, most waiting requests time out. Here such a request has cost only its headers: it
+has no task, no timer and no parsed body.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Callable
+from typing import Final, Generic, TypeVar
+
+from emporium.http._overload.request_queue import Line, QueuedRequest
+from emporium.ops.errors import Overloaded
+
+T = TypeVar("T")
+
+SWEEP_MS: Final = 20.0
+"""Requests that time out within this time are rejected together."""
+
+
+class Admission(Generic[T]):
+    """The unrouted requests in one line, whose permits are all released on the event loop."""
+
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        line: Line,
+        start: Callable[[T, QueuedRequest], object],
+        reject: Callable[[list[T], Overloaded], object],
+    ) -> None:
+        """`start` gets a request with its permit, and must `end` that."""
+        self._loop, self._line, self._start, self._reject = loop, line, start, reject
+        self._waiting: deque[tuple[T, QueuedRequest]] = deque()
+        self._starting = self._sweeping = False
+
+    def add(self, request: T, arrived_ms: float) -> None:
+        """Start or reject a request, now or later."""
+        permit = QueuedRequest(self._granted)
+        if not self._line._request(permit, arrived_ms):  # noqa: SLF001 - not a released name
+            self._reject([request], self._line._rejection("queue-full"))  # noqa: SLF001
+            return
+        self._waiting.append((request, permit))
+        if permit.granted:
+            self._granted(permit)
+        elif not self._sweeping:
+            self._sweep_later()
+
+    def _granted(self, _permit: QueuedRequest) -> None:
+        if not self._starting:
+            self._starting = True
+            self._loop.call_soon(self._start_granted)
+
+    def _start_granted(self) -> None:
+        """A permit that is released meanwhile is used in the next iteration of the loop."""
+        self._starting, waiting, granted = False, self._waiting, []
+        while waiting and waiting[0][1].granted:
+            granted.append(waiting.popleft())
+        for request, permit in granted:
+            self._start(request, permit)
+
+    def _sweep_later(self) -> None:
+        self._sweeping = bool(self._waiting)
+        if self._sweeping:
+            wait_ms = self._waiting[0][1].until - self._line.now_ms()
+            self._loop.call_later(max(wait_ms, SWEEP_MS) / 1000, self._sweep)
+
+    def _sweep(self) -> None:
+        self._start_granted()
+        waiting, now, late = self._waiting, self._line.now_ms(), []
+        while waiting and waiting[0][1].expire(now):
+            late.append(waiting.popleft()[0])
+        self._sweep_later()
+        if late:
+            self._reject(late, self._line._rejection("long-wait", len(late)))  # noqa: SLF001

@@ -1,0 +1,147 @@
+"""The gunicorn worker of every role: an event loop, with limits and a graceful shutdown.
+
+At SIGTERM, a replica must first transfer its leadership, and a frontend must stay open until the
+load balancer has seen it unready (PROTOCOL 5.3). So SIGTERM starts that work in a thread, which
+then stops the loop.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import signal
+import threading
+from functools import partial
+from typing import Any, ClassVar, Final
+
+import uvloop
+from gunicorn.workers.base import Worker
+from uvicorn_worker import UvicornWorker
+
+from emporium.http._process.parent_death import die_with_parent
+from emporium.http._server.connection import ClientConnection
+from emporium.http._server.connection_table import ConnectionTable, Timeouts
+from emporium.http._server.dispatcher import Dispatcher, Responder
+from emporium.http._server.listener import Listener
+from emporium.http._web import request_log
+from emporium.http._web.loop_routes import ON_LOOP_START
+from emporium.ops import coroutines
+from emporium.ops.clock import SYSTEM
+from emporium.ops.coroutines import Wakeup
+from emporium.ops.errors import FatalError
+from emporium.ops.lifecycle import PROCESS, leave_at_once
+from emporium.ops.telemetry import logs
+
+DRAIN_MS: Final = 3_000.0
+"""How long a frontend stays open after SIGTERM."""
+TICK_S: Final = 0.25
+_IDLE_TICK_S: Final = 1.0  # without connections
+
+_log = logs.logger("worker")
+
+
+async def _serve(worker: AsgiWorker, responder: Responder) -> None:
+    """Serve until the worker stops, then finish the open requests. The master ends that after
+    `graceful_timeout`."""
+    loop, table = asyncio.get_running_loop(), ConnectionTable(worker.timeouts)
+    coroutines.use_loop(loop)
+    if started := getattr(worker.wsgi, "extensions", {}).get(ON_LOOP_START):
+        started(loop)
+    dispatcher = Dispatcher(responder, loop, table, worker.app.found.max_body_bytes)
+    protocol, limit = partial(ClientConnection, dispatcher), worker.cfg.worker_connections
+    listeners = [Listener(each.sock, table, limit, protocol) for each in worker.sockets]
+    dispatcher.on_stall = [each._discard_backlog for each in listeners]  # noqa: SLF001
+    while worker.alive and worker.ppid == os.getppid():
+        dispatcher.tick()
+        worker._stopped = Wakeup()  # noqa: SLF001
+        if worker.alive:
+            await worker._stopped.wait(1000 * (TICK_S if len(table) else _IDLE_TICK_S))  # noqa: SLF001
+    for listener in listeners:
+        listener.close()
+    table.stop()
+    give_up = SYSTEM.now_ms() + 1000 * worker.cfg.graceful_timeout
+    while len(table) and not worker.quitting and SYSTEM.now_ms() < give_up:
+        dispatcher.tick()
+        await asyncio.sleep(TICK_S)
+
+
+class AsgiWorker(UvicornWorker):  # type: ignore[misc]
+    """Serves a role's WSGI application and its routes for the event loop."""
+
+    CONFIG_KWARGS: ClassVar[dict[str, Any]] = {
+        "http": "httptools",
+        "ws": "none",
+        "interface": "asgi3",
+        "lifespan": "off",
+        "access_log": False,
+        "proxy_headers": False,
+        "server_header": False,
+        "callback_notify": None,
+        "limit_max_requests": None,
+        "reset_contextvars": True,  # a pipelined request starts within its predecessor's task
+    }
+    drain_ms: ClassVar[float] = 0.0
+    timeouts: ClassVar[Timeouts] = Timeouts()
+    quitting = False
+    _leaving = _serving = False
+    _stopped: Wakeup | None = None
+
+    def init_process(self) -> None:
+        """In the new process: die with the master, then load the role and serve."""
+        die_with_parent()
+        super().init_process()
+
+    def init_signals(self) -> None:
+        """Use gunicorn's handlers, and keep SIGHUP ignored under `nohup`."""
+        if self.app.nohup:
+            self.SIGNALS = [number for number in Worker.SIGNALS if number != signal.SIGHUP]
+            signal.signal(signal.SIGHUP, signal.SIG_IGN)
+        Worker.init_signals(self)
+
+    def run(self) -> None:
+        """Serve until stopped, then close everything."""
+        try:
+            responder = Responder(self.wsgi, self.cfg.threads, self.app.found.patience_ms)
+        except RuntimeError as error:
+            leave_at_once(f"cannot start {self.cfg.threads} threads: {error}", FatalError.exit_code)
+        self._serving = True
+        try:
+            uvloop.run(_serve(self, responder))
+        finally:
+            coroutines.use_loop(None)
+            request_log.flush()
+            PROCESS.stop()
+
+    def handle_exit(self, sig: int, frame: Any) -> None:  # noqa: ARG002
+        """SIGTERM: shut down gracefully while still serving."""
+        if not self._leaving:
+            self._leaving = True
+            try:
+                threading.Thread(target=self._leave, name="leave", daemon=True).start()
+            except RuntimeError:  # no thread is available
+                self._stop()
+
+    def handle_quit(self, sig: int, frame: Any) -> None:
+        """SIGINT or SIGQUIT: stop without waiting for requests."""
+        self.quitting = True
+        self._stop()
+        if not self._serving:  # the loop would catch SystemExit inside a callback
+            super().handle_quit(sig, frame)
+
+    def _leave(self) -> None:
+        started = SYSTEM.now_ms()
+        _log.info("shutting down")
+        PROCESS.leave()
+        SYSTEM.sleep_ms(self.drain_ms - (SYSTEM.now_ms() - started))
+        self._stop()
+
+    def _stop(self) -> None:
+        self.alive = False
+        if self._stopped is not None:
+            self._stopped.set()
+
+
+class FrontendAsgiWorker(AsgiWorker):
+    """A frontend stays open for a while after SIGTERM."""
+
+    drain_ms = DRAIN_MS

@@ -1,0 +1,256 @@
+"""The health port: a small server of its own in each process.
+
+| path | answer |
+|---|---|
+| `/healthz` | 200 while the driver's last step is younger than `alive_within_ms`, else 503 |
+| `/readyz` | 200 when the process may be given requests, else 503 with the reason |
+| `/metrics` | all metrics in Prometheus's text format |
+| `/status` | the status as JSON: what `emporium status` prints |
+
+Liveness is about the driver alone: a replica that lost its group is alive, and restarting it would
+not help. The server has threads of its own, few and with a time limit, so that a full pool of
+request threads never looks like a dead process.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import socket
+import socketserver
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass
+from http import HTTPStatus
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from typing import Any, Final
+
+from prometheus_client import CONTENT_TYPE_LATEST
+
+from emporium.http._web import cross_site, documents
+from emporium.ops import descriptors
+from emporium.ops.clock import SYSTEM
+from emporium.ops.config.setting_kinds import Address
+from emporium.ops.deprecated_names import status_with_aliases
+from emporium.ops.errors import FatalError
+from emporium.ops.permits import ConnectionPermits
+from emporium.ops.telemetry import logs
+from emporium.ops.telemetry.metrics import Metrics, Status
+from emporium.ops.telemetry.request_load import REQUEST_LOAD
+
+REQUEST_TIMEOUT_S: Final = 5.0  # for a whole request and its answer
+LONGEST_DETAIL: Final = 200
+_log = logs.logger("health")
+
+
+@dataclass(frozen=True, slots=True)
+class Health:
+    """The callbacks of the health port; each may be called from any thread."""
+
+    status: Callable[[], Status]
+    unready: Callable[[], str]  # why it should get no requests; empty when ready
+    step_age_ms: Callable[[], float]  # since the driver's last step
+    alive_within_ms: float = 10_000.0
+
+
+@dataclass(frozen=True, slots=True)
+class Page:
+    """One answer of the health port."""
+
+    status: HTTPStatus
+    content_type: str
+    body: bytes
+
+
+def _text(status: HTTPStatus, text: str) -> Page:
+    """A line of plain text."""
+    return Page(status, "text/plain; charset=utf-8", f"{text}\n".encode())
+
+
+def page(path: str, health: Health, metrics: Metrics) -> Page:
+    """The answer for a path."""
+    match path.partition("?")[0]:
+        case "/healthz":
+            age = health.step_age_ms()
+            alive = age < health.alive_within_ms
+            code = HTTPStatus.OK if alive else HTTPStatus.SERVICE_UNAVAILABLE
+            return _text(code, f"last step {age:.0f} ms ago")
+        case "/readyz":
+            reason = health.unready() or REQUEST_LOAD.unready()
+            code = HTTPStatus.SERVICE_UNAVAILABLE if reason else HTTPStatus.OK
+            learns = not reason and health.status().get("outside")
+            return _text(code, reason or ("ready, as a learner" if learns else "ready"))
+        case "/metrics":
+            return Page(HTTPStatus.OK, CONTENT_TYPE_LATEST, metrics.text())
+        case "/status":
+            body = json.dumps(status_with_aliases(health.status()), default=str).encode()
+            return Page(HTTPStatus.OK, "application/json", body + b"\n")
+        case _:
+            return _refusal(
+                HTTPStatus.NOT_FOUND, "available paths: /healthz /readyz /metrics /status"
+            )
+
+
+def _refusal(status: HTTPStatus, detail: str) -> Page:
+    """A problem document; `definite`, because these routes change nothing."""
+    told = (status, documents.slug_of(status), status.phrase, detail)
+    body = documents.encode(documents.problem_document(*told, definite=True))
+    return Page(status, "application/problem+json", body)
+
+
+class _Handler(BaseHTTPRequestHandler):
+    """Answers GET and HEAD."""
+
+    server: HealthServer
+    timeout = REQUEST_TIMEOUT_S
+    server_version = "emporium"
+    sys_version = ""
+
+    def do_GET(self) -> None:
+        """Answer; an error inside is answered 500 and logged."""
+        host = {"HTTP_HOST": self.headers["Host"]} if "Host" in self.headers else {}
+        try:
+            if cross_site.foreign_host(host, self.server.hosts):
+                answer = _refusal(HTTPStatus.FORBIDDEN, cross_site.FOREIGN_HOST)
+            else:
+                answer = page(self.path, self.server.health, self.server.metrics)
+        except Exception:  # noqa: BLE001 logged; a probe must have an answer
+            _log.exception("the health port failed", extra=logs.fields(path=self.path))
+            answer = _refusal(
+                HTTPStatus.INTERNAL_SERVER_ERROR, "an internal error occurred; see the server log"
+            )
+        self._write(answer)
+
+    do_HEAD = do_GET  # noqa: N815 (the base's form)
+
+    def send_error(self, code: int, message: str | None = None, explain: str | None = None) -> None:
+        """The problem document of a request that the base refuses."""
+        status = HTTPStatus(code)
+        self.close_connection = True
+        self.request_version = (
+            self.protocol_version
+        )  # else a request without a version gets no head
+        if status is HTTPStatus.NOT_IMPLEMENTED:
+            methods = "GET, HEAD"
+            refusal = _refusal(HTTPStatus.METHOD_NOT_ALLOWED, f"allowed methods: {methods}")
+            self._write(refusal, ("Allow", methods))
+        else:
+            detail = explain or message or status.description
+            self._write(_refusal(status, detail[:LONGEST_DETAIL]))
+
+    def _write(self, answer: Page, *headers: tuple[str, str]) -> None:
+        self.send_response(answer.status)
+        told = [("Content-Type", answer.content_type), ("Content-Length", str(len(answer.body)))]
+        for name, value in (*told, ("Cache-Control", "no-store"), *headers):
+            self.send_header(name, value)
+        self.end_headers()
+        if self.command != "HEAD":
+            self.wfile.write(answer.body)
+
+    def log_message(self, format: str, *values: object) -> None:  # noqa: A002 as in the base
+        """Requests are logged at level debug: probes come every second."""
+        _log.debug(format % values)
+
+
+class HealthServer(socketserver.ThreadingMixIn, HTTPServer):
+    """The server of the health port; it runs from `start` to `stop`."""
+
+    daemon_threads = True
+    block_on_close = False
+    request_queue_size = 32
+
+    def __init__(
+        self,
+        host: str,
+        port: int,
+        health: Health,
+        metrics: Metrics,
+        hosts: frozenset[str] | None = None,
+    ) -> None:
+        """Listen. Port 0 takes a free one. `hosts` are the names that it answers to, besides this
+        machine's own; None: any. Raises FatalError when the port is taken."""
+        self.hosts = hosts
+        self.health = health
+        self.metrics = metrics
+        self._permits: ConnectionPermits[socket.socket] = ConnectionPermits(
+            descriptors.shares().health, REQUEST_TIMEOUT_S * 1000
+        )
+        self.address_family = socket.AF_INET6 if ":" in host else socket.AF_INET
+        try:
+            super().__init__((host, port), _Handler)
+        except OSError as problem:
+            raise FatalError(f"health port {Address(host, port)}: {problem.strerror}") from problem
+        self._thread = threading.Thread(
+            target=self.serve_forever, kwargs={"poll_interval": 1.0}, name="health", daemon=True
+        )
+
+    @property
+    def port(self) -> int:
+        """The port that this server listens on."""
+        return int(self.server_address[1])
+
+    def start(self) -> None:
+        """Begin to answer."""
+        self._thread.start()
+
+    def stop(self) -> None:
+        """Close the port; answers in progress may still go out."""
+        if self._thread.is_alive():
+            with contextlib.suppress(OSError):
+                self.socket.shutdown(socket.SHUT_RDWR)  # ends the thread's poll
+            self.shutdown()
+            self._thread.join()
+        self.server_close()
+
+    def server_bind(self) -> None:
+        """Bind without a name look-up of this host, which can take seconds."""
+        socketserver.TCPServer.server_bind(self)
+        self.server_name, self.server_port = "emporium", self.port
+
+    def get_request(self) -> tuple[Any, Any]:
+        """The next connection. Raises OSError. When the system has no room for a connection,
+        another one is ended, or the loop waits for a moment before it tries again."""
+        try:
+            return super().get_request()
+        except OSError as error:
+            if error.errno not in descriptors.PASSING:
+                last = self._permits.give_up_one()
+                if last is not None:
+                    _end(last)
+                else:
+                    SYSTEM.sleep_ms(descriptors.REST_MS)
+            raise
+
+    def process_request(self, request: Any, client_address: Any) -> None:
+        """Start a thread for each connection. When there are too many, the oldest of the address
+        that has the most is ended: probes are complete and answered within milliseconds."""
+        last = self._permits.take(request, str(client_address[0]), SYSTEM.now_ms())
+        if last is not None:
+            _end(last)
+        try:
+            super().process_request(request, client_address)
+        except RuntimeError:  # the system has no thread: the next probe may succeed
+            self._permits.give_back(request)
+            self.shutdown_request(request)
+
+    def service_actions(self) -> None:
+        """End the connections that take too long; called at least once a second."""
+        for late in self._permits.overdue(SYSTEM.now_ms()):
+            _end(late)
+
+    def process_request_thread(self, request: Any, client_address: Any) -> None:
+        """Give the permit back, also after an error."""
+        try:
+            super().process_request_thread(request, client_address)
+        finally:
+            self._permits.give_back(request)
+
+    def handle_error(self, request: Any, client_address: Any) -> None:  # noqa: ARG002 the base's
+        """Log errors of closed connections at level debug only."""
+        _log.debug("a connection broke", exc_info=True)
+
+
+def _end(connection: socket.socket) -> None:
+    """Shut the connection down; its thread sees the end, and closes it."""
+    with contextlib.suppress(OSError):  # it has just been closed
+        connection.shutdown(socket.SHUT_RDWR)

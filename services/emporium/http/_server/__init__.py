@@ -1,0 +1,1 @@
+"""The HTTP server: the listener, connections, size limits, the dispatcher and WSGI threads."""

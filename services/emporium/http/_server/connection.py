@@ -1,0 +1,446 @@
+"""A client's HTTP connection: httptools parses its requests, and `Dispatcher` answers them.
+
+A connection is in one state at a time, and serves one request at a time:
+
+    IDLE ──► RECEIVING ──► SERVING ──► SENDING ──► IDLE or CLOSING
+
+The parser gets no byte of the next request until the client has taken the previous response. That
+bounds the memory of a pipelining client, and keeps a rejection behind the responses before it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import math
+import re
+import socket
+import struct
+from collections.abc import Callable
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Final, Protocol
+
+import httptools
+
+from emporium.http._overload.passes import MIN_ORDERS
+from emporium.http._server import messages
+from emporium.http._server.connection_table import ConnectionTable, State
+from emporium.http._server.input_budget import InputBudget
+from emporium.http._server.malformed import RequestRefused
+from emporium.http._server.output_budget import kernel_bytes
+from emporium.http._server.request_limits import RequestLimits
+from emporium.http._web.long_polls import ON_INTERRUPT
+from emporium.http._web.replies import Reply
+from emporium.ops.coroutines import Wakeup
+from emporium.ops.telemetry.request_load import REQUEST_LOAD
+
+if TYPE_CHECKING:
+    from _typeshed.wsgi import WSGIEnvironment
+
+UNREAD_BYTES: Final = 16 * 1024
+"""Reading pauses while this much input waits behind a request."""
+DISCARDED_BYTES: Final = 32 * 1024 * 1024
+"""Read from a closing connection. Many clients send a whole oversized body before they read."""
+PIECES_PER_ITERATION: Final = 512
+"""Parsed before other connections run. A body of one-byte chunks has millions of pieces."""
+SEND_BUFFER_BYTES: Final = 128 * 1024
+"""In the kernel, per connection. The default grows to megabytes for a client that does not read."""
+STREAM_BUFFER_BYTES: Final = 32 * 1024
+"""For an event stream, so that a slow client gets the newest state rather than buffered states."""
+_ORIGIN: Final = re.compile(rb"\Ahttps?://(?:[^/?#]*@)?([^/?#]*)/?", re.IGNORECASE)
+_OTHER_PROTOCOL: Final = re.compile(rb"\s*+[^ ]++ ++[^ ]++ ++(?!HTTP/)")  # httptools knows RTSP
+
+
+class Dispatching(Protocol):
+    """The part of `_dispatcher.Dispatcher` that a connection uses."""
+
+    loop: asyncio.AbstractEventLoop
+    table: ConnectionTable
+    budget: InputBudget
+    max_body_bytes: int
+    stalls: int
+    orders: int
+    date: str
+    problem: Callable[[str, RequestRefused], Reply]
+
+    def submit(self, connection: ClientConnection, body_bytes: int) -> None:
+        """Serve the connection's complete request."""
+
+
+class ClientConnection(asyncio.Protocol):
+    """One client connection. `environ` is its request, from the end of the headers."""
+
+    environ: WSGIEnvironment
+    client: tuple[str, int] | None = None
+    url = b""
+    interrupted = False  # the client has left, or has sent another request
+    status = 0  # of the last response
+    retry_at = -math.inf  # an earlier request ignores the `Retry-After` of a queue
+    _receiving = True
+    _serving = False  # the dispatcher has the request
+    _responded = False  # the response is complete, but the client has not taken it
+    _yielded = False  # parsing continues in the next iteration of the loop
+    _upgrade = _eof = _closed = _reading_paused = _writing_paused = _keep_alive = _last = False
+    _discarded = _held = 0
+    _on_interrupt: Callable[[], object] | None = None
+    _drained: Wakeup | None = None
+
+    def __init__(self, dispatcher: Dispatching) -> None:
+        self.stalls = dispatcher.stalls  # before this connection was accepted
+        self._dispatcher, self._table = dispatcher, dispatcher.table
+        self._output = self._table._output  # noqa: SLF001 - not a released name
+        self._limits = RequestLimits(dispatcher.max_body_bytes)
+        self._unread, self._body = bytearray(), bytearray()
+        self._headers: list[tuple[bytes, bytes]] | None = []  # None: trailers are ignored
+        self._parser = self._new_parser()
+
+    def _new_parser(self) -> httptools.HttpRequestParser:
+        parser = httptools.HttpRequestParser(self)
+        parser.set_dangerous_leniencies(lenient_data_after_close=True)  # that data is never fed
+        return parser
+
+    # --- the connection ---
+
+    def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
+        """Wait for the first request."""
+        self._transport = transport
+        self.client = _address(transport.get_extra_info("peername"))
+        self._server = _address(transport.get_extra_info("sockname"))
+        transport.set_write_buffer_limits(0)  # any unsent byte pauses the protocol
+        self.set_send_buffer(SEND_BUFFER_BYTES)
+        self._table.add(self)
+
+    def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002
+        """Free the connection's buffers. A request that has arrived still runs to its end."""
+        self._table.remove(self)
+        self._stop_receiving()
+        self._interrupt()
+        self._writing_paused = False
+        if self._drained is not None:
+            self._drained.set()
+
+    def eof_received(self) -> bool:
+        """Stay open to respond to a client that has only closed its sending side."""
+        self._eof = True
+        self._interrupt()
+        if (not self._receiving or self._unread) and not self._closed:
+            return True
+        if pending := self._output.pending(self):
+            self._linger()
+        return pending
+
+    @property
+    def closed(self) -> bool:
+        """Whether further output would be ignored."""
+        return self._closed
+
+    def abort(self) -> None:
+        """Close at once."""
+        self._closed = True
+        self._transport.abort()
+
+    def close_after_response(self) -> None:
+        """Do not keep the connection alive."""
+        self._last = True
+
+    def on_interrupt(self, callback: Callable[[], object]) -> None:
+        """Call `callback` if the connection is `interrupted` during the current request."""
+        self._on_interrupt = callback
+        if self.interrupted:
+            self._interrupt()
+
+    def set_send_buffer(self, size: int) -> None:
+        """Limit the output that the kernel buffers."""
+        self._set_option(socket.SO_SNDBUF, size)
+
+    def reset_on_close(self) -> None:
+        """Have the kernel drop queued output when the connection closes."""
+        self._set_option(socket.SO_LINGER, struct.pack("ii", 1, 0))
+
+    def queued_bytes(self) -> int:
+        """The output that the client has not taken, including the kernel's part."""
+        if self._transport.is_closing():
+            return 0
+        sock = self._transport.get_extra_info("socket")
+        size = kernel_bytes(sock)
+        if size and self._eof and sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
+            self.abort()  # the client has left, and no read would report that
+            return 0
+        return size + self._transport.get_write_buffer_size()
+
+    def _set_option(self, option: int, value: int | bytes) -> None:
+        if not self._transport.is_closing():
+            with contextlib.suppress(OSError):
+                sock = self._transport.get_extra_info("socket")
+                sock.setsockopt(socket.SOL_SOCKET, option, value)
+
+    def _interrupt(self) -> None:
+        self.interrupted = True
+        callback, self._on_interrupt = self._on_interrupt, None
+        if callback is not None:
+            callback()
+
+    def _stop_receiving(self) -> None:
+        self._closed, self._receiving = True, False
+        self._unread.clear()
+        self._body.clear()
+        self._headers, self.environ = None, self.environ if self._serving else {}
+        self._limits.reset()
+        self._parser = _CLOSED  # its own has any unfinished header, and refers to this connection
+        if not self._serving:
+            self._hold(0)
+
+    def _linger(self) -> None:
+        """Close the sending side, and keep reading for a while. Closing with unread input would
+        discard the response (RFC 9112, 9.6)."""
+        if self._closed or self._transport.is_closing():
+            return
+        self._stop_receiving()
+        if not self._writing_paused:
+            self._table.move(self, State.CLOSING)
+        if self._eof and not self._output.pending(self):
+            self._transport.close()
+        else:
+            self._transport.write_eof()
+            self._pause_reading(pause=self._eof)
+
+    def _pause_reading(self, *, pause: bool) -> None:
+        if pause != self._reading_paused and not self._transport.is_closing():
+            self._reading_paused = pause
+            (self._transport.pause_reading if pause else self._transport.resume_reading)()
+
+    # --- receiving ---
+
+    def data_received(self, data: bytes) -> None:
+        """Parse the data, or keep it for later."""
+        if self._closed:
+            self._discarded += len(data)
+            if self._discarded > DISCARDED_BYTES:
+                self._output.discard(self)
+                self.abort()
+            return
+        self._unread += data
+        if self._yielded:
+            self._buffered()
+        elif self._dispatcher.orders >= MIN_ORDERS and len(self._unread) <= InputBudget.ALLOWANCE:
+            self._yielded = True
+            self._dispatcher.loop.call_soon(self._parse)
+        else:
+            self._parse()
+
+    def _parse(self) -> None:
+        limits, unread, was_receiving = self._limits, self._unread, self._receiving
+        begun, pieces = limits.received, 0
+        try:
+            while unread and self._receiving and pieces < PIECES_PER_ITERATION:
+                pieces += 1
+                self._feed(limits.next_piece(unread))
+        except RequestRefused as refused:
+            self.reject(refused)
+        if self._closed:
+            return
+        self._yielded = self._receiving and bool(unread)
+        if self._yielded:
+            self._dispatcher.loop.call_soon(self._parse)
+        elif unread:
+            self._interrupt()
+        elif self._receiving and self._eof:
+            self._linger()
+        if self._receiving and limits.received and not begun:
+            self._table.move(self, State.RECEIVING)
+        self._buffered()
+        if was_receiving and not self._receiving and not self._closed:
+            self._serving = True
+            self._table.move(self, State.SERVING)
+            self._dispatcher.submit(self, messages.add_body(self.environ, self._body))
+            self._body.clear()
+
+    def _buffered(self) -> None:
+        """Bound the input that this connection keeps."""
+        if not self._hold(self._limits._memory() + len(self._unread)):  # noqa: SLF001
+            if self._serving or self._responded:
+                self._unread.clear()
+                self._last = True
+            else:
+                self.reject(RequestRefused(503, "too many large requests are in progress"))
+        if not self._closed and (self._unread or self._reading_paused):
+            self._pause_reading(pause=self._last or len(self._unread) > UNREAD_BYTES)
+
+    def _hold(self, size: int) -> bool:
+        budget = self._dispatcher.budget
+        return (size <= budget.ALLOWANCE and not self._held) or self._borrow(size)
+
+    def _borrow(self, size: int) -> bool:
+        held = self._dispatcher.budget.resize(self, self._held, size, unfinished=self._receiving)
+        if held is not None:
+            self._held = held
+        return held is not None
+
+    def _feed(self, piece: bytes) -> None:
+        try:
+            self._parser.feed_data(piece)
+        except httptools.HttpParserUpgrade:
+            pass  # handled below: in here, this exception would replace a callback's `__context__`
+        except httptools.HttpParserError as error:
+            if isinstance(error.__context__, RequestRefused):
+                raise error.__context__ from None
+            invalid_target = isinstance(error, httptools.HttpParserCallbackError)
+            raise RequestRefused(400, "invalid request target" if invalid_target else str(error))  # noqa: B904
+        if self._upgrade:
+            self._ignore_upgrade()
+
+    def _ignore_upgrade(self) -> None:
+        """Parse the headers again without `Upgrade`, for which httptools would skip the body.
+        Java's HTTP client asks for h2c in every request."""
+        method, version = self._parser.get_method(), self._parser.get_http_version().encode()
+        if method == b"CONNECT":
+            raise RequestRefused(400, "CONNECT is not supported")
+        lines = [b"%b: %b\r\n" % each for each in self._headers or () if each[0] != b"upgrade"]
+        head = b"%b %b HTTP/%b\r\n%b\r\n" % (method, self.url, version, b"".join(lines))
+        self._parser, self._upgrade, self.url, self._headers = self._new_parser(), False, b"", []
+        self._feed(head)
+
+    def on_url(self, url: bytes) -> None:
+        """Take a part of the request target."""
+        self.url += url
+
+    def on_header(self, name: bytes, value: bytes) -> None:
+        """Take a header. The parser leaves trailing whitespace in its value."""
+        if self._headers is not None:
+            self._headers.append((name.lower(), value.rstrip(b" \t")))
+        elif name.lower() == b"proxy-connection":  # the parser obeys it even in a trailer
+            self._keep_alive = False
+
+    def on_headers_complete(self) -> None:
+        """Check the headers."""
+        parser, headers = self._parser, self._headers or []
+        self._upgrade = parser.should_upgrade()
+        if self._upgrade:
+            return
+        method, version = parser.get_method().decode(), parser.get_http_version()
+        target, host = (self.url, "") if self.url.startswith(b"/") else _split_target(self.url)
+        environ = messages.environ(method, target, version, headers, self._server, self.client)
+        self._limits.headers_complete(
+            method, environ["RAW_URI"].partition("?")[0], version, headers
+        )
+        if _OTHER_PROTOCOL.match(self._limits.start):
+            raise RequestRefused(400, "the protocol must be HTTP/1.0 or HTTP/1.1")
+        messages.check_host(environ.get("HTTP_HOST", ""))
+        if host:  # RFC 9112, 3.2.2
+            environ["HTTP_HOST"] = host
+        environ[ON_INTERRUPT] = self.on_interrupt
+        self.environ, self._headers = environ, None
+        self._keep_alive = version == "1.1" and parser.should_keep_alive()
+        if "HTTP_EXPECT" in environ and version == "1.1":
+            self.write(b"HTTP/1.1 100 Continue\r\n\r\n")
+
+    def on_chunk_header(self) -> None:
+        """Check the chunk's size before its data arrives."""
+        self._limits.chunk_begins()
+
+    def on_body(self, body: bytes) -> None:
+        """Take a part of the body."""
+        self._body += body
+
+    def on_message_complete(self) -> None:
+        """Stop parsing until the request is answered."""
+        self._receiving = self._upgrade
+
+    def reject(self, refused: RequestRefused) -> None:
+        """Answer a request that is still arriving, and close the connection."""
+        reasons = {HTTPStatus.REQUEST_ENTITY_TOO_LARGE: "too-large"}
+        reasons[HTTPStatus.SERVICE_UNAVAILABLE] = "queue-full"
+        REQUEST_LOAD.refuse(reasons.get(refused.status, "malformed"))
+        method, target, *_ = *self._limits.start.split(maxsplit=2), b"", b""
+        target = _origin_form(target)
+        reply = self._dispatcher.problem(target.partition(b"?")[0].decode("latin-1"), refused)
+        request = {"REQUEST_METHOD": method.decode("latin-1")}
+        self.write(messages.response(request, reply, self._dispatcher.date, close=True))
+        self._linger()
+
+    # --- sending ---
+
+    def respond(self, reply: Reply, *, stream: bool = False) -> None:
+        """Send a response; with `stream`, only its headers. Raises ValueError for a bad header."""
+        close, environ = self._last or not self._keep_alive, self.environ
+        data = messages.response(environ, reply, self._dispatcher.date, close=close, stream=stream)
+        self.status = reply.status
+        self.write(data)
+
+    def write(self, data: bytes) -> None:
+        """Send the data, unless the connection is closing."""
+        if not self._closed and not self._transport.is_closing():
+            self._output.reserve(self, len(data))
+            if not self._closed:
+                self._transport.write(data)
+
+    def write_chunk(self, data: bytes) -> None:
+        """Send a part of a streamed body. An empty part ends the body."""
+        chunked = messages.is_chunked(self.environ)
+        self.write(b"%x\r\n%b\r\n" % (len(data), data) if chunked else data)
+
+    async def drain(self) -> None:
+        """Wait until the client has taken all output, or has left."""
+        while self._writing_paused:
+            self._drained = Wakeup()
+            await self._drained.wait()
+
+    def on_response_complete(self) -> None:
+        """Go on with the next request, once the client has taken this response."""
+        self._serving, self.environ = False, {}
+        self._limits.reset()
+        if self._held:
+            self._hold(len(self._unread))
+        if self._last or not self._keep_alive:
+            self._linger()
+        self._responded = self._writing_paused
+        if self._responded:
+            self.pause_writing()  # starts the timeout, also if 100 Continue has caused the pause
+        if self._responded or self._closed:
+            return
+        self._receiving, self.interrupted, self._on_interrupt = True, self._eof, None
+        self.url, self._headers = b"", []
+        self._table.move(self, State.IDLE)
+        if self._unread or self._eof:  # later, or a pipeline of quick requests would recurse
+            self._yielded = True
+            self._dispatcher.loop.call_soon(self._parse)
+
+    def pause_writing(self) -> None:
+        """The client is behind."""
+        self._writing_paused = True
+        self._table.behind(self, self._transport.get_write_buffer_size())
+
+    def resume_writing(self) -> None:
+        """The client has taken everything."""
+        self._writing_paused = False
+        if self._drained is not None:
+            self._drained.set()
+        if self._closed:
+            self._table.move(self, State.CLOSING)
+        elif self._responded:
+            self.on_response_complete()
+        else:
+            self._table.move(self, State.RECEIVING if self._receiving else State.SERVING)
+
+
+_CLOSED: Final = httptools.HttpRequestParser(object())
+
+
+def _address(address: object) -> tuple[str, int] | None:
+    return (str(address[0]), int(address[1])) if isinstance(address, tuple) else None
+
+
+def _split_target(target: bytes) -> tuple[bytes, str]:
+    """The origin form and the host of an absolute target. Raises RequestRefused."""
+    if target == b"*":
+        return target, ""
+    origin = _ORIGIN.match(target)
+    if origin is None or not origin[1]:
+        raise RequestRefused(400, "the request target must be a path, or an HTTP URL with a host")
+    messages.check_host(host := origin[1].decode("latin-1"))
+    return _origin_form(target), host
+
+
+def _origin_form(target: bytes) -> bytes:
+    """The request target without its scheme and authority."""
+    return _ORIGIN.sub(b"/", target)

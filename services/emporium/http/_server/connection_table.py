@@ -1,0 +1,163 @@
+"""The public connections of a worker by state: their timeouts, and which to close when full."""
+
+from __future__ import annotations
+
+import itertools
+import math
+from dataclasses import dataclass
+from enum import IntEnum
+from typing import Final, Protocol
+
+from emporium.http._server.output_budget import OutputBudget
+from emporium.ops.clock import SYSTEM, Clock
+from emporium.ops.telemetry import logs
+from emporium.ops.telemetry.request_load import REQUEST_LOAD
+
+UNSENT_BYTES: Final = 32 * 1024 * 1024
+"""Of all connections together."""
+_log = logs.logger("worker")
+
+
+class State(IntEnum):
+    """What a connection is doing."""
+
+    NEW = 0  # has sent nothing yet
+    IDLE = 1  # kept alive between requests
+    RECEIVING = 2
+    SERVING = 3
+    SENDING = 4  # the client has not taken all output
+    CLOSING = 5
+
+
+@dataclass(frozen=True, slots=True)
+class Timeouts:
+    """In milliseconds."""
+
+    request_ms: float = 10_000.0  # from the connection or the first byte to the end of a request
+    idle_ms: float = 75_000.0
+    response_ms: float = 15_000.0  # for a client to take any of its queued output
+    closing_ms: float = 2_000.0
+    stopping_ms: float = 2_000.0  # at shutdown, for a request that may already be on its way
+
+
+class Connection(Protocol):
+    """The part of a connection that the table uses."""
+
+    client: tuple[str, int] | None
+
+    def abort(self) -> None:
+        """Close at once."""
+
+    def close_after_response(self) -> None:
+        """Do not keep the connection alive."""
+
+
+class ConnectionTable:
+    """For the event loop's thread only."""
+
+    def __init__(self, timeouts: Timeouts, clock: Clock = SYSTEM) -> None:
+        self._timeouts, self._clock = timeouts, clock
+        self._states: dict[Connection, State] = {}
+        self._since: list[dict[Connection, float]] = [{} for _ in State]  # the oldest first
+        self._unsent: dict[Connection, int] = {}
+        self._stop_at = math.inf
+        self._output = OutputBudget(UNSENT_BYTES, clock, self._on_progress, self._drop_reader)
+
+    def __len__(self) -> int:
+        """The number of open connections."""
+        return len(self._states)
+
+    def add(self, connection: Connection) -> None:
+        """Track a new connection."""
+        self._states[connection] = State.NEW
+        self._since[State.NEW][connection] = self._clock.now_ms()
+
+    def move(self, connection: Connection, state: State) -> None:
+        """Start the timeout of a state. A removed connection is ignored."""
+        former = self._states.get(connection)
+        if former is not None:
+            del self._since[former][connection]
+            if former is State.SENDING:
+                self._unsent.pop(connection, None)
+            self._states[connection] = state
+            self._since[state][connection] = self._clock.now_ms()
+            if state is State.SERVING and self._stop_at < math.inf:
+                connection.close_after_response()
+
+    def remove(self, connection: Connection) -> bool:
+        """Stop tracking a connection, and return whether it was tracked."""
+        self._output.forget(connection)
+        state = self._states.pop(connection, None)
+        if state is not None:
+            del self._since[state][connection]
+            self._unsent.pop(connection, None)
+        return state is not None
+
+    def behind(self, connection: Connection, unsent_bytes: int) -> None:
+        """Note output that a client has not taken. Closes the connection if memory is short."""
+        self.move(connection, State.SENDING)
+        if sum(self._unsent.values()) + unsent_bytes > UNSENT_BYTES:
+            self._abort(connection)
+        elif connection in self._states:
+            self._unsent[connection] = unsent_bytes
+
+    def make_room(self) -> bool:
+        """Close the connection that is least likely to be in use. False if all are being served."""
+        waiting = (self._since[state] for state in (State.NEW, State.IDLE, State.RECEIVING))
+        firsts = [next(iter(each.items())) for each in waiting if each]
+        oldest = [min(firsts, key=lambda each: each[1])[0]] if firsts else []
+        others = (self._since[State.CLOSING], self._since[State.SENDING])
+        connection = next(itertools.chain(oldest, *others), None)
+        if connection is not None:
+            self._abort(connection)
+        return connection is not None
+
+    def stop(self) -> None:
+        """Close each connection after its next response, or soon if it sends no request."""
+        self._stop_at = min(self._stop_at, self._clock.now_ms() + self._timeouts.stopping_ms)
+        for connection in self._since[State.SERVING]:
+            connection.close_after_response()
+
+    def expire(self) -> None:
+        """Close the connections that have timed out."""
+        now, timeouts = self._clock.now_ms(), self._timeouts
+        stopped = now > self._stop_at
+        self._output.expire(timeouts.response_ms)
+        self._close_finished(State.NEW, math.inf if stopped else now - timeouts.request_ms)
+        self._close_finished(State.IDLE, math.inf if stopped else now - timeouts.idle_ms)
+        self._close_finished(State.CLOSING, now - timeouts.closing_ms)
+        for each in self._older(State.RECEIVING, now - timeouts.request_ms):
+            self._abort(each)
+            REQUEST_LOAD.refuse("slow-request")
+            _log.info("a request took too long", extra=logs.fields(of=str(each.client)))
+        for each in self._older(State.SENDING, now - timeouts.response_ms):
+            self._drop_reader(each)
+
+    def _close_finished(self, state: State, moment: float) -> None:
+        """A connection stays while it has queued output, or no limit would cover that output."""
+        for connection in self._older(state, moment):
+            if self._stop_at < math.inf:
+                self._output.forget(connection)  # the kernel delivers it after the process exits
+            if self._output.pending(connection):
+                self.move(connection, state)
+            else:
+                self._abort(connection)
+
+    def _on_progress(self, connection: Connection) -> None:
+        since = self._since[State.SENDING]
+        if since.pop(connection, None) is not None:
+            since[connection] = self._clock.now_ms()
+
+    def _drop_reader(self, connection: Connection) -> None:
+        self._abort(connection)
+        REQUEST_LOAD.refuse("slow-reader")
+        _log.info("client did not read the response", extra=logs.fields(of=str(connection.client)))
+
+    def _older(self, state: State, moment: float) -> list[Connection]:
+        since = self._since[state]
+        return list(itertools.takewhile(lambda each: since[each] < moment, since))
+
+    def _abort(self, connection: Connection) -> None:
+        self._output.discard(connection)
+        self.remove(connection)
+        connection.abort()

@@ -1,0 +1,55 @@
+"""Bounds the memory of all requests that a process is receiving or serving."""
+
+from __future__ import annotations
+
+from typing import ClassVar, Final, Protocol
+
+from emporium.http._server import batch_bodies
+from emporium.http._server.malformed import RequestRefused
+from emporium.ops.clock import Clock
+
+SLOW_MS: Final = 1_000.0
+"""When memory is short, a request that has been arriving for this long gives way to others."""
+SMALL_LOAN_BYTES: Final = 8 * 1024
+"""Larger loans leave a quarter of the budget to requests such as a browser's."""
+
+
+class Borrower(Protocol):
+    """The part of a connection that the budget uses."""
+
+    def reject(self, refused: RequestRefused) -> None:
+        """Answer the unfinished request, and return its memory."""
+
+
+class InputBudget:
+    """Lends the bytes of `batch_bodies.PROCESS` to connections."""
+
+    ALLOWANCE: ClassVar[int] = 3 * 1024
+    """Each connection has this much without borrowing, which is enough for a backend's order."""
+
+    def __init__(self, clock: Clock) -> None:
+        self._clock, self._reserved = clock, batch_bodies.PROCESS.free // 4
+        self._unfinished: dict[Borrower, float] = {}  # since when, the oldest first
+
+    def resize(self, borrower: Borrower, held: int, size: int, *, unfinished: bool) -> int | None:
+        """Change a loan of `held` bytes to cover `size`. Returns the new loan, or None if there is
+        no room."""
+        budget, needed, now = (
+            batch_bodies.PROCESS,
+            max(size - self.ALLOWANCE, 0),
+            self._clock.now_ms(),
+        )
+        if unfinished and needed:
+            self._unfinished.setdefault(borrower, now)
+        else:
+            self._unfinished.pop(borrower, None)
+        reserved = self._reserved if needed > SMALL_LOAN_BYTES else 0
+        while needed > held and needed - held > budget.free - reserved:
+            oldest, since = next(iter(self._unfinished.items()), (borrower, now))
+            if oldest is borrower or now - since < SLOW_MS:
+                self._unfinished.pop(borrower, None)
+                return None
+            del self._unfinished[oldest]
+            oldest.reject(RequestRefused(503, "the request is too slow, and memory is short"))
+        budget.free -= needed - held
+        return needed

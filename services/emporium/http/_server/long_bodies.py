@@ -1,0 +1,67 @@
+"""Responses that are too large to keep in memory.
+
+The route returns the first piece, so an early error still gets its status. Each further piece is
+produced after the client has taken the previous piece. One thread does that for all responses in
+turn, so a slow client holds no thread.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Final
+
+from flask import request
+
+from emporium.http._server.connection import ClientConnection
+from emporium.http._web.replies import Reply
+from emporium.ops.errors import EmporiumError
+from emporium.ops.telemetry import logs
+
+MAX_BODIES: Final = 32
+REST: Final = "emporium.rest_of_body"
+"""In the WSGI environment, a list to which a route may add an iterator of nonempty pieces."""
+_log = logs.logger("worker")
+
+
+def long_body(first: bytes, rest: Iterator[bytes]) -> Iterator[bytes]:
+    """The body for a Flask response. `rest` runs outside of the request's context."""
+    if REST not in request.environ or request.method == "HEAD":
+        return itertools.chain([first], rest)
+    request.environ[REST].append(rest)
+    return iter([first])
+
+
+class LongBodies:
+    """The long responses of one event loop."""
+
+    def __init__(self) -> None:
+        self._thread = ThreadPoolExecutor(1, "long-bodies")
+        self._open = 0
+
+    @property
+    def full(self) -> bool:
+        """Whether another response must be rejected."""
+        return self._open >= MAX_BODIES
+
+    async def send(self, connection: ClientConnection, reply: Reply, rest: Iterator[bytes]) -> None:
+        """If `rest` fails, the connection closes without the last chunk."""
+        loop = asyncio.get_running_loop()
+        piece, reply.body = reply.body, b""
+        self._open += 1
+        try:
+            connection.respond(reply, stream=True)
+            while piece:
+                connection.write_chunk(piece)
+                await connection.drain()
+                if connection.closed:
+                    return
+                piece = await loop.run_in_executor(self._thread, next, rest, b"")
+            connection.write_chunk(b"")
+        except EmporiumError as error:
+            _log.warning("a response is incomplete", extra=logs.fields(error=error))
+            connection.close_after_response()
+        finally:
+            self._open -= 1

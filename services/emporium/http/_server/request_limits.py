@@ -1,0 +1,165 @@
+"""Size limits for one request at a time, checked while its bytes arrive.
+
+httptools parses requests but has no limits. `RequestLimits` cuts the input into pieces that never
+cross the end of a request, and rejects a piece before the parser would buffer too much.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Final
+
+from emporium.http._server import batch_bodies
+from emporium.http._server.malformed import RequestRefused
+
+REQUEST_LINE_BYTES: Final = 4_094
+HEADER_FIELDS: Final = 50
+HEADER_BYTES: Final = 16 * 1024
+"""One header line. By default nginx passes 8 KiB, and a login proxy's cookies can fill them."""
+HEAD_BYTES: Final = 64 * 1024
+"""The request line and all headers together."""
+SIZE_LINE_BYTES: Final = 256
+TRAILER_BYTES: Final = 4_096
+"""All trailers together."""
+MOST_FRAMING: Final = 8
+"""A chunked body may take this many times its limit on the wire. One-byte chunks take six."""
+_HEADER_OVERHEAD: Final = 128  # bytes of Python objects
+_PARSED_BYTES: Final = 4  # per byte of a small body, which is parsed before it waits for a permit
+_SMALL_BODY_BYTES: Final = 4_096
+_TOKEN: Final = rb"[!#$%&'*+\-.^_`|~0-9A-Za-z]+"
+_EXTENSION: Final = rb";" + _TOKEN + rb"(?:=(?:" + _TOKEN + rb'|"[ !#-\[\]-~]*"))?'
+_SIZE_LINE: Final = re.compile(rb"([0-9a-fA-F]+)(?:" + _EXTENSION + rb")*\r\n")
+_CHECKED_HEADERS: Final = frozenset(
+    (b"host", b"content-type", b"content-length", b"transfer-encoding", b"expect")
+)
+_FORBIDDEN_TRAILER: Final = re.compile(
+    rb"(host|content-(length|type)|transfer-encoding|trailer|te|authorization|connection):",
+    re.IGNORECASE,
+)
+
+
+class RequestLimits:
+    """Tracks the request that a connection is receiving. Methods raise RequestRefused."""
+
+    def __init__(self, max_body_bytes: int) -> None:
+        """The routes of `batch_bodies` have a larger limit."""
+        self._usual_limit = max_body_bytes
+        self.reset()
+
+    def reset(self) -> None:
+        """Prepare for the next request."""
+        self.received = 0
+        self._head = 0  # the memory of the complete headers
+        self.start = b""  # the beginning of the request, for error responses
+        self._limit: int | None = None  # of the body; None until the headers are complete
+        self._line = b""  # the current line
+        self._lines = 0
+        self._remaining = 0  # of the body or the current chunk
+        self._body = 0  # its announced size so far
+        self._trailer_bytes: int | None = None  # None until the last chunk
+
+    def transfer_budget(self) -> None:
+        """Do nothing: the connection accounts for the memory of its request."""
+
+    def _memory(self) -> int:
+        """What the request takes while it arrives or waits. Only received bytes count, so that an
+        announced length alone cannot exhaust the budget."""
+        if self._limit is None:
+            return 2 * self.received + _HEADER_OVERHEAD * self._lines
+        body = self._body - self._remaining
+        return self._head + body + _PARSED_BYTES * min(body, _SMALL_BODY_BYTES)
+
+    def next_piece(self, data: bytearray) -> bytes:
+        """Remove and return what the parser may read next."""
+        if self._remaining:
+            end = min(self._remaining, len(data))
+            self._remaining -= end
+            piece = bytes(data[:end])
+        elif not self.received and (end := data.find(b"\r\n\r\n", 0, REQUEST_LINE_BYTES)) >= 0:
+            piece = self.start = bytes(data[: end + 4])  # too short to exceed a size limit
+        else:
+            piece = bytes(data[: data.find(b"\n") + 1 or len(data)])
+            self._check_line(piece)
+        del data[: len(piece)]
+        self.received += len(piece)
+        if self.received > self._usual_limit or self._limit is None:
+            self._check_total()
+        return piece
+
+    def headers_complete(
+        self, method: str, path: str, version: str, headers: Sequence[tuple[bytes, bytes]]
+    ) -> None:
+        """Check the headers. The parser has rejected duplicate and conflicting lengths."""
+        if version not in ("1.1", "1.0"):
+            raise RequestRefused(400, "the HTTP version must be 1.0 or 1.1")
+        self._check_count(len(headers))
+        self._limit = self._usual_limit
+        if (method, path) in batch_bodies.ROUTES:
+            self._limit = batch_bodies.limit(self._usual_limit)
+        self._head, self.received = self.received + _HEADER_OVERHEAD * len(headers), 1
+        seen = set()
+        for name, value in headers:
+            if name not in _CHECKED_HEADERS:
+                continue
+            if name in seen:
+                raise RequestRefused(400, f"the {name.decode().title()} header is repeated")
+            seen.add(name)
+            if name == b"content-length":
+                self._announce(int(value))
+            elif name == b"transfer-encoding" and (value.lower(), version) != (b"chunked", "1.1"):
+                raise RequestRefused(400, "Transfer-Encoding must be chunked, over HTTP/1.1")
+            elif name == b"expect" and value.lower() != b"100-continue":
+                raise RequestRefused(417, "Expect must be 100-continue")
+
+    def chunk_begins(self) -> None:
+        """Check the size line that the parser has just read."""
+        size = _SIZE_LINE.fullmatch(self._line)
+        if size is None:
+            raise RequestRefused(400, "a chunk size line is malformed")
+        self._announce(int(size[1], 16))
+        if not self._remaining:
+            self._trailer_bytes = 0
+
+    def _announce(self, size: int) -> None:
+        self._remaining = size
+        self._body += size
+        if self._body > (self._limit or 0):
+            raise RequestRefused(413, f"the body exceeds {self._limit} bytes")
+
+    def _check_line(self, piece: bytes) -> None:
+        self._line = piece if self._line.endswith(b"\n") else self._line + piece
+        if self._limit is None:
+            self._check_header_line()
+        elif self._trailer_bytes is not None:
+            self._trailer_bytes += len(piece)
+            if self._trailer_bytes > TRAILER_BYTES:
+                raise RequestRefused(431, f"the trailers exceed {TRAILER_BYTES} bytes")
+            if _FORBIDDEN_TRAILER.match(self._line):
+                raise RequestRefused(400, "the trailers are malformed")
+        elif len(self._line) > SIZE_LINE_BYTES:
+            raise RequestRefused(400, f"a chunk size line exceeds {SIZE_LINE_BYTES} bytes")
+
+    def _check_header_line(self) -> None:
+        length = len(self._line.removesuffix(b"\n").removesuffix(b"\r"))
+        if not self._lines:
+            self.start = self._line
+            if length > REQUEST_LINE_BYTES:
+                raise RequestRefused(414, f"the request line exceeds {REQUEST_LINE_BYTES} bytes")
+        elif length + 2 > HEADER_BYTES:
+            raise RequestRefused(431, f"a header exceeds {HEADER_BYTES} bytes")
+        if length and self._line.endswith(b"\n"):
+            self._check_count(self._lines)
+            self._lines += 1
+
+    def _check_count(self, headers: int) -> None:
+        if headers > HEADER_FIELDS:
+            raise RequestRefused(431, f"the request has more than {HEADER_FIELDS} headers")
+
+    def _check_total(self) -> None:
+        if self._limit is None:
+            if self.received > HEAD_BYTES:
+                raise RequestRefused(431, f"the request line and headers exceed {HEAD_BYTES} bytes")
+            return
+        if self.received > MOST_FRAMING * self._limit:
+            raise RequestRefused(413, f"the body exceeds {self._limit} bytes")

@@ -1,0 +1,1 @@
+"""What routes are built from: the app, access, validation, replies and the shared routes."""

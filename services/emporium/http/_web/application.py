@@ -1,0 +1,199 @@
+"""The Flask app of every role: trace ids, counts, ready answers, and errors in one form.
+
+Every answer has an `X-Request-Id`: that of the request, when it has the allowed form, or a new one.
+It is the trace id in the logs and has nothing to do with the request id of a purchase.
+"""
+
+from __future__ import annotations
+
+import itertools
+import logging
+import re
+import secrets
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from functools import partial
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Any, Final
+
+from flask import Flask, Response, current_app, request
+from werkzeug.exceptions import NotFound
+from werkzeug.routing import BaseConverter
+
+from emporium.http._web import cross_site, logged_keys, problems, request_log
+from emporium.http._web.current import current_request
+from emporium.http._web.request_spans import ROUTE, TRACEPARENT, RequestSpans
+from emporium.http._web.web import KEY_HEADER, LONGEST_ID, Counted, Limits, refuse_foreign_pages
+from emporium.ops import errors
+from emporium.ops.clock import SYSTEM
+from emporium.ops.telemetry import logs, tracing
+
+if TYPE_CHECKING:
+    from _typeshed.wsgi import StartResponse, WSGIApplication, WSGIEnvironment
+
+TRACE_HEADER: Final = "X-Request-Id"
+TRACE_FORM: Final = re.compile(r"[A-Za-z0-9._:-]{1,128}")
+TRACED: Final = "emporium.traced"
+"""The key of an app's `Traced` in its extensions."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReadyAnswer:
+    """An answer that is given without Flask: a JSON document."""
+
+    route: str
+    body: bytes
+    headers: Mapping[str, str]
+    status: str = "200 OK"
+
+
+ReadyAnswers = Callable[["WSGIEnvironment"], ReadyAnswer | None]
+"""Returns the answer to a frequent request, before Flask reads it; None for all others. An error
+that it raises is answered by Flask, as if the request's route had raised it."""
+_FAILED: Final = "emporium.failed"
+
+
+def make_app(
+    name: str,
+    limits: Limits,
+    metrics: Counted | None = None,
+    ready_answers: ReadyAnswers = lambda _: None,
+) -> Flask:
+    """An app without routes that answers every error with a problem document."""
+    app = Flask(name, static_folder=None)
+    app.config["MAX_CONTENT_LENGTH"] = limits.max_body_bytes
+    app.config["MAX_FORM_MEMORY_SIZE"] = limits.max_body_bytes
+    app.config["PROVIDE_AUTOMATIC_OPTIONS"] = False  # only the documented methods are answered
+    app.url_map.merge_slashes = False  # a topic may begin with a slash, or have two
+    app.url_map.converters["rest"] = RestOfPath
+    app.register_error_handler(Exception, _answer_error)
+    app.url_value_preprocessor(_name_route)
+    app.before_request(partial(_refuse_foreign, limits.hosts))
+    app.before_request(_raise_failed)
+
+    def ready(environ: WSGIEnvironment) -> ReadyAnswer | None:
+        return None if cross_site.foreign_host(environ, limits.hosts) else ready_answers(environ)
+
+    app.extensions[TRACED] = traced = Traced(app.wsgi_app, metrics, ready)
+    app.wsgi_app = traced  # type: ignore[method-assign]
+    if (tracer := tracing.tracer()) is not None:
+        app.wsgi_app = RequestSpans(app.wsgi_app, tracer)  # type: ignore[method-assign]
+    return app
+
+
+def _name_route(_endpoint: str | None, _values: dict[str, Any] | None) -> None:
+    if request.url_rule is not None:
+        request.environ[ROUTE] = request.url_rule.rule
+
+
+def _refuse_foreign(hosts: frozenset[str] | None) -> None:
+    """Raises Forbidden for another host name, and for a request of another site's page."""
+    environ = current_request().environ
+    if cross_site.foreign_host(environ, hosts):
+        raise errors.Forbidden(cross_site.FOREIGN_HOST)
+    if environ["REQUEST_METHOD"] not in cross_site.SAFE_METHODS:
+        refuse_foreign_pages()
+
+
+def _raise_failed() -> None:
+    """Raise the error of a request that has failed already."""
+    error = current_request().environ.get(_FAILED)
+    if error is not None:
+        raise error
+
+
+class RestOfPath(BaseConverter):
+    """`<rest:name>` in a rule: all that is left of the path."""
+
+    part_isolating = False
+    regex = r"[\s\S]+"
+
+
+class Traced:
+    """Gives every request its trace id, in the log lines and in the answer, and counts it."""
+
+    def __init__(
+        self, app: WSGIApplication, metrics: Counted | None, ready_answers: ReadyAnswers
+    ) -> None:
+        """Wrap `app`."""
+        self._app = app
+        self._metrics = metrics
+        self._ready_answers = ready_answers
+        self._prefix = secrets.token_hex(6)
+        self._numbers = itertools.count(1)
+
+    def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
+        """Answer one request."""
+        trace_id, context = self.identify(environ)
+        started = SYSTEM.now_ms()
+        status, key = 0, ""
+
+        def start(line: str, headers: list[tuple[str, str]], *rest: Any) -> Any:
+            nonlocal status, key
+            status = int(line[:3])
+            key = next((value for name, value in headers if name == KEY_HEADER), "")
+            headers.append((TRACE_HEADER, trace_id))
+            return start_response(line, headers, *rest)
+
+        with logs.traced(context):
+            ready = self._ready(environ)
+            if ready is None:
+                answer = self._app(environ, start)
+            else:
+                environ[ROUTE], length = ready.route, str(len(ready.body))
+                given = [("Content-Type", "application/json"), ("Content-Length", length)]
+                start(ready.status, [*given, *ready.headers.items()])
+                answer = (ready.body,)
+            self.record(environ, status, started, key)
+        return answer
+
+    def record(self, environ: WSGIEnvironment, status: int, started: float, key: str = "") -> None:
+        """Count a response, and log it. Successful reads are logged only at level debug. `key` is
+        the response's idempotency key, if it has one."""
+        route, took_ms = environ.get(ROUTE, "other"), SYSTEM.now_ms() - started
+        if self._metrics is not None:
+            self._metrics.request(route, status, took_ms / 1000)
+        method = environ.get("REQUEST_METHOD", "")
+        key = key or environ.get("HTTP_IDEMPOTENCY_KEY", "")[:LONGEST_ID]
+        matters = key or method != "GET" or status >= HTTPStatus.INTERNAL_SERVER_ERROR
+        level = logging.INFO if matters else logging.DEBUG
+        if logs.wanted(request_log.log, level, request_log.MESSAGE):
+            told = {"method": method, "route": route, "status": status, "ms": round(took_ms, 1)}
+            request_log.add(level, {**told, "purchase": logged_keys.loggable(environ, key, status)})
+
+    def identify(self, environ: WSGIEnvironment) -> tuple[str, str]:
+        """The trace id of a request, and the context of what is done for it: its `traceparent`, or
+        the trace id."""
+        trace_id, traceparent = environ.get("HTTP_X_REQUEST_ID", ""), environ.get(TRACEPARENT, "")
+        of_caller = traceparent and logs.id_in(traceparent)
+        if not trace_id or not TRACE_FORM.fullmatch(trace_id):
+            trace_id = of_caller or f"{self._prefix}-{next(self._numbers)}"
+        return trace_id, traceparent if of_caller else trace_id
+
+    def _ready(self, environ: WSGIEnvironment) -> ReadyAnswer | None:
+        try:
+            return self._ready_answers(environ)
+        except Exception as error:  # noqa: BLE001 (Flask answers it)
+            environ[_FAILED] = error
+            return None
+
+
+# --- errors ---
+
+
+def problem(error: errors.EmporiumError) -> Response:
+    """The error as a problem document."""
+    return problems.problem_reply(error).to_flask()
+
+
+def _answer_error(error: Exception) -> Response:
+    if isinstance(error, NotFound) and request.url_rule is None:
+        error = NotFound(_paths())
+    return problems.reply_to(error).to_flask()
+
+
+def _paths() -> str:
+    """The beginnings of all paths: who asks for those of another edition or role sees it."""
+    first = {rule.rule.split("/")[1] for rule in current_app.url_map.iter_rules()}
+    known = sorted(f"/{each}" for each in first if each and "<" not in each)
+    return f"no such path; available paths: {', '.join(known)}"

@@ -1,0 +1,32 @@
+"""The request limits and access rules of one HTTP application."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from functools import partial
+
+from emporium.http._overload.rates import PurchaseRate
+
+
+@dataclass(frozen=True, slots=True)
+class Limits:
+    """An empty token matches no request. `faults` opens every route to every caller."""
+
+    max_body_bytes: int = 65_536
+    operator_token: str = field(default="", repr=False)
+    faults: bool = False
+    purchases: PurchaseRate = field(default_factory=partial(PurchaseRate, 0))
+    hosts: frozenset[str] | None = None  # its names, besides this machine's own; None: any
+    orders_private: bool = False  # reading an order requires its idempotency key or a token
+    request_timeout_ms: int = 5_000
+    sell_token: str = field(default="", repr=False)
+    read_token: str = field(default="", repr=False)
+    ordering_needs_token: bool = False
+    keys_private: bool = False  # every order's key is secret, and therefore proves ownership
+    controls: bool = True  # whether the fault, load and scenario routes exist
+    # During a rotation, the new token of each rank is valid too.
+    new_operator_token: str = field(default="", repr=False)
+    new_sell_token: str = field(default="", repr=False)
+    new_read_token: str = field(default="", repr=False)
+    _manage_token: str = field(default="", repr=False)
+    _new_manage_token: str = field(default="", repr=False)

@@ -1,0 +1,31 @@
+"""Idempotency keys in logs.
+
+A secret key authorizes cancelling its order, so keys are logged as digests unless the route has
+marked the key as public.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Final
+
+from emporium.http._web.limits import Limits
+
+if TYPE_CHECKING:
+    from _typeshed.wsgi import WSGIEnvironment
+
+_PUBLIC: Final = "emporium.public_key"
+_SETTLING: Final = (HTTPStatus.OK, HTTPStatus.CREATED, HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT)
+
+
+def mark_public(environ: WSGIEnvironment, limits: Limits) -> None:
+    """Declare that the request's key belongs to an item write or a single-item purchase."""
+    environ[_PUBLIC] = not limits.keys_private
+
+
+def loggable(environ: WSGIEnvironment, key: str, status: int) -> str:
+    """The key, or its digest. A key that the request did not settle may belong to a cart."""
+    if not key or (environ.get(_PUBLIC) and status in _SETTLING):
+        return key
+    return "sha256:" + hashlib.sha256(key.encode()).hexdigest()[:16]

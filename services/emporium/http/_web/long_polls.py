@@ -1,0 +1,61 @@
+"""Requests that wait for a result. On the event loop, they hold no thread."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable
+from typing import Final
+
+from flask import has_request_context
+from flask import request as flask_request
+
+from emporium.http._web.current import LOOP_REQUEST
+from emporium.ops.clock import SYSTEM
+from emporium.ops.coroutines import Wakeup, on_loop
+
+ON_INTERRUPT: Final = "emporium.on_interrupt"
+"""In a WSGI environment: registers a callback for when the client leaves or sends more."""
+
+
+class LongPoll:
+    """One waiting request. `body` is its response, or None if there is none yet. Thread-safe."""
+
+    def __init__(self, wait_ms: float, body: bytes | None = None) -> None:
+        """The poll ends after `wait_ms` at the latest."""
+        self.body = body
+        self.until = SYSTEM.now_ms() + wait_ms
+        self._lock = threading.Lock()
+        self._ended = threading.Event()
+        self._callbacks: list[Callable[[LongPoll], object]] = []
+
+    def on_end(self, callback: Callable[[LongPoll], object]) -> None:
+        """Call `callback` once, in the thread that ends the poll, or now if it has ended."""
+        with self._lock:
+            if not self._ended.is_set():
+                self._callbacks.append(callback)
+                return
+        callback(self)
+
+    def end(self) -> None:
+        """Stop waiting. Further calls have no effect."""
+        with self._lock:
+            self._ended.set()
+            callbacks, self._callbacks = self._callbacks, []
+        for callback in callbacks:
+            callback(self)
+
+    async def wait(self) -> None:
+        """Wait until the poll ends. On the event loop, an interrupted request ends it too. In one
+        of the worker's few threads, where HEAD requests run, the poll ends at once."""
+        timeout_ms = self.until - SYSTEM.now_ms()
+        try:
+            if on_loop():
+                ended = Wakeup()
+                self.on_end(ended.set)
+                if request := LOOP_REQUEST.get():
+                    request.environ[ON_INTERRUPT](self.end)
+                await ended.wait(timeout_ms)
+            elif not (has_request_context() and ON_INTERRUPT in flask_request.environ):
+                self._ended.wait(timeout_ms / 1000)
+        finally:
+            self.end()

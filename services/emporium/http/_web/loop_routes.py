@@ -1,0 +1,179 @@
+"""Routes that run on the event loop, without Flask's request context and without a thread.
+
+Such a route is an ordinary entry in Flask's URL map, decorated with `async_route`. The worker calls
+its coroutine directly. Under any other WSGI server, Flask runs the same coroutine in its thread.
+"""
+
+from __future__ import annotations
+
+import functools
+import json
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
+
+from flask import Flask, Response
+from werkzeug.exceptions import HTTPException
+
+from emporium.http._overload.request_queue import Line, _arrival_ms
+from emporium.http._web import cross_site, documents, forwarded_prefix, problems, request_spans
+from emporium.http._web.application import TRACE_HEADER, TRACED, ReadyAnswer, Traced
+from emporium.http._web.current import LOOP_REQUEST, LoopRequest
+from emporium.http._web.limits import Limits
+from emporium.http._web.replies import Reply, encoded_reply
+from emporium.http._web.request_spans import ROUTE
+from emporium.ops.clock import SYSTEM
+from emporium.ops.coroutines import run_blocking
+from emporium.ops.errors import Overloaded
+from emporium.ops.telemetry import logs, tracing
+
+if TYPE_CHECKING:
+    from _typeshed.wsgi import WSGIEnvironment
+
+LOOP_ROUTES: Final = "emporium.loop_routes"
+"""The key of an app's `LoopRoutes` in its extensions."""
+ON_LOOP_START: Final = "emporium.on_loop_start"
+"""The key of an extension that the worker calls with its event loop, in that loop's thread."""
+REMEMBERED_PATHS: Final = 4_096
+
+Handler = Callable[..., Coroutine[Any, Any, Reply]]
+Respond = Callable[["WSGIEnvironment"], Awaitable[Reply | None]]
+
+
+def async_route(handler: Handler) -> Callable[..., Response]:
+    """Make a coroutine function a Flask view. It reads its request with `current_request`. Of
+    Flask's hooks, only the app's `before_request` functions apply on the event loop."""
+
+    def view(**arguments: str) -> Response:
+        return run_blocking(handler(**arguments)).to_flask()
+
+    view.__name__ = handler.__name__
+    vars(view)["handler"] = handler
+    return view
+
+
+class KnownReads(Protocol):
+    """Repeats reads that have passed their route's checks before."""
+
+    def knows(self, environ: WSGIEnvironment) -> bool:
+        """Whether this is such a read."""
+
+    async def respond(self, environ: WSGIEnvironment) -> ReadyAnswer | None:
+        """The response, or None if the route has to make it."""
+
+
+class _Queue(NamedTuple):
+    """A line in which the POST requests of some rules wait before they are routed. Each rule's
+    function counts a rejection."""
+
+    line: Line
+    rules: Mapping[str, Callable[[Overloaded], object]]
+    admits: Callable[[WSGIEnvironment], bool]  # whether this caller may take a place
+
+
+class _Match(NamedTuple):
+    rule: str
+    handler: Handler
+    arguments: Mapping[str, Any]
+
+
+class LoopRoutes:
+    """Serves the `async_route`s of an app from `make_app`."""
+
+    _queue: _Queue | None = None
+
+    def __init__(self, app: Flask, limits: Limits, known: KnownReads) -> None:
+        """Create it after all routes and hooks are registered."""
+        self._app, self._limits, self._known = app, limits, known
+        self._traced: Traced = app.extensions[TRACED]
+        self._checks = tuple(app.before_request_funcs[None])
+        self._urls = app.url_map.bind("")
+        self._match = functools.lru_cache(REMEMBERED_PATHS)(self._find)
+        self._tracer = tracing.tracer()
+
+    async def respond(self, environ: WSGIEnvironment) -> Reply | None:
+        """The response, or None if the request is for Flask."""
+        method, match = environ["REQUEST_METHOD"], None
+        known = method == "GET" and self._known.knows(environ)
+        if not known or cross_site.foreign_host(environ, self._limits.hosts):
+            match = self._match(method, environ["PATH_INFO"])
+            if match is None:
+                return None
+        if self._tracer is None:
+            return await self._run(match, environ)
+        with request_spans.request_span(self._tracer, environ) as responded:
+            if reply := await self._run(match, environ):
+                responded(reply.status)
+            return reply
+
+    def _queues(self, environ: WSGIEnvironment) -> bool:
+        """Whether this POST request waits in `_queue`."""
+        match = self._match("POST", environ["PATH_INFO"])
+        if self._queue is None or match is None:
+            return False
+        environ[ROUTE] = match.rule
+        return match.rule in self._queue.rules and self._queue.admits(environ)
+
+    def _rejections(
+        self, requests: Iterable[tuple[WSGIEnvironment, float]], error: Overloaded
+    ) -> list[Reply]:
+        """Count, log and answer queued requests, which are given with their times of arrival."""
+        shared, replies = problems.problem_reply(error), []
+        for environ, arrived in requests:
+            trace_id, context = self._traced.identify(environ)
+            logs.bind_trace(context)
+            self._traced.record(environ, shared.status, arrived)
+            if self._queue is not None:
+                self._queue.rules[environ[ROUTE]](error)
+            headers = [*shared.headers, (TRACE_HEADER, trace_id)]
+            replies.append(Reply(shared.status, headers, shared.body))
+        return replies
+
+    def _find(self, method: str, path: str) -> _Match | None:
+        try:
+            decoded = path.encode("latin-1").decode(errors="replace")
+            rule, arguments = self._urls.match(decoded, method, return_rule=True)
+        except HTTPException:
+            return None
+        handler = getattr(self._app.view_functions[rule.endpoint], "handler", None)
+        return (
+            None if handler is None or method == "HEAD" else _Match(rule.rule, handler, arguments)
+        )
+
+    async def _run(self, match: _Match | None, environ: WSGIEnvironment) -> Reply | None:
+        """Identify, answer, count and log the request. Without a `match`, it is a known read."""
+        trace_id, context = self._traced.identify(environ)
+        started = _arrival_ms(SYSTEM)
+        logs.bind_trace(context)  # each request is a task with its own context
+        try:
+            if match is not None:
+                environ[ROUTE] = match.rule
+                self._enter(environ)
+                for check in self._checks:
+                    check()
+                reply = await match.handler(**match.arguments)
+            elif ready := await self._known.respond(environ):
+                reply = encoded_reply(ready.body, ready.headers)
+            else:
+                return None
+        except Exception as error:  # noqa: BLE001 (becomes the response)
+            if match is None:
+                self._enter(environ)
+                reply = self._in_edition_form(environ["PATH_INFO"], problems.reply_to(error))
+            else:
+                reply = problems.reply_to(error)
+        if "HTTP_X_FORWARDED_PREFIX" in environ and (prefix := forwarded_prefix.prefix_of(environ)):
+            reply.headers = forwarded_prefix.with_prefix(reply.headers, prefix)
+        reply.headers.append((TRACE_HEADER, trace_id))
+        self._traced.record(environ, reply.status, started)
+        return reply
+
+    def _enter(self, environ: WSGIEnvironment) -> None:
+        LOOP_REQUEST.set(LoopRequest(environ, self._limits.max_body_bytes))
+
+    def _in_edition_form(self, path: str, reply: Reply) -> Reply:
+        problem = json.loads(reply.body)
+        status, value = self._app.extensions[documents.ERROR_FORM](path, problem)
+        if value is problem:
+            return reply
+        headers = {name: text for name, text in reply.headers if name != "Content-Type"}
+        return encoded_reply(documents.encode(value), headers, status)

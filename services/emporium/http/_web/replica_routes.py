@@ -1,0 +1,229 @@
+"""The routes that the replicas of both groups have in common.
+
+| route | who | what |
+|---|---|---|
+| `GET /v1/status` | public | the replica's status |
+| `GET /v1/digest` | operator | count and digest of its state, to compare replicas |
+| `GET /v1/faults` | operator | the faults of its streams and disk |
+| `POST /v1/faults` | operator | one rule, `{"cut": [name, ...]}` or `{"disk_delay_ms": ms}` |
+| `DELETE /v1/faults` | operator | no faults any more |
+| `PUT /v1/voters/{id}` | operator | add a voter to the group (PROTOCOL 1.5); at its leader |
+| `DELETE /v1/voters/{id}` | operator | remove one |
+
+While a fault hook has shut the replica down, only `recover` and the fault routes work.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from http import HTTPStatus
+from typing import Any, Final, Protocol
+
+from flask import Blueprint, Response
+
+from emporium.contracts.activity import FaultHookCalled
+from emporium.http._web import web
+from emporium.http._web.digest_response import digest_response
+from emporium.http._web.nulls import without_nulls
+from emporium.ops import errors
+from emporium.ops.deprecated_names import status_with_aliases
+
+MOST_CUTS: Final = 16
+_NAME: Final = re.compile(r"(frontend|cache|catalog|order)-[0-9]{1,4}|\*")
+_NAME_RULE: Final = "must be a process name such as catalog-1, or *"
+_VOTER: Final = re.compile("[0-4]")
+_VOTER_RULE: Final = "must be a replica id from 0 to 4"
+_FAULT_FIELDS: Final = ("to", "loss", "delay_ms", "duplicate", "cut", "disk_delay_ms")
+
+
+class Faults(Protocol):
+    """The part of the fault table that the routes use."""
+
+    def set_from_json(self, document: object) -> None:
+        """Add a rule. Raises ValueError, naming the field."""
+
+    def clear(self) -> None:
+        """Remove all rules."""
+
+    def describe(self) -> list[dict[str, object]]:
+        """The active rules."""
+
+
+class Replica(Protocol):
+    """The part of a replica that the routes use."""
+
+    @property
+    def up(self) -> bool:
+        """Whether the replica runs: no fault hook has shut it down."""
+
+    @property
+    def faults(self) -> Faults:
+        """The faults of its streams."""
+
+    def ask(
+        self, payload: object, timeout_ms: float, request_id: str = ""
+    ) -> tuple[object, dict[str, float]]:
+        """The service's answer and the ms by tier. Raises EmporiumError."""
+
+    def status(self) -> Mapping[str, Any]:
+        """The replica's status."""
+
+    def change_voters(
+        self, replica: int, timeout_ms: float, *, voter: bool
+    ) -> tuple[list[int], bool]:
+        """Add a voter to the group, or remove one: the ids of the new set, and whether the change
+        has begun just now. Raises EmporiumError."""
+
+    def nominate(self, replica: int, epoch: int) -> None:
+        """Deliver a nomination (PROTOCOL 2.5). Raises NotServing."""
+
+    def log_activity(self, fact: object) -> None:
+        """Log a fact of `contracts.activity`."""
+
+    def require_started(self) -> None:
+        """Raises NotServing while it can't be stopped or started."""
+
+    def shutdown(self) -> None:
+        """Fault hook: stop as in a crash."""
+
+    def recover(self, timeout_ms: float) -> None:
+        """Fault hook: start again. Raises NotServing."""
+
+
+def require_up(replica: Replica) -> None:
+    """Raises NotServing while the replica is shut down."""
+    if not replica.up:
+        raise errors.NotServing("this replica is shut down")
+
+
+def blueprint(
+    replica: Replica, limits: web.Limits, ask_digest: object, timeout_ms: float
+) -> Blueprint:
+    """The routes; `ask_digest` is the group's request for its digest."""
+    routes = Blueprint("replica", __name__)
+
+    @routes.get("/v1/status")
+    def show_status() -> Response:
+        web.parameters()
+        require_up(replica)
+        return web.answer(status_with_aliases(replica.status()), 200, {"Cache-Control": "no-store"})
+
+    @routes.get("/v1/digest")
+    def show_digest() -> Response:
+        web.require_operator(limits)
+        return digest_response(lambda query: replica.ask(query, timeout_ms)[0], ask_digest)
+
+    _add_voter_routes(routes, replica, limits, timeout_ms)
+    if not limits.controls:
+        return routes
+
+    @routes.get("/v1/faults")
+    def show_faults() -> Response:
+        web.require_operator(limits)
+        web.parameters()
+        return _faults(replica)
+
+    @routes.post("/v1/faults")
+    def set_fault() -> Response:
+        web.require_operator(limits)
+        web.parameters()
+        for rule in _rules(without_nulls(web.json_body(*_FAULT_FIELDS))):
+            try:
+                replica.faults.set_from_json(rule)
+            except ValueError as error:
+                raise errors.BadRequest(str(error).partition(":")[0], str(error)) from None
+        return _faults(replica)
+
+    @routes.delete("/v1/faults")
+    def clear_faults() -> Response:
+        web.require_operator(limits)
+        web.parameters()
+        web.no_body()
+        replica.faults.clear()
+        return _faults(replica)
+
+    return routes
+
+
+def _add_voter_routes(
+    routes: Blueprint, replica: Replica, limits: web.Limits, timeout_ms: float
+) -> None:
+    @routes.put("/v1/voters/<number>")
+    def add_voter(number: str) -> Response:
+        return change(number, voter=True)
+
+    @routes.delete("/v1/voters/<number>")
+    def remove_voter(number: str) -> Response:
+        return change(number, voter=False)
+
+    def change(number: str, *, voter: bool) -> Response:
+        web.require_operator(limits)
+        web.parameters()
+        web.no_body()
+        changed = int(web.formed("voter", number, _VOTER, _VOTER_RULE))
+        voters, begun = replica.change_voters(changed, timeout_ms, voter=voter)
+        status = HTTPStatus.ACCEPTED if begun else HTTPStatus.OK
+        return web.answer({"voters": voters}, status, {"Cache-Control": "no-store"})
+
+
+def fault_hooks(replica: Replica, limits: web.Limits, recover_ms: float) -> Blueprint:
+    """`shutdown` and `recover`, the seeds' simulated crash; GET as there, or POST."""
+    routes = Blueprint("hooks", __name__)
+
+    @routes.route("/shutdown", methods=["GET", "POST"])
+    def shut_down() -> Response:
+        _allow_hook(limits)
+        replica.require_started()
+        if replica.up:  # asked again, nothing happens and nothing is logged
+            replica.log_activity(FaultHookCalled("shutdown"))
+        replica.shutdown()
+        return web.answer({"result": "Succeed"}, 200, {"Cache-Control": "no-store"})
+
+    @routes.route("/recover", methods=["GET", "POST"])
+    def recover() -> Response:
+        _allow_hook(limits)
+        replica.require_started()
+        if not replica.up:
+            replica.log_activity(FaultHookCalled("recover"))
+        replica.recover(recover_ms)
+        return web.answer({"result": "Succeed"}, 200, {"Cache-Control": "no-store"})
+
+    return routes
+
+
+def _allow_hook(limits: web.Limits) -> None:
+    web.changes_something()
+    web.require_operator(limits)
+    web.parameters()
+    web.no_body()
+
+
+def _faults(replica: Replica) -> Response:
+    return web.answer({"faults": replica.faults.describe()}, 200, {"Cache-Control": "no-store"})
+
+
+def _rules(document: dict[str, Any]) -> list[dict[str, Any]]:
+    """One rule for the table, one for each name in a list of cuts, or a disk delay."""
+    if "disk_delay_ms" in document:
+        if len(document) > 1:
+            raise errors.BadRequest(
+                "disk_delay_ms", "`disk_delay_ms` cannot be combined with other fields"
+            )
+        return [document]
+    cut = document.get("cut")
+    if isinstance(cut, list):
+        if len(document) > 1:
+            raise errors.BadRequest("cut", "a `cut` list cannot be combined with other fields")
+        if not 0 < len(cut) <= MOST_CUTS:
+            raise errors.BadRequest("cut", f"cut must list 1 to {MOST_CUTS} process names")
+        return [{"to": web.formed("cut", name, _NAME, _NAME_RULE), "cut": True} for name in cut]
+    web.formed("to", document.get("to"), _NAME, _NAME_RULE)
+    return [document]
+
+
+def timing_headers(timings: Mapping[str, float]) -> dict[str, str]:
+    """The headers of an answer that the replica gave."""
+    parts = [f"{tier};dur={took:.3f}" for tier, took in timings.items()]
+    headers = {"Cache-Control": "no-store"}
+    return {**headers, "Server-Timing": ", ".join(parts)} if parts else headers

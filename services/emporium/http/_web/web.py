@@ -1,0 +1,360 @@
+"""What the routes of all roles share: reading requests strictly, and answering.
+
+Every input is checked, and an error names the field: query parameters and JSON fields that a route
+doesn't know are refused, as are repeated ones.
+
+A route takes at most: 3,072 bytes of query, `max_body_bytes` of body, 16 parameters.
+"""
+
+from __future__ import annotations
+
+import codecs
+import json
+import math
+import re
+import urllib.parse
+from collections import Counter
+from collections.abc import Mapping
+from functools import lru_cache
+from typing import Any, Final, Protocol
+
+from flask import Response, request
+from werkzeug.exceptions import (
+    MethodNotAllowed,
+    RequestEntityTooLarge,
+    UnsupportedMediaType,
+)
+
+from emporium.contracts.edition import SHOP
+from emporium.contracts.text import RULE, is_text
+from emporium.http._overload import request_queue
+from emporium.http._overload.rates import ADDRESS, PurchaseRate
+from emporium.http._web import access, cross_site, documents
+from emporium.http._web.current import current_request, header
+from emporium.http._web.limits import Limits as Limits  # noqa: PLC0414 (a public name of this module)
+from emporium.ops import errors
+from emporium.ops.config.settings import CommonSettings
+
+LONGEST_QUERY: Final = 3_072
+"""Bytes: 200 characters of a topic are up to 2,400, as `%F0%9F%98%80` for each."""
+MOST_PARAMETERS: Final = 16
+LONGEST_ID: Final = 128
+REMEMBERED_QUERIES: Final = 4_096
+KEY_HEADER: Final = "Idempotency-Key"
+JSON: Final = "application/json"
+CHANGES: Final = "emporium.changes"
+"""Marks a GET that changes something."""
+INTEGER: Final = re.compile(r"-?[0-9]{1,16}")
+ID_FORM: Final = re.compile(r"[A-Za-z0-9._:-]{16,128}")
+ID_RULE: Final = "must be 16 to 128 characters from A-Z a-z 0-9 . _ : -"
+
+
+class Counted(Protocol):
+    """The part of the metrics that an app uses."""
+
+    def request(self, route: str, status: int, seconds: float) -> None:
+        """Count an answered request."""
+
+
+def limits_of(settings: CommonSettings) -> Limits:
+    """The limits in the settings."""
+    return Limits(
+        settings.max_body_bytes,
+        settings.operator_token,
+        settings.faults,
+        PurchaseRate(settings.purchase_rate, settings.purchase_rate_by),
+        own_names(settings),
+        settings.orders_private,
+        settings.request_timeout_ms,
+        sell_token="".join(settings.sell_tokens[-1:]),
+        read_token="".join(settings.read_tokens[-1:]),
+        ordering_needs_token=settings.ordering_needs_token,
+        keys_private=settings.edition == SHOP,
+        controls=settings.faults or settings.edition != SHOP,
+        new_operator_token="".join(settings.operator_tokens[:-1]),
+        new_sell_token="".join(settings.sell_tokens[:-1]),
+        new_read_token="".join(settings.read_tokens[:-1]),
+        _manage_token="".join(settings.manage_tokens[-1:]),
+        _new_manage_token="".join(settings.manage_tokens[:-1]),
+    )
+
+
+def own_names(settings: CommonSettings) -> frozenset[str] | None:
+    """The host names that a process answers to, besides this machine's own; None: any."""
+    listed = (*settings.frontend, *settings.cache, *settings.catalog, *settings.order)
+    names = frozenset(address.host.lower() for address in listed) | set(settings.allowed_hosts)
+    return names if cross_site.is_loopback(settings.host) else None
+
+
+def link_to_rest(path: str, **query: str) -> dict[str, str]:
+    """The `Link` header to the next page of a list (RFC 8288); none without an `after`."""
+    if not query["after"]:
+        return {}
+    given = {name: value for name, value in query.items() if value}
+    return {"Link": f'<{path}?{urllib.parse.urlencode(given)}>; rel="next"'}
+
+
+# --- answers ---
+
+
+def allow_purchase(limits: Limits, request_id: str) -> None:
+    """Count a purchase of this caller. Operators are exempt. The sell and manage tokens are exempt
+    from a limit by address, because their holders order for many customers. Raises TooMany."""
+    if (
+        not limits.purchases.per_minute
+        or request_queue.restarted()
+        or (limits.operator_token and is_operator(limits))
+        or (
+            (limits.sell_token or limits._manage_token)  # noqa: SLF001 - not a released name
+            and limits.purchases.by == ADDRESS
+            and access.has(limits, access.SELL)
+        )
+    ):
+        return
+    wait_ms = limits.purchases.charge(current_request().remote_addr or "", request_id)
+    if wait_ms:
+        most = limits.purchases.per_minute
+        raise errors.TooMany(
+            math.ceil(wait_ms), f"the rate limit is {most} purchases per minute per client"
+        )
+
+
+def answer(
+    value: object, status: int | str = 200, headers: Mapping[str, str] | None = None
+) -> Response:
+    """A JSON answer."""
+    return raw_answer(documents.encode(value), status, headers)
+
+
+def raw_answer(
+    body: bytes, status: int | str = 200, headers: Mapping[str, str] | None = None
+) -> Response:
+    """An answer whose JSON is encoded already."""
+    return Response(body, status, headers, content_type="application/json")
+
+
+# --- reading requests ---
+
+
+def parameters(*known: str) -> dict[str, str]:
+    """The query's parameters; others than `known` and repeated ones are refused. Raises
+    BadRequest, TooLarge."""
+    return form_fields(current_request().query_string, *known)
+
+
+def form_fields(query: bytes, *known: str) -> dict[str, str]:
+    """The fields of a query, or of a form, which is written alike. Raises as `parameters`."""
+    if not query:
+        return {}
+    if len(query) > LONGEST_QUERY:
+        raise errors.TooLarge(f"the query string exceeds {LONGEST_QUERY} bytes")
+    pairs = _pairs(query)
+    found = dict(pairs)
+    for name in found:
+        if name not in known:
+            allowed = ", ".join(known) or "none"
+            raise errors.BadRequest(name[:64], f"unknown parameter; allowed parameters: {allowed}")
+    if len(found) != len(pairs):
+        twice = next(n for n in found if sum(name == n for name, _ in pairs) > 1)
+        raise errors.BadRequest(twice, f"duplicate parameter {twice}")
+    return found
+
+
+@lru_cache(REMEMBERED_QUERIES)
+def _pairs(query: bytes) -> tuple[tuple[str, str], ...]:
+    try:
+        pairs = urllib.parse.parse_qsl(
+            query.decode("ascii"),
+            keep_blank_values=True,
+            strict_parsing=True,
+            errors="strict",
+            max_num_fields=MOST_PARAMETERS,
+        )
+    except ValueError:
+        raise errors.BadRequest(
+            "query", f"the query string must be at most {MOST_PARAMETERS} name=value pairs in UTF-8"
+        ) from None
+    return tuple(pairs)
+
+
+def path_after(prefix: str, field: str, decoded: str) -> str:
+    """The rest of the path after `prefix`, read as a query is: + is a space, %2B a plus sign.
+    `decoded` is what the server made of it, for servers that don't keep the original. Raises
+    BadRequest when it isn't UTF-8."""
+    _, found, rest = str(request.environ.get("RAW_URI", "")).partition("?")[0].partition(prefix)
+    try:
+        # PATH_INFO has a character for each byte (PEP 3333); `decoded` has lost what isn't UTF-8.
+        request.environ["PATH_INFO"].encode("latin-1").decode()
+        rest = urllib.parse.unquote_plus(rest, errors="strict")
+    except UnicodeError:
+        raise errors.BadRequest(field, f"{field} is not valid UTF-8") from None
+    return rest if found else decoded.replace("+", " ")
+
+
+def json_body(*known: str) -> dict[str, Any]:
+    """The body's JSON object; other fields than `known` and repeated ones are refused. Raises
+    BadRequest, and the errors for 413 and 415."""
+    return json_fields(body(JSON), *known)
+
+
+def has_type(*kinds: str) -> bool:
+    """Whether the body's media type is one of `kinds`."""
+    current = current_request()
+    return current.environ.get("CONTENT_TYPE") in kinds or current.mimetype in kinds
+
+
+def body(*kinds: str) -> bytes:
+    """The body, whose type is one of `kinds`. Raises the errors for 413 and 415."""
+    if not has_type(*kinds):
+        raise UnsupportedMediaType(f"Content-Type must be {' or '.join(filter(None, kinds))}")
+    if (encoding := header("Content-Encoding")) is not None and encoding.lower() != "identity":
+        raise UnsupportedMediaType("the body must not be compressed")
+    return _body()
+
+
+def json_fields(content: bytes, *known: str) -> dict[str, Any]:
+    """The fields of a JSON object; others than `known` and repeated ones are refused. Raises
+    BadRequest."""
+    try:
+        document = _DECODER.decode(content.removeprefix(codecs.BOM_UTF8).decode())
+    except (ValueError, RecursionError) as error:
+        if isinstance(error, _Repeated):
+            raise errors.BadRequest(str(error), f"duplicate field {error}") from None
+        raise errors.BadRequest("body", "the body is not valid JSON") from None
+    if not isinstance(document, dict):
+        raise errors.BadRequest("body", "the body must be a JSON object")
+    reject_unknown_fields(document, known)
+    return document
+
+
+def reject_unknown_fields(
+    document: Mapping[str, object], known: tuple[str, ...], prefix: str = ""
+) -> None:
+    """Raises BadRequest for a field that is not `known`. `prefix` is a nested object's path."""
+    for name in document:
+        if name not in known:
+            detail = f"unknown field; allowed fields: {', '.join(known) or 'none'}"
+            raise errors.BadRequest(prefix + name[:64], detail)
+
+
+def _body() -> bytes:
+    """The whole body. Raises the error for 413 also when no length was announced: Flask would cut
+    such a body without an error."""
+    current = current_request()
+    limit = current.max_content_length
+    if current.content_length is not None or limit is None:
+        return current.get_data(cache=False)
+    body: bytes = current.environ["wsgi.input"].read(limit + 1)
+    if len(body) > limit:
+        raise RequestEntityTooLarge(f"the body exceeds {limit} bytes")
+    return body
+
+
+def refuse_head() -> None:
+    """Flask lets HEAD through to GET; some routes must refuse it. Raises MethodNotAllowed."""
+    if current_request().method == "HEAD":  # always served by Flask
+        rule = request.url_rule
+        methods = set() if rule is None else set(rule.methods or ())
+        raise MethodNotAllowed(valid_methods=sorted(methods - {"HEAD"}))
+
+
+def refuse_foreign_pages() -> None:
+    """Raises Forbidden for a request that another site's page has sent."""
+    if name := cross_site.foreign_page(current_request().environ):
+        raise errors.Forbidden(f"cross-site writes are not allowed (see the {name} header)")
+
+
+def changes_something() -> None:
+    """Mark this request as a change. Routes that take GET and change something, as the seeds'
+    do, call it first. Raises MethodNotAllowed for HEAD, Forbidden for what another site's page
+    sends."""
+    request.environ[CHANGES] = True
+    refuse_head()
+    refuse_foreign_pages()
+
+
+def has_body() -> bool:
+    """Whether the request has one, counted or chunked."""
+    return bool(current_request().content_length or header("Transfer-Encoding"))
+
+
+def no_body() -> None:
+    """Raises BadRequest when the request has a body."""
+    if has_body():
+        raise errors.BadRequest("body", "this route does not accept a body")
+
+
+class _Repeated(ValueError):
+    """A field occurs twice."""
+
+
+def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    found = dict(pairs)
+    if len(found) != len(pairs):
+        counts = Counter(name for name, _ in pairs)
+        raise _Repeated(next(name for name, count in counts.items() if count > 1)[:64])
+    return found
+
+
+def _no_constant(name: str) -> None:
+    raise ValueError(f"{name} is not valid JSON")
+
+
+_DECODER: Final = json.JSONDecoder(object_pairs_hook=_object, parse_constant=_no_constant)
+
+
+# --- fields ---
+
+
+def whole_number(field: str, text: str, low: int, high: int) -> int:
+    """The number in `text`: digits, with a minus sign where `low` allows it. Raises BadRequest."""
+    if INTEGER.fullmatch(text) and low <= int(text) <= high:
+        return int(text)
+    raise errors.BadRequest(field, f"{field} must be an integer from {low} to {high}")
+
+
+def json_number(field: str, value: object, low: int, high: int) -> int:
+    """A JSON number without a fraction: 1.0 is one, as in JSON Schema. Raises BadRequest."""
+    number = value if isinstance(value, int | float) and not isinstance(value, bool) else None
+    if number is not None and low <= number <= high and number == int(number):
+        return int(number)
+    raise errors.BadRequest(field, f"{field} must be an integer from {low} to {high}")
+
+
+def words(field: str, value: object, longest: int) -> str:
+    """1 to `longest` characters of text. Raises BadRequest."""
+    if isinstance(value, str) and is_text(value, longest):
+        return value
+    raise errors.BadRequest(field, f"{field} must be 1 to {longest} characters, {RULE}")
+
+
+def formed(field: str, value: object, form: re.Pattern[str], rule: str) -> str:
+    """A text of a stated form. Raises BadRequest."""
+    if isinstance(value, str) and form.fullmatch(value):
+        return value
+    raise errors.BadRequest(field, f"{field} {rule}")
+
+
+def request_id(field: str, value: object) -> str:
+    """The request id of a purchase. Raises BadRequest."""
+    return formed(field, value, ID_FORM, ID_RULE)
+
+
+def choice(field: str, value: object, allowed: tuple[str, ...]) -> str:
+    """One of a few words. Raises BadRequest."""
+    if isinstance(value, str) and value in allowed:
+        return value
+    raise errors.BadRequest(field, f"{field} must be one of {', '.join(allowed)}")
+
+
+# --- operators ---
+
+
+def is_operator(limits: Limits) -> bool:
+    """Whether the caller has shown the operators' token, or needs none."""
+    return access.has(limits, access.OPERATOR)
+
+
+def require_operator(limits: Limits) -> None:
+    """Raises Unauthorized for a caller who is no operator."""
+    access.require(limits, access.OPERATOR)
