@@ -327,7 +327,7 @@ def check_readme() -> None:
 
 def check_commands() -> None:
     """Render every `helm install`, `helm upgrade` and `helm template` command in the docs."""
-    for page in (ROOT / "README.md", *CHART.glob("*.md"), *(ROOT / "docs").glob("*.md")):
+    for page in (ROOT / "README.md", *CHART.glob("*.md"), *(ROOT / "docs").rglob("*.md")):
         text = re.sub(r"\\\n|--reset-then-reuse-values", "", page.read_text("utf-8"))
         text = text.replace("=scenario-items", "=/dev/null")  # a file that the README makes
         for alias, command in re.findall(r"(?m)^alias (\w+)='(.*)'$", text):

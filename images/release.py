@@ -230,7 +230,7 @@ def _about(source: Source, registry: str) -> dict[str, object]:
     if source.url:
         about |= {"home": source.url, "sources": [source.url]}
         files = f"{source.url}/blob/v{source.version}/docs"
-        links = {"Manual": "KUBERNETES", "Changes": "CHANGELOG", "Security": "SECURITY"}
+        links = {"Manual": "operating/kubernetes", "Changes": "CHANGELOG", "Security": "SECURITY"}
         notes["links"] = [{"name": n, "url": f"{files}/{page}.md"} for n, page in links.items()]
     if registry:
         notes["images"] = [

@@ -1,4 +1,4 @@
-# Emporium on AWS with Terraform: docs/AWS.md. Included by the Makefile at the top, and run from
+# Emporium on AWS with Terraform: docs/operating/aws.md. Included by the Makefile at the top, and run from
 # there. For all of them:
 #   NAME=emporium REGION=us-east-1     which environment (default: these)
 #   VARS=my.tfvars                     further variables of terraform/variables.tf

@@ -83,7 +83,7 @@ resource "terraform_data" "check_environment" {
   lifecycle {
     precondition {
       condition     = !local.is_duplicate
-      error_message = "The EKS cluster \"${var.name}\" already exists in ${var.region}, but this Terraform state did not create it. If its state is in S3, connect to it as described in docs/AWS.md. For a second environment, choose another name."
+      error_message = "The EKS cluster \"${var.name}\" already exists in ${var.region}, but this Terraform state did not create it. If its state is in S3, connect to it as described in docs/operating/aws.md. For a second environment, choose another name."
     }
 
     precondition {

@@ -1,6 +1,6 @@
 """Emporium: an online store whose own services are replicated, with proof.
 
-`emporium.Client` is a client of a running store, in docs/CLIENT.md.
+`emporium.Client` is a client of a running store, in docs/selling/python-client.md.
 """
 
 from __future__ import annotations

@@ -27,7 +27,9 @@ class Runner:
         """Raise ToolError if a program is missing."""
         missing = [name for name in programs if not shutil.which(name)]
         if missing and not self.dry_run:
-            raise ToolError(f"not on PATH: {', '.join(missing)}", "see docs/AWS.md#prerequisites")
+            raise ToolError(
+                f"not on PATH: {', '.join(missing)}", "see docs/operating/aws.md#prerequisites"
+            )
 
     def run(
         self,

@@ -13,7 +13,7 @@ def down(env: Environment) -> None:
     if env.resources or options.dry_run:
         _destroy(env)
     elif runner.aws("eks", "describe-cluster", f"--name={options.name}"):
-        remedy = "run this target in the checkout that has its state (docs/AWS.md#state)"
+        remedy = "run this target in the checkout that has its state (docs/operating/aws.md#state)"
         raise ToolError(f"cluster {options.name} exists, but this state is empty", remedy)
     if not options.keep_state and not options.dry_run:
         if env.state.uses_bucket():

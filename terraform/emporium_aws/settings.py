@@ -24,7 +24,7 @@ FORMATS = {
 def parse(verbs: list[str], arguments: list[str] | None) -> argparse.Namespace:
     """The validated options. Raises ToolError."""
     parser = argparse.ArgumentParser(
-        prog="terraform/aws.py", description="Manage Emporium on AWS (see docs/AWS.md)."
+        prog="terraform/aws.py", description="Manage Emporium on AWS (see docs/operating/aws.md)."
     )
     region = os.getenv("AWS_REGION") or os.getenv("AWS_DEFAULT_REGION") or "us-east-1"
     add = parser.add_argument

@@ -62,7 +62,7 @@ class State:
             return
         self._reject_local_state()
         if not (key := self._key()):
-            raise ToolError(f"{self.bucket} has no KMS key", "see docs/AWS.md#state")
+            raise ToolError(f"{self.bucket} has no KMS key", "see docs/operating/aws.md#state")
         print(f"Using the state in s3://{self.bucket}")
         backend = BACKEND.format(bucket=self.bucket, name=self.name, region=self.region, key=key)
         self.runner.write(override, backend)
@@ -112,7 +112,7 @@ class State:
         if local.exists() and b'"managed"' in local.read_bytes():
             raise ToolError(
                 f"{local} has resources, so s3://{self.bucket} cannot hold its state",
-                "migrate the state as described in docs/AWS.md#state",
+                "migrate the state as described in docs/operating/aws.md#state",
             )
 
     def _link_configuration(self) -> None:

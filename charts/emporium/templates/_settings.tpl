@@ -1,5 +1,5 @@
 {{/*
-The settings of a role, one line each, named as docs/SETTINGS.md names them. A pod gets
+The settings of a role, one line each, named as docs/reference/settings.md names them. A pod gets
 only the settings that its role reads, so that another number of frontends replaces no catalog pod.
 */}}
 

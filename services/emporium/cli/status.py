@@ -181,7 +181,9 @@ def show(console: Console, reports: list[ProcessReport]) -> None:
     """Print the table of `emporium status`."""
     _show_columns(console, reports, HEAD)
     if names := ", ".join(diverged_names(reports)):
-        console.line(f'Diverged: {names}. See "Diverged replicas" in docs/RECOVERY.md.', "red")
+        console.line(
+            f'Diverged: {names}. See "Diverged replicas" in docs/operating/recovery.md.', "red"
+        )
     if names := ", ".join(f"{each.role}-{each.id}" for each in reports if _low_on_space(each)):
         console.line(f"Low disk space: {names}. A replica stops when its disk is full.", "yellow")
     for each in reports:
@@ -198,7 +200,7 @@ def show(console: Console, reports: list[ProcessReport]) -> None:
         if each.role == "catalog" and abs(offset) > _MAX_CLOCK_OFFSET_S:
             console.line(
                 f"Cluster time is {abs(offset):,.0f} s {'behind' if offset > 0 else 'ahead of'} the"
-                ' wall clocks. See "Clock steps" in docs/OPERATIONS.md.',
+                ' wall clocks. See "Clock steps" in docs/operating/local.md.',
                 "yellow",
             )
 

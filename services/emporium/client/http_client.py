@@ -80,7 +80,7 @@ __all__ = [
 ]
 
 ReadLevel = Literal["linearizable", "primary", "local"]
-"""Whose state a read shows: docs/API.md, "Read levels"."""
+"""Whose state a read shows: docs/reference/http.md, "Read levels"."""
 
 
 Judge = Callable[[HttpAnswer, str], PurchaseOutcome | None]

@@ -33,8 +33,8 @@ class Recorded:
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """A write that changed nothing; docs/CLIENT.md lists the reasons. The fields after `detail`
-    are set where they apply. `line` is the position in the request, from 0."""
+    """A write that changed nothing; docs/selling/python-client.md lists the reasons. The fields
+    after `detail` are set where they apply. `line` is the position in the request, from 0."""
 
     request_id: str
     reason: str

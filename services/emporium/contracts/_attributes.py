@@ -1,4 +1,4 @@
-"""The optional attributes of items and orders. docs/EXTENDING.md shows how to add one.
+"""The optional attributes of items and orders. docs/internals/extending.md shows how to add one.
 
 Never rename, remove or retype a released attribute, or change its default: records omit defaults.
 """

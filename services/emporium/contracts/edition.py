@@ -22,7 +22,7 @@ OPENAPI: Final = "openapi.yaml"
 SHOP: Final = "shop"
 """The edition for real sales. Its access settings have restrictive defaults."""
 COURSE: Final = "course"
-"""The dialect that every edition has: its routes as docs/EDITIONS.md shows them."""
+"""The dialect that every edition has: its routes as docs/teaching/editions.md shows them."""
 
 
 @dataclass(frozen=True, slots=True)

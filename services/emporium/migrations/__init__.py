@@ -1,1 +1,1 @@
-"""Readers and converters for the data formats of earlier releases (docs/FORMATS.md)."""
+"""Readers and converters for the data formats of earlier releases (docs/internals/formats.md)."""

@@ -1,6 +1,6 @@
 """The states of a replica and the transitions between them, as one visible table.
 
-The diagram in docs/PROTOCOLS.md is drawn from TRANSITIONS.
+The diagram in docs/internals/protocols.md is drawn from TRANSITIONS.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ TRANSITIONS: dict[tuple[State, State], str] = {
 
 
 def diagram() -> str:
-    """The table as a Mermaid state diagram, for docs/PROTOCOLS.md."""
+    """The table as a Mermaid state diagram, for docs/internals/protocols.md."""
     lines = ["stateDiagram-v2", f"    [*] --> {State.EMPTY.value}"]
     for (start, end), why in TRANSITIONS.items():
         lines.append(f"    {start.value} --> {end.value}: {why}")

@@ -15,7 +15,7 @@ from emporium.replication import wire
 
 TITLE: Final = "Unsupported data"
 """Starts the log message by which `emporium up` recognizes that a restart cannot help."""
-ADVICE: Final = "use the release that wrote it, or a newer one (see docs/UPGRADING.md)"
+ADVICE: Final = "use the release that wrote it, or a newer one (see docs/operating/upgrading.md)"
 
 
 def explain(error: wire.Unsupported) -> str:

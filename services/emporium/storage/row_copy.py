@@ -1,8 +1,9 @@
 """Copies of the rows of a journal, which SQLite makes part by part.
 
 A replica that has lost its disk needs all that was ever sold. To check, index and write each row
-for itself takes several times as long as to copy the table (docs/ARCHITECTURE.md). So a replica
-without a journal first copies the table of another one: all rows, then the index in its own order.
+for itself takes several times as long as to copy the table (docs/internals/architecture.md). So a
+replica without a journal first copies the table of another one: all rows, then the index in its
+own order.
 A part is an SQLite database of a few megabytes: one statement fills it, and another one takes it
 over. The rows that are made meanwhile come as they do always (`replication/state_transfer.py`).
 

@@ -76,8 +76,8 @@ def test_a_diverged_leader_is_named_and_no_order_number_is_reused(cluster, statu
 
 @pytest.mark.long
 def test_rebuilding_the_replica_clears_the_alarm(cluster, status_shows):
-    """This is the procedure in docs/RECOVERY.md. The replica follows, because a leader's wrong item
-    change would reach the orders' ledger."""
+    """This is the procedure in docs/operating/recovery.md. The replica follows, because a leader's
+    wrong item change would reach the orders' ledger."""
     assert cli.main(["switchover", "catalog", "--to", "1", "--data", str(cluster.folder.root)]) == 0
     with Client(cluster.frontends(), token=cluster.operator_token()) as client:
         client.change("4", restock=7)

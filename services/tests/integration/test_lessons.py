@@ -1,4 +1,4 @@
-"""The commands of docs/LESSONS.md run as written and print the output shown there."""
+"""The commands of docs/teaching/lessons.md run as written and print the output shown there."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ LESSON: Final = re.compile(r"(?m)^## (?=[1-9]\. )")
 
 def lessons() -> tuple[str, list[str]]:
     """The command that starts the store, and the text of each lesson."""
-    before, *found = LESSON.split((ROOT / "docs" / "LESSONS.md").read_text("utf-8"))
+    before, *found = LESSON.split((ROOT / "docs/teaching/lessons.md").read_text("utf-8"))
     (up,) = re.findall(r"(?m)^emporium up .*$", before)
     return up, [text.partition("\n## ")[0] for text in found]
 

@@ -1,4 +1,4 @@
-"""Every role as a command of its own, as docs/PRESETS.md starts a small store."""
+"""Every role as a command of its own, as docs/teaching/presets.md starts a small store."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ PORT = 8001
 
 def documented(part: str) -> str:
     """The commands in a part of the document."""
-    text = (ROOT / "docs" / "PRESETS.md").read_text(encoding="utf-8")
+    text = (ROOT / "docs/teaching/presets.md").read_text(encoding="utf-8")
     found = re.search(rf"<!-- {part} -->\n```sh\n(.*?)```", text, re.DOTALL)
     assert found is not None
     return found[1]

@@ -1,4 +1,4 @@
-"""The commands of docs/TICKET_SALE.md run as written and print the output shown there."""
+"""The commands of docs/selling/ticket-sale.md run as written and print the output shown there."""
 
 import hashlib
 
@@ -19,7 +19,7 @@ def terminal(tmp_path):
 def test_the_guide_sells_tickets(terminal):
     """The consumer also rebuilds the same state when its cursor has become invalid.
     A customer cannot compute a key, which would confirm an unpaid hold."""
-    (up, _), *sale, (down, _) = steps((ROOT / "docs" / "TICKET_SALE.md").read_text("utf-8"))
+    (up, _), *sale, (down, _) = steps((ROOT / "docs/selling/ticket-sale.md").read_text("utf-8"))
     terminal.up(up)
     for commands, expected in sale:
         output = terminal.run(commands)

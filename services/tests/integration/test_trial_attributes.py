@@ -1,4 +1,4 @@
-"""docs/EXTENDING.md: one line in the declaration makes an attribute work everywhere."""
+"""docs/internals/extending.md: one line in the declaration makes an attribute work everywhere."""
 
 import os
 import re

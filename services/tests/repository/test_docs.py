@@ -57,20 +57,20 @@ def test_every_make_target_that_is_named_exists() -> None:
 
 
 def test_the_drawn_states_are_those_of_the_code() -> None:
-    """docs/PROTOCOLS.md shows exactly the transitions that `replication/states.py` allows."""
-    text = (ROOT / "docs" / "PROTOCOLS.md").read_text(encoding="utf-8")
+    """The protocols page shows exactly the transitions that `replication/states.py` allows."""
+    text = (ROOT / "docs/internals/protocols.md").read_text(encoding="utf-8")
     drawn = re.search(r"<!-- states -->\n```mermaid\n(.*?)\n```\n<!-- /states -->", text, re.DOTALL)
     if drawn is None or drawn.group(1) != states.diagram():
         pytest.fail(
-            "Between <!-- states --> and <!-- /states --> docs/PROTOCOLS.md needs, as mermaid:\n"
+            "Between <!-- states --> and <!-- /states --> docs/internals/protocols.md needs this:\n"
             + states.diagram(),
             pytrace=False,
         )
 
 
 def test_cited_rules_exist():
-    """Comments and injected bugs cite the rules of docs/PROTOCOLS.md by number."""
-    page = (ROOT / "docs" / "PROTOCOLS.md").read_text("utf-8")
+    """Comments and injected bugs cite the rules of docs/internals/protocols.md by number."""
+    page = (ROOT / "docs/internals/protocols.md").read_text("utf-8")
     cited = {
         number
         for _, text in repository.texts()
@@ -78,7 +78,9 @@ def test_cited_rules_exist():
         for number in re.findall(NUMBER, found)
     }
     cited |= {plant.rule for plant in PLANTS if plant.rule[0].isdigit()}
-    refuse(cited - set(re.findall(rf"(?m)^#+ ({NUMBER})", page)), "Not in docs/PROTOCOLS.md:")
+    refuse(
+        cited - set(re.findall(rf"(?m)^#+ ({NUMBER})", page)), "Not in docs/internals/protocols.md:"
+    )
 
 
 def test_event_names_are_documented():

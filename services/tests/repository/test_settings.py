@@ -21,10 +21,10 @@ def test_names_of_settings_are_whole() -> None:
 
 
 def test_every_setting_is_documented() -> None:
-    """docs/SETTINGS.md names every setting."""
-    table = ROOT / "docs" / "SETTINGS.md"
+    """docs/reference/settings.md names every setting."""
+    table = ROOT / "docs/reference/settings.md"
     named = settings_named(table.read_text(encoding="utf-8"))
-    refuse(settings.NAMES - named, "Not in docs/SETTINGS.md:")
+    refuse(settings.NAMES - named, "Not in docs/reference/settings.md:")
 
 
 def test_every_setting_that_is_named_exists() -> None:

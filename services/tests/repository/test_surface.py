@@ -29,7 +29,7 @@ def test_new_public_names_belong_to_the_api():
             "These public names are new and not part of the Python API. Start each with an"
             " underscore, or define it in a module whose name does. If it is a parameter, give it"
             " a default. If it is meant for users, declare it in services/tests/surface/api.txt"
-            " and docs/COMPATIBILITY.md, and run `make surface`:"
+            " and docs/reference/compatibility.md, and run `make surface`:"
         )
         pytest.fail(f"{advice}\n{snapshot.render(names)}", pytrace=False)
 
@@ -49,7 +49,7 @@ def test_the_snapshot_has_no_internal_python_names():
 
 def test_the_declared_api_exists_and_is_documented():
     """api.txt and the manual name the same modules."""
-    manual = (repository.ROOT / "docs/COMPATIBILITY.md").read_text("utf-8")
+    manual = (repository.ROOT / "docs/reference/compatibility.md").read_text("utf-8")
     section = manual.partition("\n## Python API\n")[2].partition("\n## ")[0]
     declared = compare.declared()
     modules = {module.removesuffix(".__main__") for _, module, _ in declared}

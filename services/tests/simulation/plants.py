@@ -331,7 +331,7 @@ PROTOCOL_PLANTS = (
         "longer log",
     ),
 )
-"""Every bug, with the rule of docs/PROTOCOLS.md that it breaks."""
+"""Every bug, with the rule of docs/internals/protocols.md that it breaks."""
 PLANTS = (
     *PROTOCOL_PLANTS,
     *LATE_PLANTS,

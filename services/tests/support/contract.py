@@ -18,7 +18,7 @@ from emporium.frontend.api import openapi
 Document = dict[str, Any]
 EVERYWHERE = {"Content-Type", "Content-Length", "Cache-Control", "Server-Timing", "Cache-Status"}
 EVERYWHERE |= {"Idempotency-Key"}
-"""Headers that API.md tells of for many routes; and those that a page for people has."""
+"""Headers that http.md tells of for many routes; and those that a page for people has."""
 OF_THE_PAGE = {"Content-Security-Policy", "X-Content-Type-Options", "Referrer-Policy"}
 OF_THE_PAGE |= {"Content-Encoding", "Vary"}
 

@@ -1,4 +1,4 @@
-"""The layout of an archive (docs/FORMATS.md).
+"""The layout of an archive (docs/internals/formats.md).
 
     HISTORY/ledger/FIRST_ROW.jsonl.gz       the rows of about a second
     HISTORY/base/ROWS/FIRST_ROW.jsonl.gz    the first ROWS rows again, in large objects

@@ -1,4 +1,4 @@
-"""The bookstore: the edition of the course designs 000 and 001 (docs/PRESETS.md).
+"""The bookstore: the edition of the course designs 000 and 001 (docs/teaching/presets.md).
 
 | file | what |
 |---|---|

@@ -1,7 +1,8 @@
 """The forms in which stocks and toys answer: one table, so that no route asks for the dialect.
 
-`course` is the form of each edition in docs/EDITIONS.md. The others are those that the programs
-of the course designs 002 (stocks), 003 and 004 (toys) expect. All of them take the same requests.
+`course` is the form of each edition in docs/teaching/editions.md. The others are those that the
+programs of the course designs 002 (stocks), 003 and 004 (toys) expect. All of them take the same
+requests.
 """
 
 from __future__ import annotations

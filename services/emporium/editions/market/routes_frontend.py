@@ -1,4 +1,5 @@
-"""The routes of stocks and toys at a frontend (docs/EDITIONS.md). Reads are linearizable."""
+"""The routes of stocks and toys at a frontend (docs/teaching/editions.md). Reads are
+linearizable."""
 
 from __future__ import annotations
 

@@ -160,5 +160,6 @@ def add_messages(routes: Blueprint) -> None:
     @routes.route(f"/<any({MESSAGES}):message>", methods=["GET", "POST"])
     def explain(message: str) -> Response:
         raise errors.NotFound(
-            f"{message} is an internal message between replicas, not a route; see docs/PRESETS.md"
+            f"{message} is an internal message between replicas, not a route;"
+            " see docs/teaching/presets.md"
         )

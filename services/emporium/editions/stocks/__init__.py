@@ -1,4 +1,5 @@
-"""The stock bazaar: the edition of the course design 002 (docs/PRESETS.md). Customers buy and sell.
+"""The stock bazaar: the edition of the course design 002 (docs/teaching/presets.md).
+Customers buy and sell.
 
 `items_002.csv` and `config_002` are made from what the programs of that design say; its document
 has no data.

@@ -1,4 +1,5 @@
-"""The toy store: the edition of the course designs 003 and 004 (docs/PRESETS.md). Customers buy.
+"""The toy store: the edition of the course designs 003 and 004 (docs/teaching/presets.md).
+Customers buy.
 
 `items_NNN.csv` and `config_NNN` are made from what the programs of the designs say; their documents
 have no data.

@@ -1,4 +1,4 @@
-"""The cluster as one frontend sees it, from heartbeats and vitals (docs/ARCHITECTURE.md).
+"""The cluster as one frontend sees it, from heartbeats and vitals (docs/internals/architecture.md).
 
 The view is pure: time comes in as an argument, and its callers hold a lock. It decides which
 replica is asked and what is shown; the groups decide what is safe.

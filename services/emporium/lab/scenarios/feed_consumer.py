@@ -42,7 +42,7 @@ class FeedConsumer:
             client.next_frontend(None)
 
     def apply(self, event: Event) -> None:
-        """Apply one event by the rules of docs/EVENTS.md."""
+        """Apply one event by the rules of docs/selling/events.md."""
         if event.id in self.ids:
             self.violations.append(f"event {event.id} is repeated")
         self.ids.add(event.id)

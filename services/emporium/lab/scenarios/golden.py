@@ -2,8 +2,9 @@
 
 The files in `golden/` are in the seeds' format. A section has a heading, `## client`, and the lines
 below it. `update` lines must be in every catalog replica's log; all other lines of a role are
-compared over all its replicas together, since any of them may have answered (docs/API.md). Where
-several clients race (scenario 4), lines are compared as a multiset and without the client's number.
+compared over all its replicas together, since any of them may have answered
+(docs/reference/http.md). Where several clients race (scenario 4), lines are compared as a multiset
+and without the client's number.
 After a crash (scenarios 5-8) a request may be tried again, so that a client or the catalog logs it
 more than once; updates and orders are there once all the same.
 """

@@ -1,6 +1,6 @@
 """The table of all settings: one frozen record per role.
 
-A new setting needs a field here, a row in docs/SETTINGS.md and a line in the chart.
+A new setting needs a field here, a row in docs/reference/settings.md and a line in the chart.
 """
 
 from __future__ import annotations

@@ -43,7 +43,7 @@ def is_problem(answer: Any, status: int, slug: str, field: str = "") -> bool:
 
 
 def test_an_item_has_its_fields_and_says_where_it_came_from(shop: Frontend) -> None:
-    """As docs/API.md shows it."""
+    """As docs/reference/http.md shows it."""
     answer = shop.client.get("/v1/items/2")
     assert answer.get_json() == {
         "item": "2",

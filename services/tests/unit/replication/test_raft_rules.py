@@ -1,4 +1,5 @@
-"""The rules of the Raft paper in mode `raft`, each by a test of its name (docs/PROTOCOLS.md)."""
+"""The rules of the Raft paper in mode `raft`, each by a test of its name
+(docs/internals/protocols.md)."""
 
 from __future__ import annotations
 

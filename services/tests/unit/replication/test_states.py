@@ -83,7 +83,7 @@ def test_the_core_allows_what_the_table_says(start: State, end: State) -> None:
 
 
 def test_the_diagram_names_every_transition() -> None:
-    """docs/PROTOCOLS.md shows it."""
+    """docs/internals/protocols.md shows it."""
     lines = diagram().splitlines()
     assert len(lines) == len(TRANSITIONS) + 2
     for (start, end), why in TRANSITIONS.items():
