@@ -11,6 +11,8 @@ import sys
 def main() -> int:
     """Run the command. Returns its exit code. During the imports Ctrl-C ends the process at once,
     without a traceback."""
+    if sys.platform == "win32":
+        sys.exit("emporium: this command does not run on Windows; use WSL 2 or the dev container")
     default = signal.getsignal(signal.SIGINT) is signal.default_int_handler
     if default:
         signal.signal(signal.SIGINT, signal.SIG_DFL)

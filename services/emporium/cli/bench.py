@@ -65,7 +65,7 @@ def register(commands: Commands) -> None:
         "bench",
         help="run benchmarks",
         description="Benchmark temporary stores on this machine. A full run takes about 50 minutes,"
-        " or 12 with --quick. A missed target does not affect the exit code.",
+        " or 12 with --quick.",
     )
     parser.add_argument(
         "parts",

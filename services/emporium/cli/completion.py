@@ -6,6 +6,7 @@ from __future__ import annotations
 import argparse
 import shlex
 
+from emporium.cli import _usage
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
 from emporium.local.layout import DEFAULT_COUNTS
@@ -57,7 +58,7 @@ def script(parsers: dict[str, argparse.ArgumentParser]) -> str:
 def _words(parser: argparse.ArgumentParser) -> list[str]:
     """The options of a command, the values that it allows, and names where it takes some."""
     found: list[str] = []
-    for action in parser._actions:  # noqa: SLF001 (argparse has no public way to list them)
+    for action in _usage.arguments(parser):
         found += [option for option in action.option_strings if option.startswith("--")]
         if not action.option_strings and action.choices:
             found += map(str, action.choices)

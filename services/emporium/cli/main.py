@@ -11,16 +11,16 @@ import os
 import sys
 from collections.abc import Sequence
 
+from emporium.cli._usage import UsageParser
 from emporium.cli.commands import CommandSet
 from emporium.cli.console import Console
-from emporium.cli.parser import CommandParser
 from emporium.local.errors import LocalError
 from emporium.ops.telemetry.meanings import VERSION
 from emporium.ops.terminal import show_everything
 from emporium.replication import unsupported
 from emporium.replication.wire import Unsupported
 
-DESCRIPTION = "Run, operate and test Emporium, an online store with replicated services.\n"
+DESCRIPTION = "Run, operate and test Emporium, a replicated inventory and order service.\n"
 EPILOG = """\
 To get started, run `emporium demo` to watch a failover, or `emporium up` to
 start a store. Run `emporium COMMAND --help` for the options of a command.
@@ -29,7 +29,7 @@ start a store. Run `emporium COMMAND --help` for the options of a command.
 
 def build_parser(command: str = "") -> argparse.ArgumentParser:
     """The parser of all commands, or a smaller one that is sufficient for `command`."""
-    parser = CommandParser(
+    parser = UsageParser(
         prog="emporium",
         usage="%(prog)s [-h] [--version] COMMAND ...",
         epilog=EPILOG,

@@ -12,7 +12,7 @@ from emporium.ops.telemetry.meanings import VERSION
 _HEAD = f"""\
 .TH EMPORIUM 1 "" "Emporium {VERSION}" "User commands"
 .SH NAME
-emporium \\- an online store with replicated services
+emporium \\- a replicated inventory and order service
 .SH SYNOPSIS
 .B emporium
 .I COMMAND

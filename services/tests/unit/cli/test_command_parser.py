@@ -9,30 +9,73 @@ import sys
 
 import pytest
 
+from emporium.cli._usage import subcommands
 from emporium.cli.commands import GROUPS, MODULE_OF
 from emporium.cli.main import build_parser, main
 
 
 @pytest.mark.parametrize(
-    ("words", "near", "far"),
-    [(["statsu"], "status", "backup"), (["up", "--cache", "sever"], "server", "frontend")],
+    ("line", "command", "advice"),
+    [
+        ("statsu", "", "status?"),
+        ("help statsu", "", "status?"),
+        ("stop", "", "down?"),
+        ("finalize", "", "upgrade finalize?"),
+        ("version", "", "--version?"),
+        ("--verison", "", "--version?"),
+        ("xyzzy", "", "emporium --help"),
+        ("--data DIR status", "", "emporium COMMAND --data"),
+        ("--json status", "", "emporium COMMAND --json"),
+        ("up --cache sever", "up", "server?"),
+        ("up --editon shop", "up", "--edition?"),
+        ("up --dial course -edition=shop", "up", "--edition?"),
+        ("up faults", "up", "--faults?"),
+        ("orders --custmer ann", "orders", "--customer?"),
+        ("logs -n5 --folow", "logs", "--follow?"),
+        ("restock 1 -5 surplus", "restock", "surplus"),
+        ("edit-item 1 --title -x", "edit-item", "--title"),
+        ("group delete catalog 2", "group", "remove?"),
+        ("group --data DIR add catalog 3", "group", "emporium group COMMAND --data"),
+        ("upgrade finalize --wiat 5", "upgrade finalize", "--wait?"),
+    ],
 )
-def test_a_mistyped_word_gets_a_suggestion(
-    capsys: pytest.CaptureFixture[str], words: list[str], near: str, far: str
-) -> None:
-    """Commands and values alike."""
-    with pytest.raises(SystemExit) as ended:
-        build_parser().parse_args(words)
-    assert ended.value.code == 2
-    error = capsys.readouterr().err.splitlines()[-1]
-    assert near in error
-    assert far not in error
+def test_a_mistake_gets_advice_from_its_own_command(capsys, line, command, advice):
+    """The error does not list every choice."""
+    with pytest.raises(SystemExit, match="2"):
+        build_parser(line.split()[0]).parse_args(line.split())
+    reporter, _, error = capsys.readouterr().err.splitlines()[-1].partition(":")
+    assert reporter == f"emporium {command}".strip()
+    assert advice in error
+    assert "frontend" not in error
 
 
-def subcommands(parser):
-    """The parsers directly below this one, by name."""
-    found = [each for each in parser._actions if isinstance(each, argparse._SubParsersAction)]
-    return found[0].choices if found else {}
+@pytest.mark.parametrize(
+    "line", ["help", "help help", "help up", "help group add", "group help add", "help backup --"]
+)
+def test_help_is_also_a_command(capsys, line):
+    """It prints the same as --help."""
+    printed = []
+    for words in (line.split(), [*re.sub(r"help|--", "", line).split(), "--help"]):
+        with pytest.raises(SystemExit, match="0"):
+            build_parser(words[0]).parse_args(words)
+        printed.append(capsys.readouterr().out)
+    assert printed[0] == printed[1]
+
+
+def test_windows_gets_the_client_and_one_line_from_the_command():
+    """Windows lacks these modules."""
+    program = (
+        "import sys\n"
+        "sys.modules.update(dict.fromkeys('fcntl grp pwd resource termios uvloop'.split()))\n"
+        "from emporium import Client, __main__\n"
+        "sys.platform = 'win32'\n"
+        "sys.exit(__main__.main())"
+    )
+    command = [sys.executable, "-c", program, "--help"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    (line,) = done.stderr.splitlines()
+    assert done.returncode == 1
+    assert "WSL 2" in line
 
 
 def gaps_in_help(parser):
