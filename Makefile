@@ -112,7 +112,7 @@ sweep: $(READY) ## Measure latency by purchase probability (EDITIONS="stocks toy
 venv: $(READY) ## Create .venv from the lock file (other targets do this on demand)
 
 .PHONY: check
-check: $(READY) ## Check lint, formatting, types, dead code, imports and links
+check: $(READY) ## Check lint, formatting, types, dead code, imports, links and references
 	@failed=""; \
 	echo "== ruff check"; $(BIN)/ruff check . || failed="$$failed lint"; \
 	echo "== ruff format --check"; $(BIN)/ruff format --check . || failed="$$failed format"; \
@@ -128,6 +128,10 @@ check: $(READY) ## Check lint, formatting, types, dead code, imports and links
 format: $(READY) ## Format the code, and fix what can be fixed safely
 	@$(BIN)/ruff format .
 	@$(BIN)/ruff check --fix --exit-zero --quiet .
+
+.PHONY: docs
+docs: $(READY) ## Regenerate the command, settings and metrics references in docs/reference/
+	@$(RUN) -m emporium_tools.references
 
 .PHONY: surface
 surface: $(READY) ## Add new routes, flags and other public names to the snapshot

@@ -1,6 +1,7 @@
 """The library shared by the cluster, e2e, image, release, chart and AWS tools.
 
-It needs only Python 3.11 and its standard library, and is not part of the wheel or the images.
+It is not part of the wheel or the images. Except for references.py, it needs only Python 3.11 and
+its standard library.
 
     errors.py       errors with a remedy
     signals.py      signals that end a tool, and steps that they must not interrupt
@@ -10,4 +11,5 @@ It needs only Python 3.11 and its standard library, and is not part of the wheel
     install.py      provides external tools, from conda_forge.py or go_build.py
     built.py        the same, with a deadline
     terraform.py    provides Terraform and its providers to tests
+    references.py   generates the tables of docs/reference/
 """

@@ -30,13 +30,16 @@ CAPACITY_LEVEL: Final = 6
 class ItemAttributes(Attributes, frozen=True):
     """What an operator or the store sets on an item, besides its texts, price and stock."""
 
-    on_sale: Annotated[Flag, About("whether it can be bought", level=3)] = True
+    on_sale: Annotated[Flag, About("whether the item can be bought", level=3)] = True
     limit_per_customer: Annotated[Count, About("maximum units per customer", level=3)] = 0
     uses: Annotated[Uses, About("the units of other items that each unit takes", level=5)] = ()
     sale_starts_at: Annotated[Time, About("when the sale starts", level=5, label="Sale starts")] = 0
     sale_ends_at: Annotated[Time, About("when the sale ends", level=5, label="Sale ends")] = 0
     deduct_earlier_sales: Annotated[
-        Switch, About("whether its stock also covers orders from before it was used", level=6)
+        Switch,
+        About(
+            "whether the item's stock also covers orders placed before other items used it", level=6
+        ),
     ] = False
     uncounted_units: Annotated[
         Total, About("units that earlier orders need, but have not taken", level=6, given=False)
@@ -56,7 +59,7 @@ class OrderAttributes(Attributes, frozen=True):
     """What a client attaches to a cart, or the store to an order."""
 
     customer: Annotated[Label, About("the customer's id", level=3)] = ""
-    replaces: Annotated[Number, About("the order that this one replaces", level=5)] = 0
+    replaces: Annotated[Number, About("the number of the order to replace", level=5)] = 0
     replaces_request_id: Annotated[
         Label, About("the idempotency key of the replaced order", level=5, shown=False)
     ] = ""

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from emporium.replication import states
+from emporium_tools import references
 from tests.simulation.plants import PLANTS
 from tests.support import repository
 from tests.support.repository import ROOT, package_modules, refuse, shown
@@ -66,6 +67,24 @@ def test_the_drawn_states_are_those_of_the_code() -> None:
             + states.diagram(),
             pytrace=False,
         )
+
+
+@pytest.mark.parametrize("name", references.PAGES)
+def test_generated_references_are_current(name, monkeypatch, tmp_path):
+    """They do not depend on the user's environment."""
+    for variable in ("HOME", "XDG_STATE_HOME", "EMPORIUM_CATALOG", "EMPORIUM_OPERATOR_TOKEN_FILE"):
+        monkeypatch.setenv(variable, str(tmp_path))
+    page = (references.DIRECTORY / name).read_text("utf-8")
+    if references.filled(page, *references.PAGES[name]()) != page:
+        pytest.fail(f"docs/reference/{name} is stale; run `make docs`", pytrace=False)
+
+
+@pytest.mark.parametrize(("selected", "named"), [("OLD", "NEW"), ("OLD NEW GONE", "GONE")])
+def test_a_reference_lists_exactly_what_exists(selected, named):
+    """The error names the entry to add or remove."""
+    page = f"<!-- generated: {selected} -->\n<!-- /generated -->"
+    with pytest.raises(ValueError, match=named):
+        references.filled(page, "", {"OLD": "", "NEW": ""})
 
 
 def test_cited_rules_exist():

@@ -4,7 +4,7 @@ import re
 
 from emporium.ops.config import settings
 from tests.support import chart, repository
-from tests.support.repository import ROOT, SERVICES, refuse, shown
+from tests.support.repository import SERVICES, refuse, shown
 
 PASSED_ON = {"resources", "probes", "acknowledge"}
 
@@ -18,13 +18,6 @@ def test_names_of_settings_are_whole() -> None:
     """A name with a star stands for several settings."""
     text = "`EMPORIUM_PORT=1`, EMPORIUM_TLS_*, EMPORIUM_TLS_CA_FILE, EMPORIUM_{name}"
     assert settings_named(text) == {"EMPORIUM_PORT", "EMPORIUM_TLS_CA_FILE"}
-
-
-def test_every_setting_is_documented() -> None:
-    """docs/reference/settings.md names every setting."""
-    table = ROOT / "docs/reference/settings.md"
-    named = settings_named(table.read_text(encoding="utf-8"))
-    refuse(settings.NAMES - named, "Not in docs/reference/settings.md:")
 
 
 def test_every_setting_that_is_named_exists() -> None:

@@ -1,6 +1,6 @@
 """The table of all settings: one frozen record per role.
 
-A new setting needs a field here, a row in docs/reference/settings.md and a line in the chart.
+A new setting needs a field here, a line in the chart and `make docs`.
 """
 
 from __future__ import annotations
@@ -121,7 +121,12 @@ class Tls:
 class CommonSettings:
     """The settings of every role."""
 
-    role: str = _setting(choice(*ROLES), "", "role of this process")
+    role: str = _setting(
+        choice(*ROLES),
+        "",
+        "role of this process, which must match the command",
+        default_text="the command's role",
+    )
     replica: int = _setting(
         ORDINAL,
         "0",
@@ -146,7 +151,11 @@ class CommonSettings:
         default_text="127.0.0.1, or ::1 if the role's address list has it for this ID",
     )
     port: int = _setting(
-        PORT, "", "public port", own_port, default_text="from the role's address list"
+        PORT,
+        "",
+        "port on which this process serves clients",
+        own_port,
+        default_text="from the role's address list",
     )
     internal_offset: int = _setting(
         OFFSET, "1000", "offset of the internal port from the public port"
@@ -160,7 +169,11 @@ class CommonSettings:
         "bookstore",
         "edition: shop, bookstore, stocks, toys or a package on the Python path",
     )
-    dialect: str = _setting(WORD, "course", "response format of the edition's own routes")
+    dialect: str = _setting(
+        WORD,
+        "course",
+        "response format of the edition's own routes; stocks also has 002, and toys 003 and 004",
+    )
     price_decimals: int = _setting(
         whole(0, MAX_DECIMALS),
         str(DEFAULT_DECIMALS),
@@ -173,32 +186,35 @@ class CommonSettings:
         "",
         "leader election mode of the catalog group",
         common_mode,
-        default_text="the value of --mode",
+        default_text="the mode set for both groups",
     )
     order_mode: str = _setting(
         choice(*MODES),
         "",
         "leader election mode of the order group",
         common_mode,
-        default_text="the value of --mode",
+        default_text="the mode set for both groups",
     )
     cache_mode: str = _setting(
         choice("server", "frontend", "off"),
         "server",
         "cache items in a cache server, in each frontend, or not at all",
     )
-    heartbeat_interval_ms: int = _setting(TIME, "250", "heartbeat interval in ms")
+    heartbeat_interval_ms: int = _setting(
+        TIME, "250", "heartbeat interval in ms, at most a quarter of the failure timeout"
+    )
     failure_timeout_ms: int = _setting(
         TIME,
         "",
-        "time in ms after which an unresponsive replica counts as failed",
+        "time in ms after which an unresponsive replica counts as failed; it grows while a "
+        "whole group is slow",
         lambda values: 4 * int(values["heartbeat_interval_ms"]),
         default_text="4 heartbeat intervals",
     )
     lease_ms: int = _setting(
         TIME,
         "",
-        "duration of cache and leader leases in ms",
+        "duration of cache and leader leases in ms, at most half the failure timeout",
         lambda values: min(400, values["failure_timeout_ms"] // 2),
         default_text="half the failure timeout, at most 400",
     )
@@ -207,12 +223,12 @@ class CommonSettings:
     )
     threads: int = _setting(whole(4, 512), "16", "number of request threads")
     waiting_requests: int = _setting(
-        whole(0, 100_000), "10000", "maximum number of queued requests"
+        whole(0, 100_000), "10000", "maximum number of requests in each queue"
     )
     patience_ms: int = _setting(
         TIME,
         "",
-        "maximum queue wait in ms",
+        "maximum queue wait of a request in ms",
         lambda values: int(values["request_timeout_ms"]) // 2,
         default_text="half the request timeout",
     )
@@ -262,12 +278,15 @@ class CommonSettings:
         FLAG, "true", "also export metrics under their deprecated names", optional=True
     )
     max_body_bytes: int = _setting(
-        whole(256, 16_777_216), "65536", "maximum size of a request body in bytes"
+        whole(256, 16_777_216),
+        "65536",
+        "maximum size of a request body in bytes; larger bodies get status 413",
     )
     purchase_rate: int = _setting(
         whole(0, 1_000_000),
         "0",
-        "maximum purchases per client and minute at each frontend",
+        "maximum purchases per client and minute at each frontend; further purchases get status"
+        " 429",
         default_text="0, no limit",
     )
     purchase_rate_by: str = _setting(
@@ -357,31 +376,45 @@ class ReplicaSettings(CommonSettings):
     items_file: str = _setting(
         file("an existing item file"),
         "",
-        "item file with the initial catalog",
+        "item file with the initial catalog; must be identical on all catalog replicas",
         default_text="the edition's items",
     )
     revision: str = _setting(
-        TEXT, "", "deployment revision; the web UI shows a change as an upgrade"
+        TEXT,
+        "",
+        "a replica's deployment revision, set by the chart; the web UI shows a change as an "
+        "upgrade",
     )
     lock_wait_ms: int = _setting(
         whole(0, 600_000), "10000", "maximum wait for a locked data directory in ms"
     )
     batch_entries: int = _setting(
-        whole(1, 10_000), "256", "maximum log entries per replication message"
+        whole(1, 10_000),
+        "256",
+        "maximum log entries per replication message; a replica within one batch counts as "
+        "caught up",
     )
-    snapshot_entries: int = _setting(COUNT, "1000", "number of log entries between snapshots")
+    snapshot_entries: int = _setting(
+        COUNT, "1000", "minimum log entries between snapshots, unless 4,096 sales come first"
+    )
     keep_entries: int = _setting(
-        whole(0, 10_000_000), "2000", "number of log entries retained before the latest snapshot"
+        whole(0, 10_000_000),
+        "2000",
+        "number of log entries retained before the latest snapshot, for lagging replicas",
     )
     pending_proposals: int = _setting(
-        whole(1, 1_000_000), "1024", "maximum number of writes in flight"
+        whole(1, 1_000_000),
+        "1024",
+        "maximum number of writes in flight; further writes are rejected as overloaded",
     )
     step_events: int = _setting(
         whole(1, 10_000), "1024", "maximum events per fsync; 1 disables group commit"
     )
     store_delay_ms: int = _setting(whole(0, 60_000), "0", "simulated storage latency in ms")
     fail_store: tuple[int, ...] = _setting(
-        FAILING_STORE, "", "simulate one disk failure when that order replica writes order N"
+        FAILING_STORE,
+        "",
+        "simulate one disk failure when the given order replica writes the given order",
     )
 
     @property
@@ -415,16 +448,18 @@ class CatalogSettings(ReplicaSettings):
     """A replica of the catalog."""
 
     items_columns: str = _setting(
-        TEXT,
+        replace(TEXT, allowed="a JSON object"),
         "",
-        "JSON object that maps item fields to columns of the item file",
+        'JSON object that maps item fields to columns of the item file, such as {"price": '
+        '"Retail EUR"}',
         optional=True,
         default_text="detected from the header row",
     )
     items_options: str = _setting(
-        TEXT,
+        replace(TEXT, allowed="a JSON object"),
         "",
-        "JSON object with the item file's options: strict, sheet, roundPrices and ignoreColumns",
+        "JSON object with the item file options strict, sheet, roundPrices and ignoreColumns, "
+        'such as {"strict": true}',
         optional=True,
         default_text="none",
     )
@@ -441,17 +476,21 @@ class CatalogSettings(ReplicaSettings):
         "serve linearizable reads under the leader's lease, or after a round trip to a majority",
     )
     refusals_mib: int = _setting(
-        whole(1, 65_536), "64", "memory in MiB for the idempotency keys of rejected purchases"
+        whole(1, 65_536),
+        "64",
+        "catalog memory in MiB for the rejected idempotency keys that are kept for 24 hours",
     )
     restock_interval_ms: int = _setting(
         whole(0, 3_600_000),
         "",
         "interval of automatic restocking in ms; 0 disables it",
         lambda _: AS_THE_EDITION,
-        default_text="set by the edition",
+        default_text="set by the edition; 0 in shop and bookstore",
     )
     restock_below: int = _setting(
-        whole(1, 1_000_000), "1", "automatically restock items with fewer units than this"
+        whole(1, 1_000_000),
+        "1",
+        "automatically restock items with fewer units than this; at most the restock level",
     )
     restock_level: int = _setting(
         whole(1, 1_000_000), "100", "stock of an item after automatic restocking"
@@ -485,7 +524,7 @@ class OrderSettings(ReplicaSettings):
 class LeaseHolderSettings(CommonSettings):
     """A process that may keep copies of items."""
 
-    cache_items: int = _setting(COUNT, "1024", "maximum number of entries in each cache")
+    cache_items: int = _setting(COUNT, "1024", "maximum number of entries in each LRU cache")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

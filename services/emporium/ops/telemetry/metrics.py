@@ -221,14 +221,15 @@ class ReplicaMetrics(Metrics):
             names = (*self._labels, "mode")
             shown = Gauge(
                 "emporium_mode_info",
-                "Always 1, labeled with the replication mode",
+                "Always 1, labeled with the election mode",
                 names,
                 registry=self.registry,
             )
             shown.labels(**self._labels, mode=mode).set(1)
         self._events = self._counter("events", "Replica events, by name", "event")
         self._leaderships = self._counter(
-            "leadership_changes", "Times this replica became the leader"
+            "leadership_changes",
+            "Times this replica became the leader and committed its first entry",
         ).labels(**self._labels)
         self._step = self._histogram(
             "step_seconds", "Duration of a driver step, including its effects", SECONDS

@@ -10,7 +10,11 @@ from prometheus_client.registry import Collector
 
 _ENDS: Final = ("member", "peer")
 _GAUGES: Final = {
-    "link_down": ("emporium_link_down", "1 while the link between member and peer is down", _ENDS),
+    "link_down": (
+        "emporium_link_down",
+        "1 while the link between two running processes is down",
+        _ENDS,
+    ),
     "slow_link": ("emporium_slow_link_seconds", "Round-trip time of a slow link", _ENDS),
     "slow_disk": ("emporium_slow_disk_seconds", "Sync time of a member's slow disk", ("member",)),
 }

@@ -1,0 +1,202 @@
+"""Generates the tables of docs/reference/ from the code: `make docs`.
+
+A page is handwritten, except for blocks like this one:
+
+    <!-- generated: HOST PORT *_OFFSET -->
+    <!-- /generated -->
+
+The opening comment selects the block's entries by name or glob pattern. Each entry goes into the
+first block that selects it, and an entry that no block selects is an error.
+"""
+
+from __future__ import annotations
+
+import argparse
+import fnmatch
+import os
+import re
+import sys
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Final
+from unittest import mock
+
+from emporium.cli._usage import arguments, subcommands
+from emporium.cli.commands import GROUPS
+from emporium.cli.main import build_parser
+from emporium.cli.up_settings import ignored_settings
+from emporium.ops.config.setting_kinds import PREFIX, Kind
+from emporium.ops.config.setting_records import TABLE
+from emporium.ops.telemetry.meanings import COUNTERS, GAUGES
+from emporium.ops.telemetry.metrics import FrontendMetrics, ReplicaMetrics
+from emporium.ops.telemetry.problem_metrics import ProblemCollector
+
+DIRECTORY: Final = Path(__file__).resolve().parents[2] / "docs" / "reference"
+BLOCK: Final = re.compile(r"(<!-- generated: ([^>]*) -->\n)(?:(?!<!--).*\n)*(<!-- /generated -->)")
+CODE: Final = re.compile(r"`([^`]*)`|((?<![\w-])--\w[\w-]*|\$?EMPORIUM_\w+|s3://[\w/]*|~/[\w./]+)")
+
+
+def markdown(text: str) -> str:
+    """Plain text in Markdown, with options, variables and paths as code."""
+    parts = CODE.sub(lambda found: f"`{found[1] or found[2]}`", text).split("`")
+    parts[::2] = [re.sub(r"[\\*<$~\[]", r"\\\g<0>", part) for part in parts[::2]]
+    return "`".join(parts)
+
+
+def sentence(text: str) -> str:
+    """A help text as a Markdown sentence."""
+    text = markdown(text)
+    return f"{text[:1].upper()}{text[1:].removesuffix('.')}."
+
+
+def row(*cells: str) -> str:
+    """One row of a table."""
+    return "| " + " | ".join(cell.replace("|", r"\|") for cell in cells) + " |\n"
+
+
+def header(*titles: str) -> str:
+    """The first two lines of a table."""
+    return row(*titles) + "|---" * len(titles) + "|\n"
+
+
+def spelling(action: argparse.Action) -> list[str]:
+    """The ways to type an argument. Argparse's own formatting differs between Python versions."""
+    choices = "{" + ",".join(map(str, action.choices)) + "}" if action.choices else ""
+    value = str(action.metavar or choices or action.dest.upper())
+    forms = {"0": "", "?": f"[{value}]", "*": f"[{value} ...]", "+": f"{value} ..."}
+    value = forms.get(str(action.nargs), value)
+    return [f"{option} {value}".strip() for option in action.option_strings] or [value]
+
+
+def command(parser: argparse.ArgumentParser) -> Iterator[str]:
+    """The paragraphs about a command and its subcommands."""
+    shown = [a for a in arguments(parser) if a.dest != "help" and a.help != argparse.SUPPRESS]
+    shown.sort(key=lambda action: bool(action.option_strings))
+    needed = [spelling(a)[-1] for a in shown if a.required or not a.option_strings]
+    usage = [parser.prog, *needed, *(["[OPTION ...]"] if len(needed) < len(shown) else [])]
+    yield f"#{'#' * len(parser.prog.split())} {parser.prog}\n"
+    yield f"{markdown(parser.description or '')}\n"
+    yield f"```text\n{' '.join(usage)}\n```\n"
+    for subcommand in subcommands(parser).values():
+        yield from command(subcommand)
+    mirrored = [action for action in shown if action.dest.startswith(PREFIX)]
+    if own := [a for a in shown if a not in mirrored and a.nargs != argparse.PARSER]:
+        yield header("Argument", "Description") + "".join(
+            row(f"`{'`, `'.join(spelling(action))}`", sentence((action.help or "") % vars(action)))
+            for action in own
+        )
+    if mirrored:
+        names = ", ".join(sorted(" or ".join(action.option_strings) for action in mirrored))
+        yield f"It also takes these [settings](settings.md) as options: {markdown(names)}.\n"
+    for group in dict.fromkeys(vars(action)["container"] for action in own):
+        if group.description:
+            names = ", ".join(a.option_strings[0] for a in own if vars(a)["container"] is group)
+            yield sentence(f"{group.title}: {names}. {group.description}") + "\n"
+    if parser.epilog:
+        yield f"{markdown(parser.epilog)}\n"
+
+
+def commands() -> tuple[str, dict[str, str]]:
+    """The index of commands, and the section of each group."""
+    with (  # the help shows defaults from the user's environment
+        mock.patch.dict(os.environ, clear=True),
+        mock.patch("emporium.cli.options.default_root", return_value="~/.local/state/emporium"),
+    ):
+        parser = build_parser()
+    index, sections = header("Task", "Commands"), {}
+    for title, modules in GROUPS.items():
+        names = [name for each in modules.values() for name in each]
+        index += row(title, ", ".join(f"[`{name}`](#emporium-{name})" for name in names))
+        parts = [part for name in names for part in command(subcommands(parser)[name])]
+        sections[title] = "\n".join([f"\n## {title}\n", *parts])
+    return index, sections
+
+
+def allowed(kind: Kind[object]) -> str:
+    """The values of a setting, as a list if they are fixed words."""
+    if choices := re.fullmatch(r"\{(.*)\}", kind.metavar):
+        return ", ".join(f"`{word}`" for word in choices[1].split(","))
+    return markdown(kind.allowed)
+
+
+def settings() -> tuple[str, dict[str, str]]:
+    """The table header, and the row of each setting."""
+    return header("Setting", "Description", "Default", "Allowed values"), {
+        each.name: row(
+            f"`{each.variable}`" + ("" if ignored_settings({each.variable: "set"}) else " †"),
+            sentence(each.meaning),
+            markdown(each.shown_default),
+            allowed(each.kind),
+        )
+        for each in TABLE
+    }
+
+
+def metrics() -> tuple[str, dict[str, str]]:
+    """The table header, and the row of each metric. A registry shows a metric's labels only once
+    it has a series, so this records a sample of each."""
+    replica = ReplicaMetrics("catalog", 0, "raft", deprecated=False)
+    replica.show(lambda: dict.fromkeys(GAUGES | COUNTERS, 0))
+    replica.report("event")
+    frontend = FrontendMetrics(0, deprecated=False)
+    frontend.request("route", 200, 0)
+    frontend.watch_replicas({"member": bool})
+    problem = SimpleNamespace(kind=mock.ANY, processes=("member", "peer"), ms=0)
+    frontend.registry.register(ProblemCollector(lambda: [problem], 0))
+    families = {each.name: each for one in (replica, frontend) for each in one.registry.collect()}
+    rows = {}
+    for name, family in families.items():
+        if not name.startswith("emporium_"):
+            continue  # the library's process metrics exist only on Linux
+        if not family.samples:
+            raise ValueError(f"{name} has no series; record a sample in {__file__}")
+        labels = [f"`{label}`" for label in family.samples[0].labels if label != "le"]
+        exported = f"{name}_total" if family.type == "counter" else name
+        rows[exported.removeprefix("emporium_")] = row(
+            f"`{exported}`",
+            family.type,
+            ", ".join(labels) or "none",
+            sentence(family.documentation),
+        )
+    return header("Metric", "Type", "Labels", "Description"), rows
+
+
+PAGES: Final = {"cli.md": commands, "settings.md": settings, "metrics.md": metrics}
+
+
+def filled(page: str, first_lines: str, entries: Mapping[str, str]) -> str:
+    """The page with its blocks regenerated. Raises ValueError."""
+    left = dict(entries)
+
+    def block(found: re.Match[str]) -> str:
+        text = first_lines
+        for pattern in found[2].split():
+            if not (names := fnmatch.filter(left, pattern)):
+                raise ValueError(f"remove {pattern} from its comment, because it selects nothing")
+            text += "".join(map(left.pop, names))
+        return f"{found[1]}\n{text}\n{found[3]}"
+
+    page = BLOCK.sub(block, page)
+    if left:
+        raise ValueError(f"add {', '.join(left)} to a <!-- generated: ... --> comment")
+    return page
+
+
+def main() -> None:
+    """Rewrite the stale pages, or none if any has an error."""
+    stale = {}
+    for name, generate in PAGES.items():
+        old = (DIRECTORY / name).read_text("utf-8")
+        try:
+            if (new := filled(old, *generate())) != old:
+                stale[name] = new
+        except ValueError as error:
+            sys.exit(f"docs/reference/{name}: {error}")
+    for name, text in stale.items():
+        (DIRECTORY / name).write_text(text, "utf-8")
+    sys.stdout.write(f"Updated in docs/reference: {', '.join(stale) or 'nothing'}\n")
+
+
+if __name__ == "__main__":
+    main()
