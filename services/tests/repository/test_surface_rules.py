@@ -13,8 +13,6 @@ def add(item): ...
 async def wait(seconds): ...
 class Base:
     def close(self): ...
-class Settings:
-    port: int
 class Client(Base):
     def buy(self, item): ...
 class Cart(Base):
@@ -52,8 +50,7 @@ class Sample:
 
     def undeclared(self):
         """The new names that fail the surface test."""
-        settings = {"port", "timeout_ms"}
-        return python_api.undeclared(self.directory, self.released, self.declared, settings)
+        return python_api.undeclared(self.directory, self.released, self.declared)
 
     def lost(self):
         """The released names that fail the surface test."""
@@ -85,13 +82,6 @@ def sample(tmp_path, monkeypatch):
         ("_a = NEW = 1", "NEW"),
         ("try:\n    import absent\nexcept ImportError:\n    def new(): ...", "new"),
         ("if LIMIT:\n    NEW = 1", "NEW"),
-        ("    def new(self): ...", "Cart(new)"),
-        ("    async def new(self): ...", "Cart(new)"),
-        ("    @property\n    def new(self): ...", "Cart(new)"),
-        ("    new: int", "Cart(new)"),
-        ("    new = 1", "Cart(new)"),
-        ("    timeout_ms: int", "Cart(timeout_ms)"),
-        ("class Settings:\n    port: int\n    new: int", "Settings(new)"),
         ("def add(item, new): ...", "add(new)"),
         ("def add(item, *, new): ...", "add(new)"),
         (MAIN, "__main__"),
@@ -102,6 +92,15 @@ def test_a_new_public_name_is_rejected(sample, added, name):
     sample.write(old=OLD + added)
     assert sample.undeclared() == entries(f"sample.old: {name}")
     assert not any(entry[1] == "sample.old" for entry in sample.recorded())
+
+
+@pytest.mark.parametrize("use", ["from sample.old import new", "from sample import old\nold.new()"])
+def test_a_name_that_another_module_uses_needs_no_underscore(sample, use):
+    """A module with its own function of that name does not count."""
+    sample.write(old=OLD + "def new(): ...", _other="def new(): ...")
+    assert sample.undeclared() == entries("sample.old: new")
+    sample.write(_other=use)
+    assert not sample.undeclared()
 
 
 @pytest.mark.parametrize(("path", "name"), [("new", "new"), ("new/__init__", "new")])
@@ -119,11 +118,11 @@ def test_a_new_public_module_is_rejected(sample, path, name):
         "    def close(self): ...",
         "def add(item, new=1, *, newer=None): ...",
         "from sample._new import New, helper\n__all__ = ['New']",
-        "class Settings:\n    port: int\n    timeout_ms: int",
+        "    new: int\n    def newer(self, a): ...",
     ],
 )
 def test_internal_additions_are_allowed_and_not_recorded(sample, added):
-    """Underscored names, overrides, optional parameters, imports and settings."""
+    """Underscored names, overrides, optional parameters, imports and members."""
     new = "class New:\n    field: int\ndef helper(a): ..."
     sample.write(old=OLD + added, _new=new, **{"_package/__init__": new, "_package/inner": new})
     assert not sample.undeclared()

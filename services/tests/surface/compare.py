@@ -7,7 +7,6 @@ import sys
 import tempfile
 from pathlib import Path
 
-from emporium.ops.config.settings import RECORDS, settings_of
 from tests.support.repository import PACKAGE, ROOT, SERVICES
 from tests.surface import deployment, python_api, python_names, snapshot
 from tests.surface.snapshot import roots, with_parents
@@ -49,5 +48,4 @@ def declared():
 def undeclared():
     """The new public Python names outside the declared API."""
     known = {e for e in promised() if e[0] == "python"}
-    settings = {name for record in RECORDS.values() for name in settings_of(record)}
-    return python_api.undeclared(SERVICES / PACKAGE, known, declared(), settings)
+    return python_api.undeclared(SERVICES / PACKAGE, known, declared())

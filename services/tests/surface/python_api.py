@@ -1,10 +1,11 @@
-"""The declared Python API, and the rule that no other public name may be added.
+"""The declared Python API, and the rule for other new names in public modules.
 
 `declared` holds the innermost entries of api.txt: a module with a name, `*` or `__main__`.
 """
 
 import dataclasses
 import inspect
+import re
 from pathlib import Path
 
 from tests.surface import python_names
@@ -21,17 +22,20 @@ def collect(declared):
     return with_parents(found)
 
 
-def undeclared(package, known, declared, settings):
-    """The public names in a package's directory that are neither known nor API, without children.
+def undeclared(package, known, declared):
+    """The new names in a package's directory that break the rule, without their children.
 
-    `settings` are the field names of the settings, which any class `...Settings` may gain.
+    A new module or program is private or API. A new name at the top of a public module is API, or
+    another module uses it. A new parameter of a known function has a default.
     """
     modules = {entry[1]: python_names.module_of(entry[1]) for entry in known if len(entry) == 2}
     # The record lists a name once, although its module may have several paths.
     old = {(modules[module], *names) for _, module, *names in known}
     api = collect(declared)
     exported = [(name, lookup(module, name)) for module, name in _exports(declared)]
-    open_classes = {cls for _, value in exported if inspect.isclass(value) for cls in value.__mro__}
+    words = {
+        path: set(re.findall(r"\w+", path.read_text("utf-8"))) for path in package.rglob("*.py")
+    }
 
     def is_allowed(entry, kind):
         _, module, *names = entry
@@ -42,17 +46,13 @@ def undeclared(package, known, declared, settings):
             return True
         if kind == "required":  # only a new function may have new required parameters
             return path[:-1] not in old
-        if len(names) == 1:
-            value = lookup(module, *names)
-            is_exported = any(name == names[0] and each is value for name, each in exported)
-            return entry in api or (is_exported and names != [PROGRAM])
-        cls, member = lookup(module, *names[:-1]), names[-1]
-        return (
-            lookup(module, names[0]) in open_classes
-            or member == "__init__"
-            or any(python_names.has_member(base, member) for base in cls.__bases__)
-            or (cls.__name__.endswith("Settings") and member in settings)
-        )
+        if len(names) > 1 or entry in api:
+            return True
+        (name,), value = names, lookup(module, *names)
+        is_exported = any(name == other and each is value for other, each in exported)
+        own, use = Path(lookup(module).__file__), {name, module.rpartition(".")[2]}
+        is_shared = any(use <= found for file, found in words.items() if file != own)
+        return name != PROGRAM and (is_exported or is_shared)
 
     found = python_names.definitions(package)
     return roots({entry for entry, kind in found if not is_allowed(entry, kind)})
