@@ -11,7 +11,7 @@ from typing import Final
 
 from emporium.catalog.refusals import Refusals
 from emporium.contracts._housekeeping import LimitRejections
-from emporium.contracts.shop_requests import _TOO_EARLY, NOT_ON_SALE, Rejection
+from emporium.contracts.shop_requests import NOT_ON_SALE, TOO_EARLY, Rejection
 
 BRIEF_MS: Final = 60_000
 """In addition to the request timeout."""
@@ -21,7 +21,7 @@ MAX_BRIEF: Final = 500_000
 
 def is_early(rejection: Rejection) -> bool:
     """Whether the order came before the start of a sale."""
-    return rejection.reason == NOT_ON_SALE and rejection.value == _TOO_EARLY
+    return rejection.reason == NOT_ON_SALE and rejection.value == TOO_EARLY
 
 
 class Overflow:

@@ -26,12 +26,12 @@ from emporium.contracts.catalog_requests import (
 )
 from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED, HELD, Line
 from emporium.contracts.shop_requests import (
-    _LINE_LIMIT,
-    _ORDER_STATE,
-    _STATES,
-    _TOO_EARLY,
-    _TOO_LATE,
-    _UNKNOWN_ORDER,
+    LINE_LIMIT,
+    ORDER_STATE,
+    ORDER_STATES,
+    TOO_EARLY,
+    TOO_LATE,
+    UNKNOWN_ORDER,
     PlaceOrder,
     Rejection,
     _ExplainedRejection,
@@ -85,7 +85,7 @@ class SaleRule:
         ordered = needed = shop_limits.summed(cart.lines)
         old = None if type(cart) is PlaceOrder else self._predecessor(cart, stamp)
         uses = _NO_USES
-        if old or self._inventory._users:  # noqa: SLF001 - not a released name
+        if old or self._inventory.use_counts:
             uses = [
                 (name, used, units * quantity)
                 for name, quantity in ordered.items()
@@ -106,7 +106,7 @@ class SaleRule:
 
     def _predecessor(self, cart: PlaceOrder, stamp: int) -> Predecessor | None:
         placed = self._book.placement(later_of(cart).replaces)
-        return Predecessor(placed, self._book._current(placed), stamp) if placed else None  # noqa: SLF001
+        return Predecessor(placed, self._book.current(placed), stamp) if placed else None
 
     def rejection(
         self, cart: PlaceOrder, basket: Basket, side: str, stamp: int, *, sells_within_stock: bool
@@ -116,7 +116,7 @@ class SaleRule:
         if later_of(cart).replaces and (found := _irreplaceable(cart, old)):
             return self.explained(found, cart)
         if len(basket.ordered) + len(basket.uses) > shop_limits.MAX_LINES:
-            return Rejection(_LINE_LIMIT, value=shop_limits.MAX_LINES)
+            return Rejection(LINE_LIMIT, value=shop_limits.MAX_LINES)
         owned: dict[str, int] = {}
         if basket.customer:
             items = map(inventory.get, basket.needed)
@@ -152,7 +152,7 @@ class SaleRule:
             return _ExplainedRejection(
                 reason, line, value, "", item.sale_starts_at, item.sale_ends_at
             )
-        if reason == _ORDER_STATE:
+        if reason == ORDER_STATE:
             successor = later_of(self._book.order(later_of(cart).replaces)).replaced_by
             return _ExplainedRejection(reason, line, value, replaced_by=successor)
         return rejection
@@ -160,11 +160,11 @@ class SaleRule:
 
 def _irreplaceable(cart: PlaceOrder, old: Predecessor | None) -> Rejection | None:
     if old is None or later_of(cart).replaces_request_id not in ("", old.placed.request_id):
-        return Rejection(_UNKNOWN_ORDER)
+        return Rejection(UNKNOWN_ORDER)
     order = old.order
     unpaid = order.state == CONFIRMED and cart.hold_seconds  # expiry would release paid units
     if unpaid or order.state == CANCELLED or order.side == SELL or later_of(order).replaced_by:
-        return Rejection(_ORDER_STATE, value=_STATES.index(order.state))
+        return Rejection(ORDER_STATE, value=ORDER_STATES.index(order.state))
     return None
 
 
@@ -179,9 +179,9 @@ def _unoffered(
             return Rejection(shop.NOT_ON_SALE, position)
         if window is not NO_ITEM_ATTRIBUTES:
             if stamp < window.sale_starts_at:
-                return Rejection(shop.NOT_ON_SALE, position, _TOO_EARLY)
+                return Rejection(shop.NOT_ON_SALE, position, TOO_EARLY)
             if 0 < window.sale_ends_at <= stamp:
-                return Rejection(shop.NOT_ON_SALE, position, _TOO_LATE)
+                return Rejection(shop.NOT_ON_SALE, position, TOO_LATE)
         if price != item.price:  # a line has one price
             return Rejection(shop.PRICE_CHANGED, position, item.price)
     if expected not in (shop.ANY_PRICE, price):

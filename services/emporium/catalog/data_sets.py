@@ -46,7 +46,7 @@ def _first_item(item: InitialItem) -> dict[str, Any]:
     return {name: getattr(item, name) for name in _ITEM_KEYS} | {n: values[n] for n in changed}
 
 
-def _check_items(items: Sequence[Item]) -> None:
+def check_items(items: Sequence[Item]) -> None:
     """Raises BadState if the first items break a rule between attributes."""
     if found := first_problem({each.item: each.attributes for each in items}):
         raise BadState(f"item {items[found.position].item}: {found.field} {found.rule}")

@@ -77,7 +77,7 @@ class Inventory:
         self._index = SearchIndex()
         self._column_names = list(_COLUMNS)
         self._extended_items = 0
-        self._users: Counter[str] = Counter()  # how many items use an item; never 0
+        self.use_counts: Counter[str] = Counter()  # how many items use an item; never 0
         self.overfull: set[str] = set()  # the items with more uncounted units than stock
         self.columns = Columns(self._all, self._column_names)
         self._threshold = 0  # of the last call of `below`
@@ -171,18 +171,18 @@ class Inventory:
     ) -> None:
         is_set = attributes != NO_ITEM_ATTRIBUTES
         self._extended_items += is_set - (former is not NO_ITEM_ATTRIBUTES)
-        self._users.update([used for used, _ in attributes.uses])
+        self.use_counts.update([used for used, _ in attributes.uses])
         for used, _ in former.uses:
-            self._users[used] -= 1
-            if not self._users[used]:
-                del self._users[used]
+            self.use_counts[used] -= 1
+            if not self.use_counts[used]:
+                del self.use_counts[used]
         item.attributes = attributes if is_set else NO_ITEM_ATTRIBUTES
         self._column_names[len(_COLUMNS) :] = [_ATTRIBUTES] if self._extended_items else []
 
-    def _problem(self, written: Mapping[str, ItemAttributes]) -> ItemProblem | None:
+    def problem(self, written: Mapping[str, ItemAttributes]) -> ItemProblem | None:
         """What would be wrong if these new or existing items had these later attributes."""
         return first_problem(
-            written, lambda name: getattr(self.get(name), _ATTRIBUTES, None), self._users
+            written, lambda name: getattr(self.get(name), _ATTRIBUTES, None), self.use_counts
         )
 
     def allocate(self, item: Item, bought: int, held: int) -> None:
@@ -205,7 +205,7 @@ class Inventory:
         """The item, or None."""
         return self._items.get(item)
 
-    def _with_used(self, name: str) -> list[str]:
+    def with_used(self, name: str) -> list[str]:
         """The id and those of the items that it uses; empty for an unknown item."""
         item = self._items.get(name)
         return [] if item is None else [name, *[used for used, _ in item.attributes.uses]]

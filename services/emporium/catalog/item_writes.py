@@ -24,7 +24,7 @@ from emporium.contracts.catalog_requests import (
 )
 from emporium.contracts.events import BASELINE, CHANGED, CREATED, ItemAction, ItemBatch, ItemState
 from emporium.contracts.shop_requests import (
-    _INVALID_ITEM,
+    INVALID_ITEM,
     ITEM_EXISTS,
     ITEM_LIMIT,
     CreateItems,
@@ -73,12 +73,10 @@ class ItemWrites:
             if isinstance(request, EditItems):
                 values = {name: getattr(attributes, name) for name in getattr(each, "names", ())}
                 written[each.item] = replace(self._inventory[each.item].attributes, **values)
-        found = self._inventory._problem(written)  # noqa: SLF001 - not a released name
+        found = self._inventory.problem(written)
         if found is None:
             return None
-        return _ExplainedRejection(
-            _INVALID_ITEM, found.position, field=found.field, rule=found.rule
-        )
+        return _ExplainedRejection(INVALID_ITEM, found.position, field=found.field, rule=found.rule)
 
     def _edit_rejection(self, request: EditItems) -> Rejection | None:
         for position, edit in enumerate(request.items):

@@ -13,7 +13,7 @@ from emporium.contracts._ledger_rows import LedgerRows
 from emporium.contracts.catalog_requests import FollowLedger, LedgerPart
 from emporium.contracts.limits import FOLLOWED_BYTES, FOLLOWED_MS, FOLLOWED_SALES
 from emporium.ledger.records import payload_bytes
-from emporium.ledger.sales import _PAGE_CHARACTERS, Ledger
+from emporium.ledger.sales import PAGE_CHARACTERS, Ledger
 from emporium.node.node import Context
 
 PART_SALES = 256
@@ -54,7 +54,7 @@ class LedgerFeed:
             while follower.sent < last and follower.room_bytes > 0:
                 after = follower.sent
                 if as_text:
-                    rows = ledger.rows.after(after, last, PART_SALES, _PAGE_CHARACTERS)
+                    rows = ledger.rows.after(after, last, PART_SALES, PAGE_CHARACTERS)
                     context.push(role, replica, LedgerRows(after, tuple(rows), length, stamp))
                     sizes = list(map(len, rows))
                 else:

@@ -64,16 +64,14 @@ class Ordering:
         self.book = OrderBook(ledger)
         self._inventory, self._ledger, self._holds = inventory, ledger, holds
         self._capacity = capacity or Capacity(inventory)
-        self._rule = SaleRule(inventory, self.book, holds, self._capacity)
+        self.rule = SaleRule(inventory, self.book, holds, self._capacity)
 
     def rejection(
         self, cart: PlaceOrder, side: str = BUY, *, sells_within_stock: bool = False, stamp: int = 0
     ) -> Rejection | None:
         """Why the order would be rejected at `stamp`, naming its first offending line."""
-        basket = self._rule.basket(cart, stamp)
-        return self._rule.rejection(
-            cart, basket, side, stamp, sells_within_stock=sells_within_stock
-        )
+        basket = self.rule.basket(cart, stamp)
+        return self.rule.rejection(cart, basket, side, stamp, sells_within_stock=sells_within_stock)
 
     def place(
         self,
@@ -89,7 +87,7 @@ class Ordering:
         fact is StockTaken. `append` replaces `Ledger.add_event`, and `basket` saves computing
         it again."""
         inventory, hold_ms = self._inventory, 1000 * cart.hold_seconds
-        basket = basket or self._rule.basket(cart, stamp)
+        basket = basket or self.rule.basket(cart, stamp)
         customer, old, number = basket.customer, basket.old, self._ledger.orders + 1
         updates: tuple[ItemUpdated, ...] = ()
         if old and old.order.state != EXPIRED:
@@ -121,7 +119,7 @@ class Ordering:
     def current(self, placed: LedgerRecord) -> OrderResult:
         """The response to a request that leaves the order unchanged."""
         latest = self.book.latest(placed)
-        return _result(self.book._as_of(placed, latest), latest, repeated=True)  # noqa: SLF001
+        return _result(self.book.as_of(placed, latest), latest, repeated=True)
 
     def settled(self, request: SettleOrder) -> OrderResult | OrderMissing | None:
         """The response if the request would change nothing."""
@@ -166,7 +164,7 @@ class Ordering:
         replaces both limits, and makes small holds share one row."""
         due: list[LedgerRecord] = []
         room = lines or MAX_EXPIRED_LINES
-        for placed in self.book._placements_of(self._holds.due(stamp, lines or MAX_EXPIRED_HOLDS)):  # noqa: SLF001
+        for placed in self.book.placements_of(self._holds.due(stamp, lines or MAX_EXPIRED_HOLDS)):
             due.append(placed)
             room -= len(order_change_of(placed).lines)
             if room <= 0:
@@ -190,7 +188,7 @@ class Ordering:
         batch = _ExpiredBatch(
             tuple([hold.number for hold in holds.values()]),
             tuple(units.items()),
-            tuple(self.book._release_units(holds, self._holds)),  # noqa: SLF001 - not a released name
+            tuple(self.book.release_units(holds, self._holds)),
         )
         return_stock(self._inventory, self._holds, batch)
         for hold in holds.values():
@@ -198,14 +196,14 @@ class Ordering:
         self._ledger.add_event(index, stamp, batch)
         return [ItemUpdated(item, None, count) for item, count in batch.units]
 
-    def _prefetch(self, requests: Iterable[object]) -> None:
+    def prefetch(self, requests: Iterable[object]) -> None:
         """Read at once which of these small carts come from customers new to their items."""
-        self.book._prefetch_units(  # noqa: SLF001 - not a released name
+        self.book.prefetch_units(
             (cart.customer, item)
             for cart in requests
             if isinstance(cart, PlaceOrder) and cart.customer and len(cart.lines) <= _FEW_LINES
             for line in cart.lines
-            for item in self._inventory._with_used(line.item)  # noqa: SLF001
+            for item in self._inventory.with_used(line.item)
         )
 
     def keys(self, items: Iterable[str]) -> tuple[str, ...]:

@@ -95,7 +95,7 @@ class Refusals:
         details = _DETAILS.unpack_from(row, _ROW.size) if reason & _DETAILED else (0, 0)
         return Rejection(ALL_REASONS[reason & ~_FLAGS], *details)
 
-    def _used_place(self, request_id: str) -> int | None:
+    def used_place(self, request_id: str) -> int | None:
         """The place of the used item that the key's rejection concerns."""
         place = (self._find(_key(request_id)) or b"")[_ROW_BYTES[_DETAILED] :]
         return int.from_bytes(place) if place else None

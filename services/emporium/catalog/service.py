@@ -179,7 +179,7 @@ class CatalogService:
         """Begin to work on what a replica of the orders wants."""
         self._push_clock = context.clock
         writes = [each for each in pushed.messages if isinstance(each, PushedWrite)]
-        self.state._prefetch([_asked(each) for each in writes])  # noqa: SLF001
+        self.state.prefetch([_asked(each) for each in writes])
         for message in pushed.messages:
             handler = self._push_handlers.get(type(message))
             if handler is not None:
@@ -197,8 +197,8 @@ class CatalogService:
         self._expirer.tick(context)
         if self._archive is not None:
             self._archive.tick(context)
-        if self._orders_seen != self.state._orders_seen:  # noqa: SLF001 - not a released name
-            self._orders_seen = self.state._orders_seen  # noqa: SLF001
+        if self._orders_seen != self.state.orders_seen:
+            self._orders_seen = self.state.orders_seen
             self._shares.selling(context)
         self._pending.tick(context)
         if context.leading and self._needs_limits():  # before the orders that could exceed them
@@ -236,7 +236,7 @@ class CatalogService:
             "orders_cancelled": self._settled[CANCELLED],
             "holds_full_ratio": round(len(self.state.holds) / shop_limits.MAX_OPEN_HOLDS, 4),
             "last_sale_timestamp_seconds": last.stamp / 1000 if last else 0.0,
-            "refusals": len(refusals) + len(self.state._overflow.brief),  # noqa: SLF001
+            "refusals": len(refusals) + len(self.state.overflow.brief),
             "refusals_full_ratio": round(refusals.cost_bytes / self._refusal_bytes, 4),
             **(self._archive.status() if self._archive else {}),
         }
@@ -285,7 +285,7 @@ class CatalogService:
         """Commit a new order. Cache entries are invalidated early only if the stock suffices for
         all orders in flight, since a rejection invalidates nothing."""
         state, under_way = self.state, self._under_way
-        rule, stamp = state.ordering._rule, command.stamp  # noqa: SLF001 - not a released name
+        rule, stamp = state.ordering.rule, command.stamp
         basket = rule.basket(cart, stamp)
         rejected = rule.rejection(
             cart, basket, side, stamp, sells_within_stock=state.sells_within_stock
@@ -353,7 +353,7 @@ class CatalogService:
     def _needs_limits(self) -> bool:
         """A store has no limits in its log until it needs the second table."""
         state = self.state
-        logged = state._overflow.limits  # noqa: SLF001 - not a released name
+        logged = state.overflow.limits
         has_room = len(state.refusals) + self._batcher.open <= self._limits.max_kept
         if logged is None and has_room and not self._early:
             return False

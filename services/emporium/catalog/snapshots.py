@@ -45,7 +45,7 @@ class Contents(Protocol):
     refusals: Refusals
     outcomes: Outcomes
     holds: Holds
-    _overflow: Overflow
+    overflow: Overflow
 
     @property
     def has_events(self) -> bool:
@@ -66,7 +66,7 @@ def encode(state: Contents, stored: Container[str]) -> tuple[str, Sequence[Secti
     }
     if state.sells_within_stock:
         plain["sells_within_stock"] = True
-    overflow, brief = state._overflow, []  # noqa: SLF001 - not a released name
+    overflow, brief = state.overflow, []
     if overflow.limits is not None:
         plain["overflow"] = [*astuple(overflow.limits), overflow.brief.deleted]
         brief = [_BRIEF, *overflow.brief.pages(stored), _QUOTE]
@@ -104,7 +104,7 @@ def load(state: Contents, plain: dict[str, Any]) -> None:
     state.holds.load(plain.get("holds", ()))
     if "overflow" in plain:
         *limits, deleted = plain["overflow"]
-        overflow = state._overflow  # noqa: SLF001
+        overflow = state.overflow
         overflow.limits = LimitRejections(*limits)
         overflow.brief.load(plain["brief"], deleted)
 

@@ -26,7 +26,7 @@ from emporium.catalog._sale_rule import Basket
 from emporium.catalog.cache_keys import cache_keys, merged
 from emporium.catalog.data_sets import (
     DATA_KEYS,
-    _check_items,
+    check_items,
     data_set,
     first_row,
     sells_within_stock_of,
@@ -101,7 +101,7 @@ class CatalogState:
     order_group: str  # the registered one; empty before the first
     order_epoch: int  # of its newest leader that has registered or taken
     former_groups: list[str]  # registered before it; never again
-    _overflow: Overflow
+    overflow: Overflow
     _aged_at: int  # no rejection in the first table and no outcome is due at this stamp
     _decoded: tuple[str, wire.Record] | None  # a leader applies the command that it has checked
 
@@ -122,7 +122,7 @@ class CatalogState:
             SetLevel: self._apply_level,
             MigratedCommand: self._apply_migrated,
         }
-        self._orders_seen = 0  # by this process, whatever their outcome
+        self.orders_seen = 0  # by this process, whatever their outcome
         self._clear("")
 
     # --- the state machine ---
@@ -141,7 +141,7 @@ class CatalogState:
                 self._clear(plain.get("ledger_chain") or first_chain(data))
                 self.level = levels.of_document(plain)
                 self.inventory.load(first_row(item, self.level) for item in plain["items"])
-                _check_items(self.inventory.all())
+                check_items(self.inventory.all())
                 self.sells_within_stock = sells_within_stock_of(plain)
                 if self.has_events:
                     self._item_writes.record_baseline(0, self.stamp)
@@ -219,7 +219,7 @@ class CatalogState:
     @classmethod
     def check_snapshot(cls, head: str) -> None:
         """Raise Unsupported if `resume` would, without needing the snapshot's sales."""
-        cls()._load_without_sales(load_object(head))  # noqa: SLF001 - an instance of this class
+        cls().load_without_sales(load_object(head))
 
     # --- reads of the service and of the checks ---
 
@@ -245,8 +245,8 @@ class CatalogState:
         sets += levels.key_for(self.level).values()
         if self.holds:
             sets.append(self.holds.digest)
-        if self._overflow.limits is not None:
-            sets += [self._overflow.limits, self._overflow.brief.digest]
+        if self.overflow.limits is not None:
+            sets += [self.overflow.limits, self.overflow.brief.digest]
         data = dump([*parts, *sums, *sets]).encode("utf-8", "surrogatepass")
         return hashlib.sha256(data).hexdigest()[:32]
 
@@ -257,7 +257,7 @@ class CatalogState:
         if sale is not None:
             same = caused_by(sale, fingerprint_of(request))
             return self._repeated(request, sale) if same else TakeConflict()
-        table = self._overflow.table_of(request.request_id)
+        table = self.overflow.table_of(request.request_id)
         if table and (refused := table.find(request.request_id)):
             same = refused[0] == fingerprint_digest(fingerprint_of(request))
             if same and isinstance(request, shop.PlaceOrder):
@@ -272,7 +272,7 @@ class CatalogState:
         return fact if used_for == fingerprint_of(request) else TakeConflict()
 
     def _stored_rejection(self, table: Refusals, cart: shop.PlaceOrder) -> shop.Rejection:
-        place = table._used_place(cart.request_id)  # noqa: SLF001 - not a released name
+        place = table.used_place(cart.request_id)
         used = "" if place is None else self.inventory.all()[place].item
         stored = located(table.rejection(cart.request_id), cart)
         return self._rule.explained(stored, cart, used)
@@ -289,7 +289,7 @@ class CatalogState:
         sale = self.ledger.find(request_id)
         if sale is not None:
             return StockTaken(sale)
-        table = self._overflow.table_of(request_id)
+        table = self.overflow.table_of(request_id)
         return TakeRefused(table.rejection(request_id).reason) if table else None
 
     def refusal(self, request: TakeStock) -> TakeRefused | None:
@@ -304,7 +304,7 @@ class CatalogState:
 
     def copies_of(self, name: str) -> tuple[str, ...]:
         """The keys of the copies that an order or a change of this item makes old."""
-        return cache_keys([self.inventory[each] for each in self.inventory._with_used(name)])  # noqa: SLF001
+        return cache_keys([self.inventory[each] for each in self.inventory.with_used(name)])
 
     def _apply_level(self, index: int, command: SetLevel) -> Outcome:
         had_events, had_counts = self.has_events, self._capacity.enabled
@@ -350,7 +350,7 @@ class CatalogState:
         self, index: int, request: TakeStock | shop.PlaceOrder, cart: shop.PlaceOrder, side: str
     ) -> Outcome:
         """Decide a request under a new key. `cart` is the request as an order."""
-        self._orders_seen += 1
+        self.orders_seen += 1
         basket = self._rule.basket(cart, self.stamp)
         rejection = self._rejection(cart, basket, side)
         if rejection is None:
@@ -360,7 +360,7 @@ class CatalogState:
             return self.ordering.place(index, self.stamp, cart, digest, side, append, basket)
         if self._earlier.table_full:
             return Outcome(Overloaded(0))
-        if self._overflow.table_with_room(early=is_early(rejection)) is None:
+        if self.overflow.table_with_room(early=is_early(rejection)) is None:
             return Outcome(Overloaded())
         self._record_rejection(request, stored := ranked(rejection, cart))
         if rejection.reason == shop.PRICE_CHANGED:  # of several lines, the one that a retry names
@@ -371,12 +371,12 @@ class CatalogState:
         entry = (request.request_id, self.stamp, fingerprint_of(request), rejection)
         if not self.has_events:
             self._earlier.add_rejection(*entry)
-        elif (table := self._overflow.table_with_room(early=is_early(rejection))) is not None:
+        elif (table := self.overflow.table_with_room(early=is_early(rejection))) is not None:
             used = getattr(rejection, "item", "")
             table.add_rejection(*entry, self.inventory[used].place if used else None)
 
     def _apply_limits(self, _index: int, command: LimitRejections) -> Outcome:
-        self._overflow.limits = command
+        self.overflow.limits = command
         return Outcome(command)
 
     def _fenced(self, request: TakeStock | shop.SubmitOrder) -> TakeFenced | None:
@@ -391,7 +391,7 @@ class CatalogState:
         return None
 
     def _apply_batch(self, index: int, batch: shop.OrderBatch) -> Outcome:
-        self._prefetch([_request_in(each) for each in batch.commands])
+        self.prefetch([_request_in(each) for each in batch.commands])
         outcomes = [self._handle(index, each) for each in batch.commands]
         return Outcome(
             tuple([outcome.fact for outcome in outcomes]),
@@ -399,12 +399,12 @@ class CatalogState:
             tuple([fact for outcome in outcomes for fact in outcome.activity]),
         )
 
-    def _prefetch(self, requests: Sequence[Any]) -> None:
+    def prefetch(self, requests: Sequence[Any]) -> None:
         """Look up the keys and customers of many orders at once."""
         if requests[1:]:
             new = [each for each in requests if not isinstance(each, shop.SettleOrder)]
             self.rows.prefetch([each.request_id for each in new])
-            self.ordering._prefetch(new)  # noqa: SLF001 - not a released name
+            self.ordering.prefetch(new)
 
     def _apply_expiry(self, index: int, command: shop.ExpireHolds | ExpireBatch) -> Outcome:
         self._advance(command.stamp)
@@ -498,7 +498,7 @@ class CatalogState:
 
     def _advance(self, stamp: int) -> None:
         self.stamp = stamp = max(self.stamp, stamp)
-        self._overflow.age(stamp)
+        self.overflow.age(stamp)
         if stamp != self._aged_at:
             deleted = self.refusals.deleted + self.outcomes.deleted
             self.refusals.age(stamp)
@@ -514,27 +514,28 @@ class CatalogState:
         self.inventory = Inventory()
         self.ledger = Ledger(self.rows, base)
         self.refusals = Refusals()
-        self._overflow = Overflow(self.refusals)
+        self.overflow = Overflow(self.refusals)
         self.outcomes = Outcomes()
         self._earlier = EarlierLevels(self.ledger, self.refusals, self.outcomes)
         self.holds = Holds()
         self._capacity = Capacity(self.inventory, lambda: self.level)
         self.ordering = Ordering(self.inventory, self.ledger, self.holds, self._capacity)
-        self._rule = self.ordering._rule  # noqa: SLF001 - not a released name
+        self._rule = self.ordering.rule
         self._item_writes = ItemWrites(self.inventory, self.ledger, self._capacity)
         self.order_group = ""
         self.order_epoch = 0
         self.former_groups = []
 
     def _load(self, plain: dict[str, Any]) -> None:
-        self._load_without_sales(plain)
+        self.load_without_sales(plain)
         match plain["sales"]:
             case [int(length), str(chain)]:
                 self.ledger.resume(length, chain)
             case rows:  # of a backup of version 2
                 self.ledger.load(rows)
 
-    def _load_without_sales(self, plain: dict[str, Any]) -> None:
+    def load_without_sales(self, plain: dict[str, Any]) -> None:
+        """Load a snapshot, except for the ledger."""
         snapshots.check(plain)
         self._clear(plain["base"])
         snapshots.load(self, plain)

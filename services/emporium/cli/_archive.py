@@ -12,7 +12,7 @@ from emporium.admin._archive.bases import Retention
 from emporium.admin._archive.restore import occasionally, read_archive
 from emporium.admin._archive.source import CatalogLeader
 from emporium.admin._backup.object_store import open_target
-from emporium.admin._backup.store_backup import StoreBackup, _portable_settings, check_stopped
+from emporium.admin._backup.store_backup import StoreBackup, check_stopped, portable_settings
 from emporium.admin.backup_job import _remove_abandoned, _scratch
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
@@ -56,7 +56,7 @@ def while_up(launcher: Launcher, like: str, console: Console) -> Iterator[None]:
     source = CatalogLeader(
         lambda: [Address(each.host, each.port) for each in launcher.plan.of("catalog")],
         current_token,
-        {"like": like, "settings": _portable_settings(launcher.folder)},
+        {"like": like, "settings": portable_settings(launcher.folder)},
     )
     retention = Retention(int(days), int(hours))
     with archiver.archiving(

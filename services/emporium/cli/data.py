@@ -198,7 +198,7 @@ def export_store(arguments: argparse.Namespace, console: Console) -> int:
     folder = _data_of(arguments)
     if isinstance(folder, StandaloneFolder):
         names, edition, like = sorted(folder.directories), folder.edition, folder.like
-        decimals = folder._price_decimals  # noqa: SLF001
+        decimals = folder.price_decimals
     else:
         store = store_in(folder)
         names = [name for role in GROUPS for name in members_of(folder, store).names[role]]

@@ -22,7 +22,7 @@ from emporium.lab.report.results import PASSED, Report, ScenarioResult
 from emporium.lab.scenarios import runner
 from emporium.lab.scenarios.context import Options, ScenarioContext
 from emporium.lab.scenarios.items import scenario_items
-from emporium.lab.scenarios.post_run_checks import _KINDS, StoreAudit
+from emporium.lab.scenarios.post_run_checks import KINDS_FIGURE, StoreAudit
 from emporium.local.errors import LocalError
 from emporium.local.layout import DEFAULT_COUNTS
 
@@ -150,7 +150,7 @@ def _show_failback(
 
 def _verdict(console: Console, result: ScenarioResult, path: Path) -> int:
     console.title("5  Check the client history against every replica")
-    if kinds := result.figures.get(_KINDS):
+    if kinds := result.figures.get(KINDS_FIGURE):
         console.line(f"   {kinds}".replace("), ", ")\n   "))
         console.line()
     findings = result.evidence + result.checks

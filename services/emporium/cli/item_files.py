@@ -142,7 +142,7 @@ def read_item_file(
         strict=getattr(arguments, "strict", False),
         sheet=getattr(arguments, "sheet", None) or "",
         round_prices=getattr(arguments, "round_prices", False),
-        _price_decimals=decimals,
+        price_decimals=decimals,
     )
     try:
         return reader.read(arguments.items, options)

@@ -63,7 +63,7 @@ def _report(
         commit=row.get("commit_index"),
         mode=modes.get(report.role),
         note=divergence_note(row),
-        _catalog=catalog_fields(row),
+        gauges=catalog_fields(row),
     )
 
 

@@ -6,7 +6,7 @@ import argparse
 from functools import partial
 from typing import Any
 
-from emporium.ops.config.arguments import _of_kind
+from emporium.ops.config.arguments import of_kind
 from emporium.ops.config.setting_kinds import FLAG, Setting
 
 
@@ -17,7 +17,7 @@ def option_of(setting: Setting[Any]) -> str:
 
 def checked(setting: Setting[Any], text: str) -> str:
     """Return `text` if the setting allows it. Raises ArgumentTypeError."""
-    _of_kind(setting.kind)(text)
+    of_kind(setting.kind)(text)
     return text
 
 

@@ -63,7 +63,7 @@ class ProcessReport:
     disk_free_bytes: int | None = None  # on the file system of its data directory
     disk_size_bytes: int | None = None
     clock_offset_seconds: float | None = None  # wall clock minus cluster time, at a leader
-    _catalog: dict[str, Any] | None = None  # see `catalog_fields`
+    gauges: dict[str, Any] | None = None  # see `catalog_fields`
 
 
 def read_reports(launcher: Launcher) -> list[ProcessReport]:
@@ -140,7 +140,7 @@ def _report(
         ledger_mismatch=_flag(status, "ledger_mismatch"),
         diverged=_flag(status, "diverged"),
         feature_level=_number(status, "feature_level"),
-        _catalog=catalog_fields(status),
+        gauges=catalog_fields(status),
     )
 
 
@@ -187,7 +187,7 @@ def show(console: Console, reports: list[ProcessReport]) -> None:
     if names := ", ".join(f"{each.role}-{each.id}" for each in reports if _low_on_space(each)):
         console.line(f"Low disk space: {names}. A replica stops when its disk is full.", "yellow")
     for each in reports:
-        gauges = (each.leading and each._catalog) or {}  # noqa: SLF001
+        gauges = (each.leading and each.gauges) or {}
         if archive := archive_fields(gauges):
             _show_archive(console, archive)
         if overfull := gauges.get("overfull_items"):

@@ -264,7 +264,7 @@ def show_status(arguments: argparse.Namespace, console: Console) -> int:
             verdict = {"store_health": asdict(health)}
             rows = [with_aliases("process report", asdict(report) | verdict) for report in reports]
             for row in rows:
-                row.update(row.pop("_catalog") or {})
+                row.update(row.pop("gauges") or {})
             console.line(json.dumps(rows, indent=None if arguments.watch else 1))
         else:
             status.show(console, reports)

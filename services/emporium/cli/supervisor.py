@@ -19,7 +19,7 @@ from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.modes import DEFAULT_MODE
-from emporium.local.processes import ProcessKey, _state
+from emporium.local.processes import ProcessKey, process_state
 from emporium.local.readiness import status_of
 
 CHECK_S = 0.25
@@ -76,7 +76,7 @@ class Supervisor:
     def _still_up(self) -> bool:
         """Whether all known processes were and are running, without reading the run file."""
         were_up = bool(self._keys) and all(state == "up" for state in self.states.values())
-        return were_up and all(key and _state(key) == "up" for key in self._keys)
+        return were_up and all(key and process_state(key) == "up" for key in self._keys)
 
     def _check_processes(self) -> None:
         """Report each process that ended, came back, was paused or resumed since the last check.
@@ -86,7 +86,7 @@ class Supervisor:
         names = [endpoint.name for endpoint in self.launcher.plan.endpoints]
         self.states = {name: self.states.get(name, "dead") for name in names}
         self._keys = list(map(self.launcher.keys().get, names))
-        for name, now in self.launcher._states(names).items():  # noqa: SLF001 - not a released name
+        for name, now in self.launcher.states(names).items():
             before = self.states[name]
             if now == before:
                 continue

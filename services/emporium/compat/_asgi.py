@@ -65,6 +65,7 @@ class GuardedProtocol(ClientConnection):
         loop = uvicorn_arguments.get("_loop") or asyncio.get_event_loop()
         responder = Responder.__new__(Responder)
         vars(responder).update(problem=problem, respond=self._call, queue_timeout_ms=float("inf"))
+        responder.routes = None
         super().__init__(Dispatcher(responder, loop, table, max_body_bytes))
 
     def on_headers_complete(self) -> None:

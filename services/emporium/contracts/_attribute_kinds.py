@@ -17,7 +17,7 @@ import msgspec
 from msgspec import Meta, Struct
 
 from emporium.contracts._spreadsheet import as_text
-from emporium.contracts.text import _ITEM_ID, NO_TEXT, PATTERN, RULE, is_text
+from emporium.contracts.text import ITEM_ID_PATTERN, NO_TEXT, PATTERN, RULE, is_text
 
 EXTENDED_LEVEL: Final = 5
 """The first feature level whose records can end with attributes."""
@@ -129,7 +129,7 @@ class _Number(Kind):
         return int(text)
 
 
-class _Time(Kind):
+class TimeKind(Kind):
     _rule = (
         "must be an RFC 3339 time with seconds and an offset, in the years 1970 to 9998, such as"
         " 2030-05-04T10:00:00+02:00"
@@ -165,7 +165,9 @@ class _Time(Kind):
 
 _Id = Annotated[
     str,
-    Meta(pattern=rf"\A{_ITEM_ID}\Z", extra_json_schema={"x-pattern": f"^{_ITEM_ID}$"}),
+    Meta(
+        pattern=rf"\A{ITEM_ID_PATTERN}\Z", extra_json_schema={"x-pattern": f"^{ITEM_ID_PATTERN}$"}
+    ),
 ]
 _Units = Annotated[int, Meta(ge=1, le=MAX_USED_UNITS)]
 
@@ -221,7 +223,7 @@ Label = Annotated[str, Meta(max_length=MAX_LABEL, pattern=f"^[^{NO_TEXT}]*\\Z"),
 """One line of text. Empty means none."""
 Number = Annotated[int, Meta(ge=0, le=_MAX_NUMBER), _Number()]
 """An order's number. 0 means none."""
-Time = Annotated[int, Meta(ge=0, le=_MAX_TIME), _Time()]
+Time = Annotated[int, Meta(ge=0, le=_MAX_TIME), TimeKind()]
 """In ms since 1970. 0 means none."""
 Uses = Annotated[tuple[tuple[_Id, _Units], ...], Meta(max_length=MAX_USES), _Uses()]
 """Units by item, sorted by id."""

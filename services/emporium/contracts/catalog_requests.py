@@ -78,7 +78,7 @@ class _ExtendedOrder(Order, frozen=True):
     attributes: OrderAttributes
 
 
-_Order: TypeAlias = Order | _ExtendedOrder  # noqa: PYI047 - other modules use it
+AnyOrder: TypeAlias = Order | _ExtendedOrder
 
 
 # --- requests, each with its answers ---

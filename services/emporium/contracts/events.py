@@ -114,8 +114,8 @@ class _ExpiredBatch(Record, frozen=True):
     customer_units: tuple[tuple[Int64, str, Int64], ...]
 
 
-_Change: TypeAlias = OrderChange | ItemBatch | _ExtendedOrderChange | _ExtendedItemBatch
-_RowChange: TypeAlias = _Change | _ExpiredBatch
+AnyChange: TypeAlias = OrderChange | ItemBatch | _ExtendedOrderChange | _ExtendedItemBatch
+RowChange: TypeAlias = AnyChange | _ExpiredBatch
 
 
 class LedgerEvent(Record, frozen=True):
@@ -128,5 +128,5 @@ class LedgerEvent(Record, frozen=True):
     orders: Int64
     stamp: Int64
     fingerprint: str
-    change: _RowChange
+    change: RowChange
     chain: str

@@ -12,9 +12,9 @@ from typing import Protocol
 
 from emporium.contracts.catalog_requests import SIDES, ChangeItem
 from emporium.contracts.failures import Malformed
-from emporium.contracts.text import _ITEM_ID, RULE, is_text
+from emporium.contracts.text import ITEM_ID_PATTERN, RULE, is_text
 
-ITEM_ID = re.compile(_ITEM_ID)  # what a store may name its items
+ITEM_ID = re.compile(ITEM_ID_PATTERN)  # what a store may name its items
 LONGEST_TOPIC, LONGEST_TITLE = 200, 500  # characters
 TEXT_LIMIT = 128  # characters of an item id or a request id
 QUANTITY_LIMIT = 1_000_000  # pieces in one purchase or restock
@@ -23,7 +23,7 @@ LAST_NUMBER = 9_007_199_254_740_991  # of an order; up to it, JSON readers keep 
 LEVELS = LINEARIZABLE, PRIMARY, LOCAL = "linearizable", "primary", "local"
 """The read levels: as PROTOCOL 1.9 and 4.3 say, the leader's state, the state of any replica."""
 TAKE_LIFE_MS = 30_000  # a take's deadline lies at most so far ahead (PROTOCOL 3.3)
-_MAX_STALL_MS = 10_000.0  # after a longer pause, a process discards its input (PROTOCOL 3.3)
+MAX_STALL_MS = 10_000.0  # after a longer pause, a process discards its input (PROTOCOL 3.3)
 FOLLOWED_SALES = 512  # that the catalog sends to a replica which follows its ledger, unasked
 FOLLOWED_BYTES = 512 * 1024  # of their lines and items
 FOLLOWED_MS = 2_000.0  # for which it does so

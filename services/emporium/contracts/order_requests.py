@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from emporium.contracts.catalog_requests import LedgerRecord, Sale, _Order
+from emporium.contracts.catalog_requests import AnyOrder, LedgerRecord, Sale
 from emporium.replication.wire import Int64, Record
 
 
@@ -21,7 +21,7 @@ class Purchase(Record, frozen=True):
 class OrderRecorded(Record, frozen=True):
     """The order of the request id; its number is the sale's. `repeated`: it existed before."""
 
-    sale: Sale | _Order
+    sale: Sale | AnyOrder
     repeated: bool
 
 
@@ -47,7 +47,7 @@ class ReadOrder(Record, frozen=True):
 class OrderFound(Record, frozen=True):
     """The order, as its sale. A cart is an `Order`, whose state may be stale."""
 
-    sale: Sale | _Order
+    sale: Sale | AnyOrder
 
 
 class OrderMissing(Record, frozen=True):
@@ -68,7 +68,7 @@ class OrdersSince(Record, frozen=True):
 class OrderPage(Record, frozen=True):
     """Orders by ascending number. `watermark` is the newest order's number."""
 
-    orders: tuple[Sale | _Order, ...]
+    orders: tuple[Sale | AnyOrder, ...]
     watermark: Int64
 
 

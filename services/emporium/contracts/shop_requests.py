@@ -14,18 +14,18 @@ from emporium.contracts._attributes import (
 from emporium.contracts._item_rules import ITEM_CHANGED
 from emporium.contracts.catalog_requests import (
     REASONS,
+    AnyOrder,
     ItemDetails,
     Take,
     TakeRefused,
     _ExtendedItemDetails,
-    _Order,
 )
 from emporium.contracts.events import (
     EVENTS_LEVEL,
+    AnyChange,
     ItemState,
     OrderStatus,
     Part,
-    _Change,
     _ExtendedItemState,
 )
 from emporium.contracts.order_requests import PurchaseRefused
@@ -38,22 +38,22 @@ NOT_ON_SALE: Final = "not_on_sale"
 HOLD_LIMIT: Final = "hold_limit"
 ITEM_EXISTS: Final = "item_exists"
 ITEM_LIMIT: Final = "item_limit"
-_UNKNOWN_ORDER: Final = "unknown_order"
-_ORDER_STATE: Final = "order_state"
-_LINE_LIMIT: Final = "line_limit"
-_INVALID_ITEM: Final = "invalid_item"
+UNKNOWN_ORDER: Final = "unknown_order"
+ORDER_STATE: Final = "order_state"
+LINE_LIMIT: Final = "line_limit"
+INVALID_ITEM: Final = "invalid_item"
 ALL_REASONS: Final = (
     *REASONS,
     *(PRICE_CHANGED, CUSTOMER_LIMIT, CUSTOMER_REQUIRED, NOT_ON_SALE, HOLD_LIMIT),
     *(ITEM_EXISTS, ITEM_LIMIT),
-    *(_UNKNOWN_ORDER, _ORDER_STATE, _LINE_LIMIT, _INVALID_ITEM),
+    *(UNKNOWN_ORDER, ORDER_STATE, LINE_LIMIT, INVALID_ITEM),
     ITEM_CHANGED,
 )
 """Snapshots store a reason by its position here."""
-_TOO_EARLY, _TOO_LATE = 1, 2
+TOO_EARLY, TOO_LATE = 1, 2
 """The `value` of NOT_ON_SALE outside a sale window."""
-_STATES: Final[tuple[OrderStatus, ...]] = ("held", "confirmed", "cancelled", "expired")
-"""The `value` of _ORDER_STATE is a position here."""
+ORDER_STATES: Final[tuple[OrderStatus, ...]] = ("held", "confirmed", "cancelled", "expired")
+"""The `value` of ORDER_STATE is a position here."""
 ANY_PRICE: Final = -1
 BATCH_LEVEL: Final = 4
 """The feature level of `OrderBatch`."""
@@ -147,7 +147,7 @@ class OrderResult(Record, frozen=True):
     """An order in its current state, which the ledger row `sequence` with hash `chain` gave it.
     `repeated` is true if the request changed nothing."""
 
-    order: _Order
+    order: AnyOrder
     repeated: bool
     sequence: Int64
     chain: str
@@ -171,7 +171,7 @@ class OrderList(Record, frozen=True):
     """Orders by ascending number. Large orders shorten a page, so `more` tells whether others
     follow. `watermark` is the number of the store's newest order."""
 
-    orders: tuple[_Order, ...]
+    orders: tuple[AnyOrder, ...]
     more: bool
     watermark: Int64
 
@@ -191,7 +191,7 @@ class FeedEntry(Part, frozen=True):
 
     position: Int64
     stamp: Int64
-    change: _Change
+    change: AnyChange
 
 
 class FeedPage(Record, frozen=True):

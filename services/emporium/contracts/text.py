@@ -19,7 +19,7 @@ NO_TEXT: Final = "\\x00-\\x1f\\x7f-\\x9f\\u2028\\u2029"
 PATTERN: Final = f"^[^{NO_TEXT}]*$"
 """For JSON Schema."""
 RULE: Final = "without control characters or line breaks"
-_ITEM_ID: Final = "[A-Za-z0-9][A-Za-z0-9._-]{0,63}"
+ITEM_ID_PATTERN: Final = "[A-Za-z0-9][A-Za-z0-9._-]{0,63}"
 _FORBIDDEN: Final = re.compile(f"[{NO_TEXT}\ud800-\udfff]")
 _ESCAPED: Final = re.compile(f"[{NO_TEXT}\ud800-\udfff\u202a-\u202e\u2066-\u2069]")
 _NAMED: Final = {"\n": "\\n", "\t": "\\t", "\r": "\\r"}

@@ -55,4 +55,4 @@ class FrontendDependencies:
 
     divergence: Callable[[], Divergence] = Divergence
     events: EventFeed | None = None
-    _price_decimals: int = 2
+    price_decimals: int = 2

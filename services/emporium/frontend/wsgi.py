@@ -10,7 +10,6 @@ from flask import Flask
 from emporium.contracts.edition import Edition
 from emporium.frontend.api.live import Live
 from emporium.frontend.api.response_cache import ResponseCache
-from emporium.frontend.api.routes_orders import _order_queue
 from emporium.frontend.app import create_app
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.events.feed import EventFeed
@@ -34,11 +33,11 @@ from emporium.frontend.routing.purchasing import Writer
 from emporium.frontend.routing.reading import Reader
 from emporium.frontend.routing.traced_client import TracedClusterClient
 from emporium.frontend.routing.view import ClusterView
-from emporium.http._overload.request_queue import RequestPermits
+from emporium.http._overload.request_queue import Line, RequestPermits
 from emporium.http._process.health import Health, HealthServer
 from emporium.http._web import web
 from emporium.http._web.feeds import Feed
-from emporium.http._web.loop_routes import LOOP_ROUTES, ON_LOOP_START
+from emporium.http._web.loop_routes import ON_LOOP_START
 from emporium.leases.client import CacheClient
 from emporium.leases.holder import LeaseHolder
 from emporium.net import gathering, outgoing
@@ -75,10 +74,7 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         _cache_client(settings, connections, edition) if settings.cache_mode == "frontend" else None
     )
     permits = RequestPermits(settings.waiters, settings.patience_ms, settings.waiting_requests)
-    writes, reads, lists = (
-        RequestPermits(count, settings.patience_ms, settings.waiting_requests).line()
-        for count in (LOOP_PERMITS, LOOP_PERMITS, _LIST_PERMITS)
-    )
+    writes, reads, lists = _loop_lines(settings.patience_ms, settings.waiting_requests)
     timeout_ms = float(settings.request_timeout_ms)
     metrics = FrontendMetrics(settings.replica, deprecated=settings.deprecated_metrics)
     feed = Feed(descriptors.shares().viewers)
@@ -127,7 +123,7 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         about=lambda: {"role": "frontend", "id": settings.replica, "cache": settings.cache_mode},
         caches=tuple(str(address) for address in settings.cache),
         currency=settings.currency,
-        _price_decimals=settings.price_decimals,
+        price_decimals=settings.price_decimals,
         response_cache=ResponseCache(
             None if cache_client is None else cache_client.get_quietly, observer.meter.read
         ),
@@ -137,13 +133,18 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         events=events,
     )
     app = create_app(dependencies)
-    app.extensions[LOOP_ROUTES]._queue = _order_queue(writes, meter, dependencies.limits)  # noqa: SLF001
     app.extensions[ON_LOOP_START] = lambda loop: gathering.gather_until(loop.call_soon)
     _start(settings, metrics, status, Live(dependencies), connections)
     for ticker in (checks.ticker, divergence.ticker):
         ticker.start()
         PROCESS.on_stop(ticker.stop)
     return app
+
+
+def _loop_lines(patience_ms: float, max_waiting: int) -> list[Line]:
+    """The lines of writes, reads and lists on the event loop."""
+    counts = (LOOP_PERMITS, LOOP_PERMITS, _LIST_PERMITS)
+    return [RequestPermits(count, patience_ms, max_waiting).line() for count in counts]
 
 
 def _event_feed(settings: FrontendSettings, cluster: ClusterClient) -> EventFeed:

@@ -8,7 +8,7 @@ from emporium.contracts._ledger_rows import LedgerRows, RecordRows, RowTaken
 from emporium.contracts.catalog_requests import LedgerPart, LedgerRecord, Sale, StockTaken
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.order_requests import RecordSales
-from emporium.ledger.sales import _sale, _sales, row_of
+from emporium.ledger.sales import decode_row, decode_rows, row_of
 from emporium.replication import levels
 
 ReceivedRow = tuple[LedgerRecord, str]
@@ -23,9 +23,9 @@ def rows_in(
     Below feature level 5, only the records are sent. Their layouts are frozen, so encoding them
     restores the stored text."""
     if isinstance(message, LedgerRows | RecordRows):
-        return list(zip(_sales(message.rows), message.rows, strict=True))
+        return list(zip(decode_rows(message.rows), message.rows, strict=True))
     if isinstance(message, RowTaken):
-        return [(_sale(message.row), message.row)]
+        return [(decode_row(message.row), message.row)]
     records = (message.sale,) if isinstance(message, StockTaken) else message.sales
     return [(record, row_of(0, record)) for record in records]
 

@@ -8,7 +8,13 @@ from operator import itemgetter
 import msgspec
 
 from emporium.contracts.catalog_requests import SIDES, LedgerRecord, Sale
-from emporium.ledger.sales import _decode_fields, _Fields, _sales, _with_index, row_for_new_group
+from emporium.ledger.sales import (
+    SaleFields,
+    decode_fields,
+    decode_rows,
+    row_for_new_group,
+    with_index,
+)
 
 _side = itemgetter(Sale.__struct_fields__.index("side"))
 
@@ -17,20 +23,20 @@ def records_of(texts: Sequence[str]) -> list[LedgerRecord]:
     """The records in rows whose checksums have been verified. Raises Unsupported."""
     if sales := _only_sales(texts):
         return [Sale(*fields[:-1]) for fields in sales]
-    return _sales(texts)
+    return decode_rows(texts)
 
 
 def rows_for_new_group(texts: Sequence[str]) -> list[str]:
     """`row_for_new_group` of each row. Raises Unsupported."""
     if _only_sales(texts):
-        return [_with_index(text, 0) for text in texts]
+        return [with_index(text, 0) for text in texts]
     return list(map(row_for_new_group, texts))
 
 
-def _only_sales(texts: Sequence[str]) -> list[_Fields]:
+def _only_sales(texts: Sequence[str]) -> list[SaleFields]:
     """The fields of each row, or an empty list if any row is not a sale with a known side."""
     try:
-        sales = list(map(_decode_fields, texts))
+        sales = list(map(decode_fields, texts))
     except msgspec.DecodeError:
         return []
     return sales if set(map(_side, sales)).issubset(SIDES) else []

@@ -18,7 +18,7 @@ from emporium.contracts.failures import Unavailable
 from emporium.contracts.shop_requests import CursorInvalid, FeedEntry, FeedPage, ReadFeed
 from emporium.ledger import event_keys
 from emporium.ledger.order_book import PAGE_BYTES, OrderBook
-from emporium.ledger.records import _continues, _expiry_of, change_of, order_count, payload_bytes
+from emporium.ledger.records import change_of, continues, expiry_of, order_count, payload_bytes
 from emporium.ledger.sales import Ledger
 
 PAGE_ROWS: Final = 256
@@ -45,15 +45,13 @@ def read_feed(ledger: Ledger, query: ReadFeed) -> FeedPage | CursorInvalid | Una
             position += 1
             change = change_of(record)
             if isinstance(change, _ExpiredBatch):  # a cursor cannot split it
-                for placed in OrderBook(ledger)._placements_of(change.orders):  # noqa: SLF001
+                for placed in OrderBook(ledger).placements_of(change.orders):
                     size += payload_bytes(placed)
-                    entries.append(FeedEntry(position, record.stamp, _expiry_of(placed)))
+                    entries.append(FeedEntry(position, record.stamp, expiry_of(placed)))
             else:
                 size += payload_bytes(record)
                 entries.append(FeedEntry(position, record.stamp, change))
-            if ended := (len(entries) >= PAGE_ROWS or size >= PAGE_BYTES) and not _continues(
-                record
-            ):
+            if ended := (len(entries) >= PAGE_ROWS or size >= PAGE_BYTES) and not continues(record):
                 break
     chain = ledger.record(max(position, end)).chain
     return FeedPage(tuple(entries), position, chain, ledger.length)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 from zlib import crc32
 
-from emporium.contracts.events import OrderChange, _ExpiredBatch, _ExtendedOrderChange, _RowChange
+from emporium.contracts.events import OrderChange, RowChange, _ExpiredBatch, _ExtendedOrderChange
 
 BASELINE_END: Final = "\tbaseline"
 _NEIGHBORS: Final = 16  # bounds the rows that the lookup of an expiry reads
@@ -35,30 +35,30 @@ def of_units(customer_key: str, item: str) -> str:
     return f"{customer_key}\t{item}"
 
 
-def _of_expiries(order: int) -> str:
+def of_expiries(order: int) -> str:
     """The secondary key of the batches that have expired this hold or one of its neighbors."""
     return f"{order >> 8:010x}\t\texpired {order // _NEIGHBORS}"
 
 
-def _of_corrections(row: int, item: str) -> str:
+def of_corrections(row: int, item: str) -> str:
     """The secondary key of the batches that have corrected this row's total. Unlike the keys of
     customers, these are on few index pages."""
     return f"{row >> 8:010x}\t\tcorrected {row} {item}"
 
 
-def _of_successor(order: int) -> str:
+def of_successor(order: int) -> str:
     """The secondary key of the row that places the replacement of this order."""
     return of_transition(order, slot="replaced")
 
 
-def indexed(key: str, change: _RowChange) -> str:
+def indexed(key: str, change: RowChange) -> str:
     """All keys of an event, as `Rows.append` takes them."""
     if type(change) is _ExpiredBatch:
         firsts = dict.fromkeys([order - order % _NEIGHBORS for order in change.orders])
-        totals = [_of_corrections(row, item) for row, item, _ in change.customer_units]
-        return "\n".join([key, *map(_of_expiries, firsts), *totals])
+        totals = [of_corrections(row, item) for row, item, _ in change.customer_units]
+        return "\n".join([key, *map(of_expiries, firsts), *totals])
     if type(change) is _ExtendedOrderChange and change.attributes.replaces and not change.previous:
-        key += f"\n{_of_successor(change.attributes.replaces)}"
+        key += f"\n{of_successor(change.attributes.replaces)}"
     if not isinstance(change, OrderChange) or not change.customer or not change.sign:
         return key
     customer = of_customer(change.customer)

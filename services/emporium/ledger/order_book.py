@@ -24,20 +24,20 @@ from emporium.contracts.events import (
     LedgerEvent,
     Line,
     OrderChange,
+    RowChange,
     _ExpiredBatch,
-    _RowChange,
 )
 from emporium.ledger import event_keys
-from emporium.ledger.event_keys import _of_corrections, _of_expiries, _of_successor
+from emporium.ledger.event_keys import of_corrections, of_expiries, of_successor
 from emporium.ledger.records import (
-    _expiry_of,
     change_of,
+    expiry_of,
     order_change_of,
     order_of,
     payload_bytes,
     places_order,
 )
-from emporium.ledger.sales import Ledger, _orders_in, _sale
+from emporium.ledger.sales import Ledger, decode_row, orders_in
 from emporium.replication.rows import PAGE_ROWS
 
 PAGE_BYTES: Final = 128 * 1024
@@ -98,9 +98,9 @@ class OrderBook:
             if found and found.number <= self._last:
                 return found
         batch = self._expired_in(change)
-        return placed if batch is None else replace(batch, change=_expiry_of(placed))
+        return placed if batch is None else replace(batch, change=expiry_of(placed))
 
-    def _history(self, placed: LedgerRecord) -> list[LedgerRecord]:
+    def history(self, placed: LedgerRecord) -> list[LedgerRecord]:
         """The records that gave an order each of its states, oldest first."""
         change = order_change_of(placed)
         keys = [event_keys.of_transition(change.number, slot=n) for n in LATER_SLOTS[change.state]]
@@ -109,10 +109,10 @@ class OrderBook:
             later = [self.latest(placed)]
         return [placed, *later]
 
-    def _expired_in(self, change: _RowChange) -> LedgerEvent | None:
+    def _expired_in(self, change: RowChange) -> LedgerEvent | None:
         """The batch that has expired the hold which `change` placed."""
         if isinstance(change, OrderChange) and change.state == HELD:
-            for row in self._ledger.rows.matching_numbers(_of_expiries(change.number)):
+            for row in self._ledger.rows.matching_numbers(of_expiries(change.number)):
                 batch, orders = self._batches.get(row) or self._batch(row)
                 if change.number in orders and row <= self._last:
                     return batch
@@ -132,13 +132,13 @@ class OrderBook:
     def order(self, number: int) -> Order | None:
         """The order in its current state."""
         placed = self.placement(number)
-        return None if placed is None else self._current(placed)
+        return None if placed is None else self.current(placed)
 
     def page(self, after: int, limit: int, customer: str = "") -> tuple[tuple[Order, ...], bool]:
         """The orders with numbers above `after`, and whether more follow."""
         found = self._placed_by(customer, after) if customer else self.placements(after, limit + 1)
         page, more = first_page(takewhile(lambda row: row.number <= self._last, found), limit)
-        return tuple(map(self._current, page)), more
+        return tuple(map(self.current, page)), more
 
     def placements(self, after: int, count: int) -> Iterator[LedgerRecord]:
         """The records that placed the next `count` orders."""
@@ -149,7 +149,7 @@ class OrderBook:
                 number += 1
                 yield record
 
-    def _placements_of(self, numbers: Sequence[int]) -> Iterator[LedgerRecord]:
+    def placements_of(self, numbers: Sequence[int]) -> Iterator[LedgerRecord]:
         """The records that placed these ascending orders. Neighbors are read as one page."""
         ledger, texts, counts = self._ledger, list[str](), list[int]()
         room = 8 * PAGE_BYTES  # then the rows between them are too many, and are skipped
@@ -165,8 +165,8 @@ class OrderBook:
                 end = first if last == number else self._locate(last)
                 texts, at = ledger.rows.after(first - 1, end, 4 * PAGE_ROWS, PAGE_BYTES), 0
                 room -= sum(map(len, texts))
-                counts = [_orders_in(text, row) for row, text in enumerate(texts, first)]
-            yield _sale(texts[at])
+                counts = [orders_in(text, row) for row, text in enumerate(texts, first)]
+            yield decode_row(texts[at])
 
     def customer_units(self, customer: str, items: Iterable[str]) -> dict[str, int]:
         """The customer's units of each item in held and confirmed orders. Whoever appends to
@@ -191,15 +191,15 @@ class OrderBook:
         while len(self._units) > CACHED_UNITS:
             self._stating.pop(self._units.popitem(last=False)[0], None)
 
-    def _prefetch_units(self, wanted: Iterable[tuple[str, str]]) -> None:
+    def prefetch_units(self, wanted: Iterable[tuple[str, str]]) -> None:
         """Cache with one query which of these customers have never ordered the item."""
         if missing := [each for each in wanted if each not in self._units]:
-            found = self._ledger.rows._matching_each([_units_key(*each) for each in missing])  # noqa: SLF001
+            found = self._ledger.rows.matching_each([_units_key(*each) for each in missing])
             new = [not any(numbers) for numbers in found]
             self._units.update(dict.fromkeys(compress(missing, new), 0))
             self._evict()
 
-    def _release_units(
+    def release_units(
         self, holds: dict[int, OrderChange], open_holds: Container[int]
     ) -> list[tuple[int, str, int]]:
         """The `customer_units` of the batch that expires the holds in these rows, which the caller
@@ -229,7 +229,7 @@ class OrderBook:
         agree on the result, because a match in the index counts only if its row confirms it."""
         ledger, stated = self._ledger, {}
         decoded: dict[int, dict[_Owner, _Stated]] = {}
-        found = ledger.rows._matching_each([_units_key(*owner) for owner in rows])  # noqa: SLF001
+        found = ledger.rows.matching_each([_units_key(*owner) for owner in rows])
         for (owner, row), numbers in zip(rows.items(), found, strict=True):
             for later in numbers:
                 if later <= row:
@@ -247,8 +247,8 @@ class OrderBook:
         """The totals after the holds that have expired in batches since they were stated."""
         units, expiries = {}, dict[int, LedgerEvent | None]()
         decoded: dict[int, dict[tuple[int, str], int]] = {}
-        keys = {(n.row, item): _of_corrections(n.row, item) for (_, item), n in stated.items()}
-        found = self._ledger.rows._matching_each([*keys.values()])  # noqa: SLF001 - not a released name
+        keys = {(n.row, item): of_corrections(n.row, item) for (_, item), n in stated.items()}
+        found = self._ledger.rows.matching_each([*keys.values()])
         for (owner, (row, change, line)), batches in zip(stated.items(), found, strict=True):
             newest, units[owner] = row, line.customer_units
             for batch in batches:
@@ -277,14 +277,14 @@ class OrderBook:
         rows = ledger.rows.matching_numbers(event_keys.of_customer(customer), after=start)
         yield from self._placed_in(rows, customer)
 
-    def _newest(self, customer: str, before: int, limit: int) -> tuple[tuple[Order, ...], bool]:
+    def newest(self, customer: str, before: int, limit: int) -> tuple[tuple[Order, ...], bool]:
         """Like `page`, for a customer's orders below the number `before` (0: all), newest first."""
         ledger = self._ledger
         last = self._locate(before) - 1 if 0 < before <= ledger.orders else ledger.length
         key = event_keys.of_customer(customer)
         rows = ledger.rows.matching_numbers(key, newest_first=True, last=last)
         page, more = first_page(self._placed_in(rows, customer), limit)
-        return tuple(map(self._current, page)), more
+        return tuple(map(self.current, page)), more
 
     def _placed_in(self, rows: Iterable[int], customer: str) -> Iterator[LedgerRecord]:
         for number in rows:
@@ -292,10 +292,11 @@ class OrderBook:
             if places_order(record) and order_change_of(record).customer == customer:
                 yield record
 
-    def _current(self, placed: LedgerRecord) -> Order:
-        return self._as_of(placed, self.latest(placed))
+    def current(self, placed: LedgerRecord) -> Order:
+        """The current state of the order that this record placed."""
+        return self.as_of(placed, self.latest(placed))
 
-    def _as_of(self, placed: LedgerRecord, latest: LedgerRecord) -> Order:
+    def as_of(self, placed: LedgerRecord, latest: LedgerRecord) -> Order:
         """The order in the state that the record `latest` gave it, with its successor."""
         change = order_change_of(latest)
         order, successor = order_of(placed, change.state), later_of(change).replaced_by
@@ -305,7 +306,7 @@ class OrderBook:
 
     def _successor(self, number: int) -> int:
         """The order that replaces this one, or 0."""
-        for row in self._ledger.rows.matching_numbers(_of_successor(number)):
+        for row in self._ledger.rows.matching_numbers(of_successor(number)):
             change = change_of(self._ledger.record(row))
             if isinstance(change, OrderChange) and later_of(change).replaces == number:
                 return change.number if row <= self._last else 0

@@ -21,13 +21,13 @@ from emporium.contracts.events import (
     Line,
     OrderChange,
     OrderStatus,
-    _RowChange,
+    RowChange,
 )
 
 _MAX_LINE_BYTES: Final = 110
 
 
-def change_of(record: LedgerRecord) -> _RowChange:
+def change_of(record: LedgerRecord) -> RowChange:
     """What the record changed. A sale is a confirmed order with one line."""
     if isinstance(record, LedgerEvent):
         return record.change
@@ -41,7 +41,7 @@ def order_change_of(record: LedgerRecord) -> OrderChange:
     return record.change if isinstance(record, LedgerEvent) else change_of(record)  # type: ignore[return-value]
 
 
-def _expiry_of(placed: LedgerRecord) -> OrderChange:
+def expiry_of(placed: LedgerRecord) -> OrderChange:
     """The change that a batch of expiries stands for, for one of its holds."""
     return msgspec.structs.replace(order_change_of(placed), state=EXPIRED, previous=HELD)
 
@@ -53,7 +53,7 @@ def places_order(record: LedgerRecord) -> bool:
     )
 
 
-def _continues(record: LedgerRecord) -> bool:
+def continues(record: LedgerRecord) -> bool:
     """Whether the next row belongs to this one: it places the successor of the released order."""
     return isinstance(record, LedgerEvent) and later_of(record.change).replaced_by > 0
 

@@ -25,7 +25,7 @@ import msgspec
 from msgspec.structs import astuple
 
 from emporium.contracts.catalog_requests import SIDES, LedgerRecord, Sale
-from emporium.contracts.events import LedgerEvent, OrderChange, _RowChange
+from emporium.contracts.events import LedgerEvent, OrderChange, RowChange
 from emporium.ledger import event_keys
 from emporium.ledger.json_text import BadState, dump
 from emporium.ledger.records import order_count
@@ -36,12 +36,12 @@ from emporium.replication.wire import Unsupported
 _CHAIN_CHARACTERS = 32  # of the hexadecimal SHA-256: 128 bits
 _SALE_FIELDS = 8  # in a row, before the log index
 _decode = msgspec.json.Decoder().decode  # several times as fast as `json`
-_Fields = tuple[int, str, str, int, str, int, int, str, int]
-_decode_fields = msgspec.json.Decoder(_Fields).decode
-_EventFields = tuple[int, str, int, int, str, _RowChange, str, int]
+SaleFields = tuple[int, str, str, int, str, int, int, str, int]
+decode_fields = msgspec.json.Decoder(SaleFields).decode
+_EventFields = tuple[int, str, int, int, str, RowChange, str, int]
 _decode_event = msgspec.json.Decoder(_EventFields).decode
 _event_start = re.compile(r'\[[0-9]+,"[^"\\]*(?:\\.[^"\\]*)*",([0-9]+),').match
-_PAGE_CHARACTERS = 128 * 1024
+PAGE_CHARACTERS = 128 * 1024
 _RECENT_ORDERS = 16_384  # holds are mostly confirmed soon
 _ANSWERS = 16  # of `visible` are kept; sales that come later don't change them
 _CHAIN_BEGINS = ',"'  # the hash is the last text of a row
@@ -62,7 +62,7 @@ def next_chain(previous: str, sale: LedgerRecord) -> str:
     return first_chain(previous + dump(astuple(sale)[:-1]))
 
 
-def _chain_of(previous: str, text: str) -> str:
+def chain_of(previous: str, text: str) -> str:
     """The hash that a row must have after the hash `previous`."""
     return first_chain(f"{previous}{text[: text.rfind(_CHAIN_BEGINS)]}]")
 
@@ -80,12 +80,12 @@ def keys_of_rows(previous: str, texts: Sequence[str]) -> list[str]:
     that a ledger has written, and nothing has to be encoded."""
     number, chain = 0, ""
     if previous:
-        last = _sale(previous)
+        last = decode_row(previous)
         number, chain = last.number, last.chain
     for text in texts:
         number += 1
         begin, end = f'[{number},"', text.rfind(_CHAIN_BEGINS)
-        hashed = _chain_of(chain, text) if chain else _first_hash(text)
+        hashed = chain_of(chain, text) if chain else _first_hash(text)
         rest = text[end + len(_CHAIN_BEGINS) :]
         index = rest[_CHAIN_CHARACTERS + 2 : -1]
         if not text.startswith(begin) or rest != f'{hashed}",{index}]' or not index.isdecimal():
@@ -94,7 +94,7 @@ def keys_of_rows(previous: str, texts: Sequence[str]) -> list[str]:
                 f"the row after sale {number - 1} is not a valid record of sale {number}"
             )
         chain = hashed
-    return list(map(_keys, _sales(texts)))
+    return list(map(keys_of_record, decode_rows(texts)))
 
 
 def _check_extra_fields(number: int, text: str) -> None:
@@ -104,24 +104,24 @@ def _check_extra_fields(number: int, text: str) -> None:
         unsupported.check_fields(f"sale {number}", _decode(text), fields)
 
 
-def _sale(text: str) -> LedgerRecord:
+def decode_row(text: str) -> LedgerRecord:
     """Decode a row whose checksum or hash has been verified. Raises Unsupported."""
     try:
         if _event_start(text):
             return LedgerEvent(*_decode_event(text)[:-1])
-        fields = _decode_fields(text)
+        fields = decode_fields(text)
     except msgspec.DecodeError as error:
         raise Unsupported(f"unknown layout of the sale {text!r:.60}: {error}") from None
     check_side(fields[0], fields[4])
     return Sale(*fields[:-1])
 
 
-def _sales(texts: Sequence[str]) -> list[LedgerRecord]:
-    """`_sale` of each row."""
+def decode_rows(texts: Sequence[str]) -> list[LedgerRecord]:
+    """`decode_row` of each row."""
     try:
         return [LedgerEvent(*fields[:-1]) for fields in map(_decode_event, texts)]
     except msgspec.DecodeError:
-        return list(map(_sale, texts))
+        return list(map(decode_row, texts))
 
 
 def check_side(number: int, side: str) -> None:
@@ -146,21 +146,23 @@ def row_of(index: int, sale: LedgerRecord) -> str:
 def row_for_new_group(text: str) -> str:
     """The row of a sale for another group, in whose log its index means nothing. Raises
     Unsupported."""
-    _sale(text)
-    return _with_index(text, 0)
+    decode_row(text)
+    return with_index(text, 0)
 
 
-def _with_index(text: str, index: int) -> str:
+def with_index(text: str, index: int) -> str:
+    """The text of a row, with another log index."""
     return f"{text[: text.rindex(',')]},{index}]"
 
 
-def _orders_in(text: str, number: int) -> int:
+def orders_in(text: str, number: int) -> int:
     """The number of orders up to row `number`, which has this text."""
     event = _event_start(text)
     return int(event[1]) if event else number
 
 
-def _keys(record: LedgerRecord) -> str:
+def keys_of_record(record: LedgerRecord) -> str:
+    """The `Row.key` of a record."""
     if isinstance(record, LedgerEvent):
         return event_keys.indexed(record.request_id, record.change)
     return record.request_id
@@ -192,24 +194,24 @@ class Ledger:
     def fits(self, sale: LedgerRecord, text: str = "") -> bool:
         """Whether `sale` is the next one of this ledger and has a new request id. `text` is its
         row in another ledger."""
-        follows = self._following([(sale, text or row_of(0, sale))])
+        follows = self.following([(sale, text or row_of(0, sale))])
         return bool(follows) and self.find(sale.request_id) is None
 
-    def _following(self, rows: Iterable[tuple[LedgerRecord, str]]) -> int:
+    def following(self, rows: Iterable[tuple[LedgerRecord, str]]) -> int:
         """How many of these records with their texts, from the first on, continue the chain."""
         number, chain = self._rows.length, self.chain
         for record, text in rows:
-            expected = _chain_of(chain, text) if chain else record.chain
+            expected = chain_of(chain, text) if chain else record.chain
             if record.number != number + 1 or record.chain != expected or not expected:
                 break
             number, chain = record.number, expected
         return number - self._rows.length
 
-    def _extend(self, index: int, rows: Sequence[tuple[LedgerRecord, str]]) -> None:
+    def extend(self, index: int, rows: Sequence[tuple[LedgerRecord, str]]) -> None:
         """Like `append`, for one or more rows."""
         append, end = self._rows.append, f",{index}]"
         for record, text in rows:
-            append(_keys(record), text[: text.rindex(",")] + end)
+            append(keys_of_record(record), text[: text.rindex(",")] + end)
             if (orders := order_count(record)) > self.orders:
                 self.orders = orders
                 self._placed_in.append(record.number)
@@ -217,7 +219,7 @@ class Ledger:
 
     def append(self, index: int, sale: LedgerRecord, text: str = "") -> None:
         """Add `sale`, which `fits` and was applied at log index `index`."""
-        self._extend(index, [(sale, text or row_of(0, sale))])
+        self.extend(index, [(sale, text or row_of(0, sale))])
 
     def recent_row(self, order: int) -> int:
         """The row that placed one of the newest orders; 0 for an older order."""
@@ -228,7 +230,7 @@ class Ledger:
         self,
         index: int,
         stamp: int,
-        change: _RowChange,
+        change: RowChange,
         key: str = "",
         fingerprint: str = "",
     ) -> LedgerEvent:
@@ -248,20 +250,20 @@ class Ledger:
 
     def record(self, number: int) -> LedgerRecord:
         """The record in row `number`. Raises LookupError."""
-        return _sale(self._rows.text(number))
+        return decode_row(self._rows.text(number))
 
     def orders_at(self, number: int) -> int:
         """The number of orders in the first `number` rows. Raises LookupError."""
-        return _orders_in(self._rows.text(number), number) if number else 0
+        return orders_in(self._rows.text(number), number) if number else 0
 
     def sale(self, number: int) -> LedgerRecord | None:
         """The sale of this number."""
-        return _sale(self._rows.text(number)) if 0 < number <= self.length else None
+        return decode_row(self._rows.text(number)) if 0 < number <= self.length else None
 
     def find(self, request_id: str) -> LedgerRecord | None:
         """The sale under this request id."""
         for text in self._rows.find(request_id):
-            sale = _sale(text)
+            sale = decode_row(text)
             if sale.request_id == request_id:
                 return sale
         return None
@@ -269,18 +271,18 @@ class Ledger:
     def after(self, number: int, last: int, limit: int) -> tuple[LedgerRecord, ...]:
         """At most `limit` sales with numbers above `number`, up to `last`. Large events
         shorten the page."""
-        size = None if self.orders == self.length else _PAGE_CHARACTERS
-        return tuple(_sales(self._rows.after(number, last, limit, size)))
+        size = None if self.orders == self.length else PAGE_CHARACTERS
+        return tuple(decode_rows(self._rows.after(number, last, limit, size)))
 
     def placements(self, first: int, orders: int, limit: int) -> Iterator[LedgerRecord]:
         """The new orders in a page of at most `limit` rows from row `first`, before which there
         are `orders` orders. Other rows are not decoded."""
-        size = None if self.orders == self.length else _PAGE_CHARACTERS
+        size = None if self.orders == self.length else PAGE_CHARACTERS
         texts = self._rows.after(first - 1, self.length, limit, size)
         for number, text in enumerate(texts, first):
-            if _orders_in(text, number) > orders:
+            if orders_in(text, number) > orders:
                 orders += 1
-                yield _sale(text)
+                yield decode_row(text)
 
     def visible(self, visible_index: int) -> int:
         """The number of the newest sale whose log index is at most `visible_index`."""
@@ -336,9 +338,7 @@ class Ledger:
         last = self.sale(length)
         first = self.sale(1)
         begins = (
-            first is None
-            or not self.base
-            or first.chain == _chain_of(self.base, self._rows.text(1))
+            first is None or not self.base or first.chain == chain_of(self.base, self._rows.text(1))
         )
         if chain != (last.chain if last else self.base) or not begins:
             raise BrokenLedger(f"the {length} stored sales do not match the snapshot")

@@ -343,11 +343,12 @@ class Launcher:
 
     def state(self, name: str) -> str:
         """`up`, `paused` or `dead`."""
-        return self._states([name])[name]
+        return self.states([name])[name]
 
-    def _states(self, names: Iterable[str]) -> dict[str, str]:
+    def states(self, names: Iterable[str]) -> dict[str, str]:
+        """`state` of several processes."""
         self.reap()
-        keys, state = self.keys(), processes._state  # noqa: SLF001 - not a released name
+        keys, state = self.keys(), processes.process_state
         return {name: state(keys[name]) if name in keys else "dead" for name in names}
 
     def exit_reason(self, name: str) -> str:

@@ -149,7 +149,7 @@ def paused(key: ProcessKey) -> bool:
     return False
 
 
-def _state(key: ProcessKey) -> str:
+def process_state(key: ProcessKey) -> str:
     """`up`, `paused` or `dead`. On Linux, the usual case takes one read."""
     with contextlib.suppress(OSError):
         if LINUX and _linux_stat(key.pid) in (("S", key.started), ("R", key.started)):

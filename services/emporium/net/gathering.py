@@ -51,7 +51,7 @@ def gathered() -> Iterator[None]:
 
 
 @contextmanager
-def _all_gathered() -> Iterator[None]:
+def all_gathered() -> Iterator[None]:
     """Like `gathered`, for records of every kind."""
     _thread.everything = True
     try:
@@ -61,7 +61,8 @@ def _all_gathered() -> Iterator[None]:
         _thread.everything = False
 
 
-def _gathers_all() -> bool:
+def gathers_all() -> bool:
+    """Whether this thread is within `all_gathered`."""
     return _thread.everything
 
 

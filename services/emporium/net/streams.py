@@ -20,7 +20,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from emporium.contracts.limits import _MAX_STALL_MS
+from emporium.contracts.limits import MAX_STALL_MS
 from emporium.net import frames, gathering, outgoing
 from emporium.net.certificates import Certificates
 from emporium.net.faults import FaultTable
@@ -96,7 +96,7 @@ class FrameSocket:
     def receive(self) -> bytes:
         """The received bytes, at least one; empty at the end. Raises OSError."""
         while True:
-            self._polled_ms = self._awake_ms()
+            self._polled_ms = self.awake_ms()
             try:
                 if self._tls_lock is None:
                     self._readable.poll(1_000)
@@ -110,11 +110,11 @@ class FrameSocket:
             except ssl.SSLWantWriteError:
                 self.wait_to_send(1.0)
 
-    def _awake_ms(self) -> float:
+    def awake_ms(self) -> float:
         """The time. Raises TimeoutError after a long pause of the reader: requests would count
         their deadlines from now, however long they have been buffered (PROTOCOL 3.3)."""
         now = SYSTEM.now_ms()
-        if now - self._polled_ms > _MAX_STALL_MS:
+        if now - self._polled_ms > MAX_STALL_MS:
             raise TimeoutError("this process has been suspended")
         return now
 
@@ -168,7 +168,6 @@ class Stream:
         self.reason = ""
         self.dropped = 0
         self._socket = sock
-        self._check_awake: Callable[[], object] = getattr(sock, "_awake_ms", float)
         self._name = str(peer)
         self._incoming, self._outgoing = authenticators
         self._faults = faults
@@ -189,7 +188,7 @@ class Stream:
             self._faults.send(self._name, lambda: self._send(body))
             return not self.closed
         # With a full queue, `_send` tells the caller at once that the record is not sent.
-        may_gather = type(record) in (Ask, Answered) or gathering._gathers_all()  # noqa: SLF001
+        may_gather = type(record) in (Ask, Answered) or gathering.gathers_all()
         if may_gather and not self._full(body) and gathering.gather(self._send_all, body):
             return not self.closed  # if it is lost later, its call ends as unanswered
         return self._send(body)
@@ -213,7 +212,7 @@ class Stream:
                 return self._queue(body)
             data = self._outgoing.close(body)
             try:
-                self._check_awake()
+                self._socket.awake_ms()
                 sent = self._socket.send_now(data)
             except OSError as error:
                 self._end(f"send: {error}")
@@ -261,7 +260,7 @@ class Stream:
     def _drain_some(self) -> None:
         while self._backlog and not self.closed:
             data = self._backlog[0]
-            self._check_awake()
+            self._socket.awake_ms()
             sent = self._socket.send_now(data)
             self._backlog_bytes -= sent
             if sent < len(data):
@@ -279,7 +278,7 @@ class Stream:
                 if not data:
                     self.close("closed by the peer")
                     break
-                self._check_awake()
+                self._socket.awake_ms()
                 reader.feed(data)
                 self._hand_on(reader, on_record)
         except (OSError, ValueError) as error:

@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from emporium.contracts.failures import Overloaded
-from emporium.node.node import Context
+from emporium.node.node import Context, Timed
 from emporium.node.pending_requests import (
     CorrelationId,
     HeldReply,
@@ -114,7 +114,7 @@ class Shares:
             self._spend(context, kind, work)
 
     def _spend(self, context: Context, kind: _Kind, work: Callable[[], object]) -> None:
-        stopwatch = getattr(context, "_stopwatch", float)
+        stopwatch = context.stopwatch if isinstance(context, Timed) else float
         began = stopwatch()
         work()
         kind.credit_ms = max(kind.credit_ms - (stopwatch() - began), -MAX_DEBT_MS)

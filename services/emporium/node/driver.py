@@ -35,7 +35,7 @@ from typing import Any, Protocol
 from msgspec import structs
 
 from emporium.net.connection_manager import Done
-from emporium.net.gathering import _all_gathered, gathered
+from emporium.net.gathering import all_gathered, gathered
 from emporium.net.streams import after_records, frame_bytes
 from emporium.net.transport import Transport, VitalsPublisher
 from emporium.node.large_events import LARGE_BYTES, LargeEvent, LargeEvents
@@ -369,7 +369,7 @@ class Driver:
         self._expire_calls(now, events)
         effects = self._node.step(events, now, self._clock.stamp_ms())
         if effects.heartbeat and not (effects.persist or effects.replies or effects.events):
-            with _all_gathered():  # the heartbeat and the vitals wake each peer once
+            with all_gathered():  # the heartbeat and the vitals wake each peer once
                 self._apply(transport, effects)
         else:
             self._apply(transport, effects)

@@ -8,6 +8,7 @@ replicas, and replies. All of that goes through the `Context`, so that a replica
 from __future__ import annotations
 
 import heapq
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol
@@ -120,6 +121,20 @@ class Service(Protocol):
         """Return when the next `tick` is due at the latest, in ms of `now`; infinity for never."""
 
 
+class Prefetching(ABC):
+    """A service that reads the rows for all events of a step with one query."""
+
+    @abstractmethod
+    def prefetch(self, context: Context, events: Sequence[object]) -> None:
+        """Called before the events are handled, if there are several."""
+
+
+class Timed:
+    """A context in which a service can measure its own work."""
+
+    stopwatch: Callable[[], float]  # ms
+
+
 @dataclass(frozen=True, slots=True)
 class HeldMessage:
     """A message to a replica of another group, by role and id."""
@@ -128,7 +143,7 @@ class HeldMessage:
     message: object
 
 
-class Node:
+class Node(Timed):
     """Core and service together, which a driver or a simulation steps. It is the `Context` of the
     service. A new one is made at every start of the process."""
 
@@ -136,7 +151,7 @@ class Node:
         self, core: Core, service: Service, stopwatch: Callable[[], float] = float
     ) -> None:
         """`stopwatch` returns ms. It decides only how work is spread over steps (`_shares.py`)."""
-        self.core, self.service, self._stopwatch = core, service, stopwatch
+        self.core, self.service, self.stopwatch = core, service, stopwatch
         # Heap of (index, order, reply or message). Each entry belongs to a request whose client
         # waits, and the services refuse more requests than they can hold: that bounds it.
         self._held: list[tuple[int, int, fx.Reply | HeldMessage]] = []
@@ -159,8 +174,8 @@ class Node:
         4. The service gets the core's events, and the replies leave whose index is visible."""
         core = self.core
         core.begin(now, clock)
-        if len(events) > 1 and (prefetch := getattr(self.service, "_prefetch", None)):
-            prefetch(self, events)
+        if len(events) > 1 and isinstance(self.service, Prefetching):
+            self.service.prefetch(self, events)
         for event in events:
             handler = self._service_events.get(type(event))
             if handler is None:

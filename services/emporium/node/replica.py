@@ -119,7 +119,7 @@ class ReplicaHandle:
         self._changing = threading.Lock()
         self._waiters: set[Waiter] = set()
         self._disk_space: dict[str, int] = {}
-        self._gauge_ticker = Ticker("gauges", self._update_gauges, clock)
+        self.gauge_ticker = Ticker("gauges", self._update_gauges, clock)
         self._permits = RequestPermits(
             settings.waiters, settings.patience_ms, settings.waiting_requests, clock
         ).line()
@@ -351,7 +351,7 @@ class ReplicaHandle:
 
     def close(self) -> None:
         """End the replica with its process."""
-        self._gauge_ticker.stop()
+        self.gauge_ticker.stop()
         self.shutdown()
         self._activity.close()
 
@@ -399,7 +399,7 @@ def build_replica(
     )
     health.start()
     lifecycle.on_stop(health.stop)
-    handle._gauge_ticker.start()  # noqa: SLF001 (first: copying rows may fill the disk)
+    handle.gauge_ticker.start()  # first: copying rows may fill the disk
     handle.start()
     threading.Thread(target=_copy_late, args=(handle,), name="late-rows", daemon=True).start()
     lifecycle.on_leave(handle.leave)

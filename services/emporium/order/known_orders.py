@@ -58,10 +58,11 @@ class KnownOrders:
 
     def order(self, number: int) -> Sale | None:
         """The order of this number, as it was placed."""
-        placed = self._placement(number)
+        placed = self.placement(number)
         return None if placed is None else sale_of(placed)
 
-    def _placement(self, number: int) -> LedgerRecord | None:
+    def placement(self, number: int) -> LedgerRecord | None:
+        """The record that placed this order, if it is known."""
         if number <= self._state.orders.orders:
             return OrderBook(self._state.orders).placement(number)
         rows = range(self._state.watermark + 1, self.newest + 1)

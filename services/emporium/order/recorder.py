@@ -112,7 +112,7 @@ class SaleRecorder:
     def _command(self, sales: Sequence[LedgerRecord]) -> RecordRows | RecordSales:
         if self._level < ROWS_LEVEL:
             return RecordSales(tuple(sales))
-        texts = self.sequencer._texts  # noqa: SLF001 - this recorder's own buffer
+        texts = self.sequencer.texts
         return RecordRows(tuple([texts[sale.number] for sale in sales]))
 
     def _record(

@@ -15,8 +15,8 @@ from __future__ import annotations
 from emporium.contracts.catalog_requests import LedgerRecord, Sale
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.ledger._received_rows import required_level
-from emporium.ledger.records import _continues
-from emporium.ledger.sales import _chain_of, check_side, row_of
+from emporium.ledger.records import continues
+from emporium.ledger.sales import chain_of, check_side, row_of
 from emporium.replication import levels
 
 BUFFER_LIMIT = 1_024
@@ -33,7 +33,7 @@ class SaleSequencer:
     def restart(self, watermark: int, chain: str) -> None:
         """Empty the buffer and go on after sale `watermark`, whose chain hash is `chain`."""
         self._buffer: dict[int, LedgerRecord] = {}
-        self._texts: dict[int, str] = {}
+        self.texts: dict[int, str] = {}
         self._numbers: dict[str, int] = {}  # those of the buffer, by request id
         self.recorded = self.proposed = self.reach = watermark
         self.reach_chain = chain
@@ -47,7 +47,7 @@ class SaleSequencer:
             self.reject(sale)
         if known is not None or sale.number <= self.reach:
             return False
-        self._buffer[sale.number], self._texts[sale.number] = sale, text or row_of(0, sale)
+        self._buffer[sale.number], self.texts[sale.number] = sale, text or row_of(0, sale)
         self._numbers[sale.request_id] = sale.number
         if len(self._buffer) > BUFFER_LIMIT:
             # The lowest numbers are needed first, and the ledger brings the others again.
@@ -90,9 +90,9 @@ class SaleSequencer:
             if level < levels.NEWEST and required_level(sale) > level:
                 break
             sales.append(sale)
-            size += len(self._texts[sale.number])
+            size += len(self.texts[sale.number])
             self.proposed += 1
-        if sales and _continues(sales[-1]):
+        if sales and continues(sales[-1]):
             if self.proposed < self.reach:
                 self.proposed += 1
                 return [*sales, self._buffer[self.proposed]]
@@ -133,11 +133,11 @@ class SaleSequencer:
     def _drop(self, number: int) -> None:
         sale = self._buffer.pop(number, None)
         if sale is not None:
-            del self._texts[number]
+            del self.texts[number]
             self._numbers.pop(sale.request_id, None)
 
     def _fits(self, sale: LedgerRecord) -> bool:
         """Whether `sale` follows `reach` in the same ledger. Sale 1 fits any base."""
         if not self.reach_chain:
             return bool(sale.chain)
-        return sale.chain == _chain_of(self.reach_chain, self._texts[sale.number])
+        return sale.chain == chain_of(self.reach_chain, self.texts[sale.number])

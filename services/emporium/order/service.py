@@ -36,7 +36,7 @@ from emporium.contracts.order_requests import (
 from emporium.ledger._received_rows import ReceivedRow, rows_in
 from emporium.ledger.records import order_change_of
 from emporium.node._shares import SMALL_LINES, Shares
-from emporium.node.node import Context
+from emporium.node.node import Context, Prefetching
 from emporium.node.pending_requests import Handler, HeldReply, PendingRequests, Steps
 from emporium.order import audit_queries
 from emporium.order._purchases import CatalogTime
@@ -63,7 +63,7 @@ OPEN_LIMIT = 4_096  # requests that wait for the log, the state or another repli
 RECORD_PAUSE_MS = 50.0  # for which a sale waits for others, where nobody waits for its record
 
 
-class OrderService:
+class OrderService(Prefetching):
     """`node.node.Service` of the order role."""
 
     def __init__(
@@ -122,7 +122,7 @@ class OrderService:
             _reports.ReadHistory: reads.read_current,
             _reports.ListNewest: reads.read_current,
             _reports.ListOrdersAt: reads.read_current,
-            _reports.ReadSales: reads._read_sales,  # noqa: SLF001 - not a released name
+            _reports.ReadSales: reads.read_sales,
             shop.AwaitFeed: reads.await_feed,
             ReadOrder: self._lookups.read,
             OrdersSince: self._lookups.read,
@@ -234,7 +234,7 @@ class OrderService:
 
     # --- writes ---
 
-    def _prefetch(self, context: Context, events: Sequence[object]) -> None:
+    def prefetch(self, context: Context, events: Sequence[object]) -> None:
         """Look up the keys of a step's purchases at once. The node calls it first."""
         if context.leading:
             asked = [each.payload for each in events if type(each) is Request]
@@ -281,7 +281,7 @@ class OrderService:
         return self._lines_of(write.number)
 
     def _lines_of(self, order: int) -> int:
-        placed = self._orders._placement(order)  # noqa: SLF001 - not a released name
+        placed = self._orders.placement(order)
         return 1 if placed is None else len(order_change_of(placed).lines)
 
     def _next_number(self, context: Context) -> int:
@@ -303,7 +303,7 @@ class OrderService:
                 break
             sequencer.add(sale, text)
             added.append(sale)
-        self._submissions._rows_seen(context, added)  # noqa: SLF001 - not a released name
+        self._submissions.rows_seen(context, added)
         self._recorder.flush(context)
         if (conflict := sequencer.take_conflict()) is not None:
             self._follower.contradicted(context, conflict)

@@ -110,7 +110,7 @@ class OrderState:
             self._check_known([sale for sale, _ in rows])
         done = 0
         # The leader has looked up the keys of RecordRows, and the chain ties them to the catalog's.
-        if isinstance(record, RecordRows) and (done := self.orders._following(rows)):  # noqa: SLF001
+        if isinstance(record, RecordRows) and (done := self.orders.following(rows)):
             self._record(index, rows[:done])
         self.rows.prefetch([sale.request_id for sale, _ in rows[done:]])
         for sale, text in rows[done:]:
@@ -177,12 +177,13 @@ class OrderState:
         return dump({item: {"bought": row[0], "sold_back": row[1]} for item, *row in items})
 
     def _record(self, index: int, rows: Sequence[ReceivedRow]) -> None:
-        self.orders._extend(index, rows)  # noqa: SLF001 - not a released name
-        self._count([sale for sale, _ in rows])
+        self.orders.extend(index, rows)
+        self.count_records([sale for sale, _ in rows])
 
-    def _count(self, sales: Sequence[LedgerRecord]) -> None:
+    def count_records(self, sales: Sequence[LedgerRecord]) -> None:
+        """Add records of the ledger to the totals."""
         self.stamp = max([self.stamp, *[sale.stamp for sale in sales]])
-        self.totals._count(sales)  # noqa: SLF001 - not a released name
+        self.totals.count_records(sales)
 
     def _clear(self, base: str) -> None:
         self.checkpoints = Checkpoints(self.digest)
@@ -205,5 +206,5 @@ class OrderState:
                     self.totals = Totals((item, *totals) for item, totals in pieces.items())
             case rows:  # of a backup of version 2
                 self.orders.load(rows)
-                self._count(self.orders.after(0, self.orders.length, self.orders.length))
+                self.count_records(self.orders.after(0, self.orders.length, self.orders.length))
         self.stamp = max(self.stamp, plain["stamp"])

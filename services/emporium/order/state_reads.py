@@ -66,7 +66,7 @@ class StateReads:
         reply = yield from self._record_all(context, request)
         return reply or HeldReply(self._found(request.payload))
 
-    def _read_sales(self, context: Context, request: Request) -> Steps:
+    def read_sales(self, context: Context, request: Request) -> Steps:
         """Reply to ReadSales. The rows since the last report are counted a page per step."""
         if reply := (yield from self._record_all(context, request)):
             return reply
@@ -80,7 +80,7 @@ class StateReads:
             yield WaitForStep(context.now)
 
     def _report(self, query: ReadSales) -> SalesReport:
-        tally, sold = self._tally, self._state.totals._sold  # noqa: SLF001 - not a released name
+        tally, sold = self._tally, self._state.totals.sold
         notable = tally.notable(query.now)
         return SalesReport(
             counted=tally.counted,
@@ -126,11 +126,11 @@ class StateReads:
         if isinstance(query, ReadHistory):
             if (placed := book.placement(query.number)) is None:
                 return OrderMissing(query.number)
-            records = book._history(placed)  # noqa: SLF001 - not a released name
+            records = book.history(placed)
             return OrderHistory(tuple((order_change_of(n).state, n.stamp) for n in records))
         limit = query.limit if 0 < query.limit < PAGE_ORDERS else PAGE_ORDERS
         if isinstance(query, ListNewest):
-            return OrderList(*book._newest(query.customer, query.before, limit), ledger.orders)  # noqa: SLF001
+            return OrderList(*book.newest(query.customer, query.before, limit), ledger.orders)
         if isinstance(query, ListOrdersAt):
             return self._orders_at(query, limit)
         return OrderList(*book.page(query.after, limit, query.customer), ledger.orders)

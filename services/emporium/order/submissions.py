@@ -174,7 +174,7 @@ class Submissions:
                 self._retry(submission, context.now + self._pause_ms(submission, outcome))
         return True
 
-    def _rows_seen(self, context: Context, rows: Iterable[LedgerRecord]) -> None:
+    def rows_seen(self, context: Context, rows: Iterable[LedgerRecord]) -> None:
         """A row decides the plain purchase with its key, whichever attempt has caused it."""
         for row in rows:
             submission = self._by_key.get(row.request_id)

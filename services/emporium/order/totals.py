@@ -48,7 +48,7 @@ class Totals:
         self._add(item, bought, sold_back, held)
         self.digest = add_totals(self.digest, item, bought, sold_back, held)
 
-    def _count(self, records: Iterable[LedgerRecord]) -> None:
+    def count_records(self, records: Iterable[LedgerRecord]) -> None:
         """Add the next rows of the ledger. The table changes once per item and kind of event."""
         moved: dict[tuple[str, int, int, int], int] = {}
         digest, remember = self.digest, self._recent.append
@@ -86,7 +86,7 @@ class Totals:
             total.held += held
             self.columns.changed(total.place, "held")
 
-    def _sold(self, item: str) -> int:
+    def sold(self, item: str) -> int:
         """The item's units in confirmed orders."""
         total = self._items.get(item)
         return 0 if total is None else total.bought - total.held

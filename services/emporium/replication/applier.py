@@ -19,7 +19,7 @@ from emporium.replication.log import Log
 from emporium.replication.log_writer import raise_fence
 from emporium.replication.outbox import Outbox
 from emporium.replication.state import ReplicaState
-from emporium.replication.state_machine import Outcome, Section, StateMachine
+from emporium.replication.state_machine import Leveled, Outcome, Section, Sectioned, StateMachine
 
 ROWS_A_WRITE: Final = 64
 """So many rows wait in memory before they are written. One by one they would cost more pages."""
@@ -46,6 +46,8 @@ class Applier:
     def __init__(self, replica: ReplicaState, outbox: Outbox, machine: StateMachine) -> None:
         """`machine` has no state yet."""
         self.replica, self.outbox, self.machine = replica, outbox, machine
+        self._leveled = machine if isinstance(machine, Leveled) else None
+        self._changed = machine.changed_sections if isinstance(machine, Sectioned) else None
         self._characters = 0  # applied since the last snapshot
         self._staged: set[str] = set()  # sections on disk for the next snapshot
         self._staging_steps = 0
@@ -91,7 +93,7 @@ class Applier:
             yield entry, outcome
 
     def _update_level(self) -> None:
-        level = getattr(self.machine, "level", levels.BASE)
+        level = levels.BASE if self._leveled is None else self._leveled.level
         if level > self.replica.level:
             self.replica.level = level
             raise_fence(self.replica, self.outbox, level)
@@ -121,7 +123,7 @@ class Applier:
         self._largest_step = max(self._largest_step, APPLY_CHARACTERS - self._room)
         if (bulk := _BULK_STEPS * self._largest_step) > WRITE_CHARACTERS:
             many = rows.waiting_characters >= min(bulk, _BULK_CHARACTERS)
-            many = many or rows._waiting_keys >= _BULK_KEYS  # noqa: SLF001 - not a released name
+            many = many or rows.waiting_keys >= _BULK_KEYS
         if at_once or (self._head_due() and not self.replica.gets_state and not self._postpone()):
             self._take_snapshot()
         elif many and (taken := rows.take()):
@@ -131,10 +133,9 @@ class Applier:
 
     def _postpone(self) -> bool:
         """Whether the due snapshot is too much work for this step."""
-        changed = getattr(self.machine, "changed_sections", None)
-        if changed and not self._postponed and self._staging_steps < MAX_STAGING_STEPS:
+        if self._changed and not self._postponed and self._staging_steps < MAX_STAGING_STEPS:
             self._staging_steps += 1
-            self._postponed = self._room < -APPLY_CHARACTERS or self._stage(changed)
+            self._postponed = self._room < -APPLY_CHARACTERS or self._stage(self._changed)
         return self._postponed
 
     def _stage(self, changed: Callable[[Container[str]], Iterator[Section]]) -> bool:

@@ -15,6 +15,7 @@ same reason a replica that fetches the state writes rows long before their head 
 from __future__ import annotations
 
 import hashlib
+from abc import ABC, abstractmethod
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -105,11 +106,7 @@ _new_row = tuple.__new__  # without the Python frame of `Row.__new__`
 
 
 class RowTable(Protocol):
-    """The rows on the disk. Those above the state's length are not part of the state.
-
-    A table may also have `absent(keys)`, which returns those of many keys that no row has, and
-    `_newest(keys, last)`, which returns the last row of each secondary key: 0 for none, and -1 if
-    `matching` has to tell."""
+    """The rows on the disk. Those above the state's length are not part of the state."""
 
     @property
     def last(self) -> int:
@@ -127,6 +124,18 @@ class RowTable(Protocol):
     def after(self, number: int, count: int, max_characters: int | None = None) -> Sequence[str]:
         """The texts of at most `count` rows after row `number`. It stops after the row that exceeds
         `max_characters`."""
+
+
+class BulkLookups(ABC):
+    """A `RowTable` that can look up many keys with one query."""
+
+    @abstractmethod
+    def absent(self, keys: Sequence[str]) -> Sequence[str]:
+        """Those of the keys that no row has."""
+
+    @abstractmethod
+    def newest(self, keys: Sequence[str], last: int) -> Sequence[int]:
+        """The last row of each secondary key up to `last`: 0 for none, -1 if `matching` decides."""
 
 
 class NoTable:
@@ -172,7 +181,7 @@ class Rows:
     def resume(self, length: int) -> None:
         """The state has the first `length` rows of the table."""
         self.length = self._taken = self._on_disk = length
-        self.waiting_characters = self._waiting_keys = 0  # the secondary keys
+        self.waiting_characters = self.waiting_keys = 0  # the secondary keys
         self._recent: dict[int, Row] = {}
         self._numbers: dict[str, int] = {}
         self._secondary: dict[str, list[int]] = {}  # ascending numbers of recent rows, by key
@@ -208,16 +217,16 @@ class Rows:
     def prefetch(self, keys: Iterable[str]) -> None:
         """Look up many keys at once, so that `find` needs no query for those that are new."""
         unknown = [key for key in keys if key not in self._absent and key not in self._numbers]
-        absent = getattr(self.table, "absent", None)
-        if len(unknown) > 1 and self._on_disk and absent is not None:
+        if len(unknown) > 1 and self._on_disk and isinstance(self.table, BulkLookups):
             if len(self._absent) >= _ABSENT_KEYS:
                 self._absent.clear()
-            self._absent.update(absent(unknown))
+            self._absent.update(self.table.absent(unknown))
 
-    def _matching_each(self, keys: Sequence[str]) -> Iterator[Iterator[int]]:
+    def matching_each(self, keys: Sequence[str]) -> Iterator[Iterator[int]]:
         """`matching_numbers` of many keys, newest first. One query finds the newest of each."""
-        newest = getattr(self.table, "_newest", None)
-        return map(self._from_newest, keys, newest(keys, self._on_disk) if newest else repeat(-1))
+        if isinstance(self.table, BulkLookups):
+            return map(self._from_newest, keys, self.table.newest(keys, self._on_disk))
+        return map(self._from_newest, keys, repeat(-1))
 
     def _from_newest(self, key: str, stored: int) -> Iterator[int]:
         if stored < 0 or key in self._secondary:
@@ -274,7 +283,7 @@ class Rows:
             return
         primary, *secondary = key.split("\n")
         self._numbers[primary] = self.length
-        self._waiting_keys += len(secondary)
+        self.waiting_keys += len(secondary)
         for each in set(secondary):
             self._secondary.setdefault(each, []).append(self.length)
 
@@ -295,7 +304,7 @@ class Rows:
         if self.table.last > self._taken:
             stored = chain(self.table.after(self._taken, len(rows)), repeat(""))
             rows = [row for row, text in zip(rows, stored, strict=False) if row.text != text]
-        self._taken, self.waiting_characters, self._waiting_keys = self.length, 0, 0
+        self._taken, self.waiting_characters, self.waiting_keys = self.length, 0, 0
         return rows
 
     def persisted(self) -> None:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Sequence
+from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 
 from emporium.replication.rows import Rows
 
@@ -24,11 +24,7 @@ class Outcome:
 
 
 class StateMachine(Protocol):
-    """Deterministic: the same commands in the same order give the same state and outcomes.
-
-    A machine that applies `SetLevel` also has the attribute `level`. A machine with large tables
-    also has `changed_sections(stored)`, which lazily yields the sections that are expensive to
-    write, so that they can be stored over several steps before the snapshot."""
+    """Deterministic: the same commands in the same order give the same state and outcomes."""
 
     stamp: int  # newest stamped time, in ms since 1970; 0 where the machine has none
     rows: Rows  # the part of the state that grows for ever
@@ -50,3 +46,18 @@ class StateMachine(Protocol):
 
     def resume(self, head: str) -> None:
         """Replace the whole state by one that had this `head`. Its rows are in the table."""
+
+
+@runtime_checkable
+class Leveled(Protocol):
+    """A state machine that applies `SetLevel`."""
+
+    level: int
+
+
+@runtime_checkable
+class Sectioned(Protocol):
+    """A state machine with large tables, which are stored over several steps before a snapshot."""
+
+    def changed_sections(self, stored: Container[str]) -> Iterator[Section]:
+        """Lazily yield the sections that are expensive to write, except those named in `stored`."""

@@ -75,12 +75,12 @@ def staged_restore(
     lines = iter(lines)
     backup = decode_backup(next(lines, ""))
     texts = read_rows(lines, backup.ledger_length)
-    with _staged_rows(folders, backup, texts, keys_of, progress, {}) as commit:
+    with staged_rows(folders, backup, texts, keys_of, progress, {}) as commit:
         yield commit
 
 
 @contextlib.contextmanager
-def _staged_rows(
+def staged_rows(
     folders: Sequence[Path],
     backup: Backup,
     texts: Iterator[str],
@@ -134,19 +134,20 @@ def retire(folders: Iterable[Path]) -> list[str]:
         with locked(folder):
             remove_restored_rows(folder)
             (folder / RESTORE).unlink(missing_ok=True)
-            if _has_old(folder):
+            if has_old(folder):
                 aside = set_aside(folder)
                 done.append(f"{folder.name}: old journal quarantined in {aside.name}")
     return done
 
 
-def _has_old(folder: Path) -> bool:
+def has_old(folder: Path) -> bool:
+    """Whether the directory has files that a restore would replace."""
     return any(exists(folder / name) for name in _OLD)
 
 
 def _is_placed(folder: Path, backup: Backup) -> bool:
     """Whether the next start in `folder` begins from this backup. Raises OSError."""
-    if _has_old(folder) or not exists(folder / RESTORED_ROWS):
+    if has_old(folder) or not exists(folder / RESTORED_ROWS):
         return False
     placed = folder / RESTORE
     return exists(placed) and placed.read_bytes() == encode_backup(backup).encode()
@@ -212,7 +213,7 @@ def place(folder: Path, backup: Backup, rows: Path) -> str:
     sync_folder(folder)
     # The old journal goes last: cut short, it still counts.
     done = f"{folder.name}: ready to form a new group from entry {backup.index}"
-    if _has_old(folder):
+    if has_old(folder):
         done += f"; old journal quarantined in {set_aside(folder).name}"
     return done
 

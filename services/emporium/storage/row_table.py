@@ -37,6 +37,7 @@ from emporium.ops.errors import Corrupt, JournalError
 from emporium.replication.rows import (
     PAGE_CHARACTERS,
     PAGE_ROWS,
+    BulkLookups,
     KeysOf,
     Row,
     index_entries,
@@ -175,7 +176,7 @@ def _newest_query(count: int) -> str:
     return _NEWEST.format(",".join(f"(?{number + 2})" for number in range(count)))
 
 
-class SqliteRows:
+class SqliteRows(BulkLookups):
     """`replication.rows.RowTable` over one connection, for the thread that owns that."""
 
     def __init__(
@@ -214,7 +215,7 @@ class SqliteRows:
             doubtful.update(value for (value,) in self._read(query, some))
         return [key for key, hashed in zip(keys, hashes, strict=True) if hashed not in doubtful]
 
-    def _newest(self, keys: Sequence[str], last: int) -> list[int]:
+    def newest(self, keys: Sequence[str], last: int) -> list[int]:
         """`_NEWEST` of secondary keys, up to row `last`."""
         hashes, found = tuple(map(secondary_hash, keys)), dict[int, int]()
         for first in range(0, len(hashes), _A_LOOKUP):

@@ -211,13 +211,13 @@ def test_a_replica_may_be_new_when_its_supervisor_looks(
     added = next_endpoint(endpoints, "order", ports.is_free)
     other = Launcher.running(launcher.folder)
     other.record_plan((*endpoints, added))
-    states = launcher._states
+    states = launcher.states
 
     def states_after_start(names):
         other.start(added.name)
         return states(names)
 
-    monkeypatch.setattr(launcher, "_states", states_after_start)
+    monkeypatch.setattr(launcher, "states", states_after_start)
     try:
         supervisor.check(primaries=False)
         assert supervisor.states[added.name] == "up"

@@ -73,6 +73,7 @@ def test_an_alias_is_its_target():
     "program",
     [
         "from emporium.bench import generator; print(generator.main)",
+        "from emporium.admin._archive import History; print(History)",
         "import emporium.ops.logs; print(emporium.ops.logs.logger)",
         "from emporium.client.history import *; print(Order, Recorder)",
     ],
@@ -82,10 +83,13 @@ def test_import_forms(program):
     assert python("-c", program)
 
 
-@pytest.mark.parametrize("name", ["job", "smoke", "hands"])
+@pytest.mark.parametrize(
+    "name",
+    ["client.job", "client.smoke", "client.hands", "admin._archiver", "admin._restore_replica"],
+)
 def test_released_programs_run(name):
     """`python -m` accepts the paths that the chart uses."""
-    assert python("-m", f"emporium.client.{name}", "--help").startswith("usage:")
+    assert python("-m", f"emporium.{name}", "--help").startswith("usage:")
 
 
 def test_unknown_names_fail_as_usual():

@@ -136,9 +136,9 @@ class Attendee(Shopper):
                 self._orders += orders[-1:]
             case _, shop._ExplainedRejection(item=item) if item:
                 count(f"used_item_{answer.reason}")
-            case _, shop.Rejection(reason=shop.NOT_ON_SALE, value=shop._TOO_EARLY):
+            case _, shop.Rejection(reason=shop.NOT_ON_SALE, value=shop.TOO_EARLY):
                 count("too_early_small_limits" if self.store.plan.small_limits else "too_early")
-            case _, shop.Rejection(reason=shop.NOT_ON_SALE, value=shop._TOO_LATE):
+            case _, shop.Rejection(reason=shop.NOT_ON_SALE, value=shop.TOO_LATE):
                 count("too_late")
             case _, shop._ExplainedRejection(replaced_by=successor) if successor:
                 count("second_successors_rejected")

@@ -95,7 +95,7 @@ def events_of(entry, key=""):
     if isinstance(change, ItemBatch):
         kind = "item.changed" if change.action == CHANGED else "item.created"
         return [Event(kind, entry.stamp, _item(item), key=key) for item in change.items]
-    order = dataclasses.replace(_order(as_ordered(change)), _used=_lines(used_lines(change)))
+    order = dataclasses.replace(_order(as_ordered(change)), used=_lines(used_lines(change)))
     return [Event(f"order.{change.state}", entry.stamp, order, change.previous, key)]
 
 

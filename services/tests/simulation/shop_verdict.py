@@ -59,14 +59,14 @@ def _notable(model: ShopModel) -> Iterator[str]:
             if attributes_of(order).deducted_units:
                 yield "earlier_sales_deducted"
             continue
-        if order._used:
+        if order.used:
             yield f"used_items_{order.state if order.side == BUY else 'sold_back'}"
         if event.previous:
-            if order._replaced_by and order.state == EXPIRED:
+            if order.replaced_by and order.state == EXPIRED:
                 yield "replaced_overdue"
             if model._placements[order.number][1] != model._uses(order.lines, None, before):
                 yield "settled_after_edit_of_uses"
-        elif old := model.orders.get(order._replaces, model._decided_at(before)):
+        elif old := model.orders.get(order.replaces, model.decided_at(before)):
             yield f"replaced_{old.state}"
             if old.customer != order.customer:
                 yield "transfers"

@@ -66,6 +66,6 @@ def restored(objects, scratch, warnings=None, **choice):
     said = [] if warnings is None else warnings
     backup = read_archive(objects, scratch, said.append, lambda _: None, **choice).backup
     assert warnings is not None or not said
-    state = CatalogState(RowsOfFile(backup._table))
+    state = CatalogState(RowsOfFile(backup.table))
     state.resume(backup.catalog.head)
     return state

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, Protocol
 
 from emporium.editions.activity import line_of
-from emporium.node.node import Service
+from emporium.node.node import Service, Timed
 from emporium.replication.effects import (
     DONE,
     READY,
@@ -56,7 +56,7 @@ class Sent:
 
 
 @dataclass(slots=True)
-class FakeContext:
+class FakeContext(Timed):
     """`replication.node.Port` as plain fields and lists."""
 
     now: float = 1_000.0
@@ -68,7 +68,7 @@ class FakeContext:
     leader: int = 0
     applied: int = 2
     visible_index: int = 1_000_000
-    _stopwatch: Any = float
+    stopwatch: Any = float
     proposed: list[tuple[object, str]] = field(default_factory=list)
     early_keys: list[tuple[str, ...]] = field(default_factory=list)  # of each proposal
     reads: list[tuple[object, str]] = field(default_factory=list)

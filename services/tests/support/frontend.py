@@ -28,6 +28,7 @@ from emporium.frontend.routing.copies import Copies, NoCopies
 from emporium.frontend.routing.purchasing import Writer
 from emporium.frontend.routing.reading import Reader
 from emporium.frontend.routing.view import ClusterView
+from emporium.frontend.wsgi import _loop_lines
 from emporium.http._overload.rates import PurchaseRate
 from emporium.http._overload.request_queue import RequestPermits
 from emporium.http._web import web
@@ -36,6 +37,7 @@ from emporium.ops.clock import ManualClock
 from tests.support.contract import CheckedClient
 from tests.support.fake_store import FakeStore
 from tests.support.fakes import FakeConnections, FakeSupervisor
+from tests.support.loop_server import DispatchedClient
 
 TOKEN = "an-operators-token"
 ADDRESSES = {
@@ -44,6 +46,7 @@ ADDRESSES = {
 }
 SILENCE_MS = 600_000.0  # one heartbeat lasts for a whole test
 PATIENT_MS = 30_000.0  # no test that gets its answer waits so long
+MAX_WAITING = 8
 in_vain = pytest.mark.parametrize("shop", [500.0], indirect=True, ids=["in vain"])
 """For tests in which nothing comes before the deadline: a near one."""
 OPERATOR = {"Authorization": f"Bearer {TOKEN}"}
@@ -61,6 +64,10 @@ class Frontend:
     writer: Writer
     checks: Checks
     clock: ManualClock  # of the history and the checks
+
+
+class _Client(CheckedClient, DispatchedClient):
+    pass
 
 
 @cache
@@ -96,8 +103,8 @@ def make_frontend(
     feed = Feed(1)
     clock = ManualClock()
     peers = Peers(0, ("h:8000",), 1e9)
-    loop_permits = RequestPermits(256).line()
-    reader = Reader(cluster, copies or NoCopies(), permits, timeout_ms, 100.0, loop_permits)
+    writes, reads, lists = _loop_lines(PATIENT_MS, MAX_WAITING)
+    reader = Reader(cluster, copies or NoCopies(), permits, timeout_ms, 100.0, reads, lists)
     checks = Checks(reader, Auditor(cluster, clock), clock)
     observer = ClusterObserver(
         *(cluster, SalesMeter(clock), peers, NoPeers(), lambda: checks.verdict, clock), caches=1
@@ -109,9 +116,7 @@ def make_frontend(
         edition=find_edition(edition, dialect=dialect),
         cluster=cluster,
         reader=reader,
-        writer=Writer(
-            cluster, permits, timeout_ms, observer.meter, checks.acknowledged, loop_permits
-        ),
+        writer=Writer(cluster, permits, timeout_ms, observer.meter, checks.acknowledged, writes),
         feed=feed,
         observer=observer,
         faults=faults_in_force,
@@ -129,8 +134,8 @@ def make_frontend(
     with patch.object(openapi, "document", lambda _: document):
         app = create_app(parts)
     app.config["EDITION"] = edition
-    if dialect == COURSE:  # the others have no document
-        app.test_client_class = CheckedClient
+    # Only the course dialect has a document.
+    app.test_client_class = _Client if dialect == COURSE else DispatchedClient
     return Frontend(
         *(app.test_client(), connections, store, cluster, live, parts.writer, checks, clock)
     )

@@ -12,11 +12,14 @@ from dataclasses import dataclass
 from typing import Any
 
 import uvloop
+from flask.testing import FlaskClient
+from werkzeug.datastructures import EnvironHeaders, Headers
 
 from emporium.http._server.connection import ClientConnection
 from emporium.http._server.connection_table import ConnectionTable, State, Timeouts
 from emporium.http._server.dispatcher import Dispatcher, Responder
 from emporium.http._web import request_log
+from emporium.http._web.loop_routes import LOOP_ROUTES
 from emporium.ops import coroutines
 from emporium.ops.clock import ManualClock
 
@@ -133,6 +136,24 @@ class Server(Loop):
         return responses[0] if responses else None
 
 
+class DispatchedClient(FlaskClient):
+    """Sends the requests that need admission through the HTTP server and its dispatcher."""
+
+    def run_wsgi_app(self, environ, buffered=False):  # noqa: FBT002 - Werkzeug's signature
+        routes = self.application.extensions[LOOP_ROUTES]
+        if environ["REQUEST_METHOD"] != "POST" or not routes.line_for(dict(environ)):
+            return super().run_wsgi_app(environ, buffered)
+        target = f"{environ['RAW_URI'].partition('?')[0]}?{environ['QUERY_STRING']}"
+        head = f"POST {target} HTTP/1.1\r\n{EnvironHeaders(environ)}".encode("latin-1")
+        with Server(self.application, routes.limits.max_body_bytes) as server:
+            client = Client(server, environ["REMOTE_ADDR"])
+            client.send(head + environ["wsgi.input"].read())
+            (response,) = client.responses()
+        headers = Headers(response.headers)
+        del headers["Date"], headers["Connection"]
+        return [response.body], str(response.status), headers
+
+
 @dataclass
 class Response:
     """A parsed response. Header names keep their spelling."""
@@ -169,8 +190,8 @@ class _Socket:
 class Client(asyncio.Transport):
     """A fake transport, and the client at its other end."""
 
-    def __init__(self, server: Server) -> None:
-        address = ("127.0.0.1", 80)
+    def __init__(self, server: Server, host: str = "127.0.0.1") -> None:
+        address = (host, 80)
         super().__init__({"socket": _Socket(), "sockname": address, "peername": address})
         self.server, self.protocol = server, server.protocol()
         self.output = b""

@@ -23,6 +23,7 @@ from emporium.http._overload.request_queue import RequestPermits
 from emporium.http._process import asgi_worker
 from emporium.http._server.connection_table import Timeouts
 from emporium.ops import errors
+from emporium.ops.coroutines import run_blocking
 from emporium.ops.lifecycle import PROCESS, leave_at_once
 from emporium.ops.telemetry import logs
 
@@ -95,6 +96,19 @@ def hoard() -> None:
         os.close(each)
 
 
+class ReleasedSubclass(importlib.import_module("emporium.http.asgi_worker").AsgiWorker):
+    """Uses what `AsgiWorker` inherited from uvicorn's worker in 0.2.0 and 0.3.0."""
+
+    CONFIG_KWARGS = asgi_worker.AsgiWorker.CONFIG_KWARGS | {"root_path": "/shop"}
+
+    def run(self):
+        self.config.timeout_keep_alive += 1
+        assert self.config.timeout_keep_alive == self.cfg.keepalive + 1
+        assert self.config.root_path == "/shop"
+        run_blocking(self.callback_notify())
+        super().run()
+
+
 def main() -> int:
     """Serve the stub in the place of the role that the arguments name."""
     module: Any = types.ModuleType(serve.STARTER)
@@ -108,6 +122,10 @@ def main() -> int:
     )
     if os.environ.get("STUB_THREADED"):
         serve.AsgiWorker = importlib.import_module("emporium.http.worker").EmporiumWorker
+    if variant := os.environ.get("STUB_SUBCLASS"):
+        if variant == "without uvicorn":
+            sys.modules["uvicorn"] = None
+        serve.AsgiWorker = ReleasedSubclass
     return serve.main(sys.argv[1:], dict(os.environ))
 
 

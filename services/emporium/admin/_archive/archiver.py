@@ -32,7 +32,7 @@ from emporium.contracts.events import EVENTS_LEVEL
 from emporium.local.errors import LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.ops.config._token_files import token_to_send
-from emporium.ops.config.arguments import _of_kind
+from emporium.ops.config.arguments import of_kind
 from emporium.ops.config.setting_kinds import ADDRESSES
 from emporium.ops.config.settings import SETTINGS
 
@@ -208,7 +208,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--catalog",
         required=True,
-        type=_of_kind(ADDRESSES),
+        type=of_kind(ADDRESSES),
         metavar="ADDRESSES",
         help="comma-separated public addresses of the catalog replicas (required)",
     )
@@ -222,7 +222,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         setting = SETTINGS[f"archive_{name}"]
         parser.add_argument(
             f"--{name.replace('_', '-')}",
-            type=_of_kind(setting.kind),
+            type=of_kind(setting.kind),
             default=setting.default,
             metavar="N",
             help=f"{setting.meaning} (default: %(default)s)",

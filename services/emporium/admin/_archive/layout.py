@@ -27,7 +27,7 @@ import msgspec
 from emporium.admin._backup.object_store import CONNECTIONS, Objects, StorageError
 from emporium.admin._inspect.replay import UnsupportedState
 from emporium.contracts._archive import StoreInfo
-from emporium.ledger.sales import _sale, keys_of_rows
+from emporium.ledger.sales import decode_row, keys_of_rows
 from emporium.local.errors import LocalError
 from emporium.replication.wire import Unsupported
 
@@ -122,7 +122,7 @@ class Run:
     def read(self, previous: str, last: int) -> Iterator[list[str]]:
         """The rows after the row `previous` (empty: from row 1), with their hash chain verified,
         up to the end of the object that has row `last`. Raises BadObject."""
-        done = _sale(previous).number if previous else 0
+        done = decode_row(previous).number if previous else 0
         firsts = list(self.firsts(done))
         if done and firsts[:1] != [done + 1]:  # the next row may be inside an object
             firsts = list(self.firsts())

@@ -13,15 +13,20 @@ from pathlib import Path
 from emporium.admin._archive.choice import choose
 from emporium.admin._archive.layout import BadObject, Header, History, Say
 from emporium.admin._backup.object_store import Objects
-from emporium.admin._backup.store_backup import Progress, StoreBackup, _edition, _modes
+from emporium.admin._backup.store_backup import (
+    Progress,
+    StoreBackup,
+    checked_edition,
+    checked_modes,
+)
 from emporium.admin._inspect.replay import ReplayedState, UnsupportedState
 from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, catch_up
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts._archive import StoreInfo
-from emporium.contracts._attribute_kinds import _Time, time_text
+from emporium.contracts._attribute_kinds import TimeKind, time_text
 from emporium.contracts.catalog_requests import LedgerRecord
 from emporium.contracts.roles import GROUPS
-from emporium.ledger.sales import _keys, _sale, _sales
+from emporium.ledger.sales import decode_row, decode_rows, keys_of_record
 from emporium.local.errors import LocalError
 from emporium.local.layout import GROUP_SIZES
 from emporium.ops.errors import JournalError
@@ -80,7 +85,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 def _time(text: str) -> int:
     try:
-        return _Time().from_json(text)
+        return TimeKind().from_json(text)
     except ValueError as error:
         raise argparse.ArgumentTypeError(f"{text!r} {error}") from None
 
@@ -115,12 +120,17 @@ def read_archive(
         chosen, tip = History(objects, name), tips[name]
         store, table = tip.store, scratch / "rows.sqlite"
         preset = {"like": store.like, "dialect": store.dialect}
-        edition, modes = _edition(objects.url, store.edition, preset), _modes(store.modes)
+        edition, modes = (
+            checked_edition(objects.url, store.edition, preset),
+            checked_modes(store.modes),
+        )
         levels.checked(store.level)
         if any(store.replicas.get(role) not in GROUP_SIZES for role in GROUPS):
             raise BadObject(f"history {name} has the invalid replica counts {store.replicas}")
         rows = chain.from_iterable(_pages(chosen, tip, until, warn, progress))
-        write_rows(table, rows, lambda _, verified: list(map(_keys, _sales(verified))))
+        write_rows(
+            table, rows, lambda _, verified: list(map(keys_of_record, decode_rows(verified)))
+        )
         states = _rebuild(RowsOfFile(table), store, progress)
     except Unsupported as error:
         raise UnsupportedState(objects.url, error) from None
@@ -165,13 +175,13 @@ def _pages(
     stamp = 0
     try:
         for rows in _all_pages(history, tip, warn):
-            last = _sale(rows[-1])
+            last = decode_row(rows[-1])
             progress(f"verifying rows: {last.number:,} of {max(tip.last, last.number):,}")
             if until and last.stamp > until:
-                count = bisect_right(rows, until, key=lambda row: _sale(row).stamp)
-                stamp = _sale(rows[count - 1]).stamp if count else stamp
+                count = bisect_right(rows, until, key=lambda row: decode_row(row).stamp)
+                stamp = decode_row(rows[count - 1]).stamp if count else stamp
                 if not stamp and until < tip.origin.time:
-                    earliest = time_text(min(_sale(rows[count]).stamp, tip.origin.time))
+                    earliest = time_text(min(decode_row(rows[count]).stamp, tip.origin.time))
                     raise LocalError(f"--until {time_text(until)} must be {earliest} or later")
                 yield rows[:count]
                 return
@@ -215,7 +225,7 @@ def _rebuild(
 ) -> tuple[CatalogState, OrderState]:
     order, length = OrderState(table), table.last
     order.level = store.level
-    order.orders.resume(length, _sale(table.text(length) or "").chain)
+    order.orders.resume(length, decode_row(table.text(length) or "").chain)
     catalog = catalog_from_baseline(order.orders, sells_within_stock=store.sells_within_stock)
     if catalog is None:
         raise LocalError(
@@ -225,7 +235,7 @@ def _rebuild(
     catalog.ledger.base = store.base
 
     def count(page: tuple[LedgerRecord, ...]) -> None:
-        order._count(page)  # noqa: SLF001 - not a released name
+        order.count_records(page)
         progress(f"rebuilding the stock: {page[-1].number:,} of {length:,}")
 
     catch_up(catalog, order.orders, store.level, count)

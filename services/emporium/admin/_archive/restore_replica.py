@@ -20,7 +20,7 @@ from emporium.admin._backup.object_store import open_target
 from emporium.admin._inspect.replay import read_log
 from emporium.admin.backup_job import _remove_abandoned, _scratch
 from emporium.local.errors import LocalError
-from emporium.ops.config.arguments import _of_kind
+from emporium.ops.config.arguments import of_kind
 from emporium.ops.config.setting_kinds import ADDRESSES
 from emporium.ops.errors import FatalError
 from emporium.ops.files import JOURNAL, REJOIN
@@ -28,7 +28,7 @@ from emporium.ops.telemetry.scrape import read_status
 from emporium.storage._decimals_file import record_decimals
 from emporium.storage.data_folder import DataFolder, locked, set_aside
 from emporium.storage.journal import RESTORED_ROWS
-from emporium.storage.restore import _has_old, place, placed_backup
+from emporium.storage.restore import has_old, place, placed_backup
 
 _OWN: Final = "init-container"
 """The group name in a state that this program has placed, as opposed to `emporium pods place`."""
@@ -49,7 +49,7 @@ def _is_in_use(data: Path) -> bool:
             return placed.group != _OWN
         report = read_log("catalog", data).report
         return bool(report.group or report.problems)
-    return _has_old(data) or DataFolder(data).had_journal
+    return has_old(data) or DataFolder(data).had_journal
 
 
 def _check(found: Restored, given: argparse.Namespace) -> None:
@@ -97,7 +97,7 @@ def _restore(given: argparse.Namespace) -> str:
         if _rejoins(given):  # the peers' NetworkPolicies admit a new pod only after a moment
             return _REJOINS
         _check(found, given)
-        if _has_old(data):  # a journal that never joined a group
+        if has_old(data):  # a journal that never joined a group
             shutil.rmtree(set_aside(data))
         table = found.table.replace(data / f"{RESTORED_ROWS}.new")
         record_decimals(data, given.price_decimals)
@@ -110,7 +110,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser(prog="restore_replica")
     parser.add_argument("source")
     parser.add_argument("--data", type=Path, required=True)
-    parser.add_argument("--catalog", type=_of_kind(ADDRESSES), required=True, help="health ports")
+    parser.add_argument("--catalog", type=of_kind(ADDRESSES), required=True, help="health ports")
     parser.add_argument("--edition", required=True)
     parser.add_argument("--price-decimals", type=int, required=True)
     parser.add_argument("--archive", default="", help="where the restored store will archive")

@@ -13,7 +13,7 @@ from msgspec.structs import asdict, replace
 from emporium.admin._archive.layout import Header, History
 from emporium.contracts._archive import ROWS_PATH, ReadRows, RowPage
 from emporium.ledger.records import order_count
-from emporium.ledger.sales import _sale, _with_index
+from emporium.ledger.sales import decode_row, with_index
 from emporium.local.errors import LocalError
 from emporium.ops.config.setting_kinds import Address
 from emporium.ops.errors import NotServing
@@ -86,15 +86,15 @@ def next_object(
         if not page.rows:
             raise OtherHistory(f"the store no longer has row {last}")
         rows += page.rows
-        chain, characters = _sale(rows[-1]).chain, characters + sum(map(len, page.rows))
+        chain, characters = decode_row(rows[-1]).chain, characters + sum(map(len, page.rows))
         if tip.last + len(rows) == last:
             break
         if characters >= OBJECT_CHARACTERS and (whole := _in_whole_entries(rows)):
             del rows[whole:]
             break
-    end = _sale(rows[-1])
+    end = decode_row(rows[-1])
     tip = replace(tip, last=end.number, chain=end.chain, orders=order_count(end), stamp=end.stamp)
-    return replace(tip, store=page.store, written=page.now), [_with_index(row, 0) for row in rows]
+    return replace(tip, store=page.store, written=page.now), [with_index(row, 0) for row in rows]
 
 
 def _in_whole_entries(rows: Sequence[str]) -> int:

@@ -65,7 +65,7 @@ from emporium.storage.backup import (
     read_lines,
     read_rows,
 )
-from emporium.storage.restore import _staged_rows, retire
+from emporium.storage.restore import retire, staged_rows
 
 FORMAT, VERSION = "emporium-store-backup", 3
 ROLES = ("order", "catalog")
@@ -93,8 +93,8 @@ class StoreBackup:
     preset: dict[str, str] = field(default_factory=dict)  # see PRESET
     settings: dict[str, str] = field(default_factory=dict)  # that `up` remembers
     order_counts: dict[str, int] = field(default_factory=dict)  # by role; default: one per row
-    _price_decimals: int = DEFAULT_DECIMALS
-    _table: Path | None = None  # the catalog's rows, if they are in a table already
+    price_decimals: int = DEFAULT_DECIMALS
+    table: Path | None = None  # the catalog's rows, if they are in a table already
 
     def orders(self, role: str) -> int:
         """The number of orders in one group's part."""
@@ -166,9 +166,9 @@ def _take_backup(folder: StoreFolder, store: dict[str, Any], damaged: set[str]) 
         modes=modes.recorded(store),
         row_texts=lambda role: states[role].row_texts(),
         preset={name: str(store.get(name, "")) for name in PRESET},
-        settings=_portable_settings(folder),
+        settings=portable_settings(folder),
         order_counts={role: states[role].sales.orders for role in ROLES},
-        _price_decimals=decimals_in(store),
+        price_decimals=decimals_in(store),
     )
 
 
@@ -177,7 +177,7 @@ def _settings(folder: StoreFolder) -> dict[str, str]:
     return {name: value for name, value in recorded.items() if name != "format"}
 
 
-def _portable_settings(folder: StoreFolder) -> dict[str, str]:
+def portable_settings(folder: StoreFolder) -> dict[str, str]:
     """Without the archive's target, to which a copy that is restored for a drill must not write."""
     return {name: value for name, value in _settings(folder).items() if name != "ARCHIVE"}
 
@@ -236,7 +236,7 @@ def _file_lines(backup: StoreBackup, progress: Progress) -> Iterator[str]:
         "replicas": backup.replicas,
         "modes": backup.modes,
         **backup.preset,
-        **decimals_record(backup._price_decimals),  # noqa: SLF001
+        **decimals_record(backup.price_decimals),
         "settings": backup.settings,
     }
     yield json.dumps(head) + "\n"
@@ -258,16 +258,16 @@ def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
             parts, texts = _read_parts(path), lambda role: _texts_of(path, role)
         preset = {name: str(head[name]) for name in PRESET if name in head}
         backup = StoreBackup(
-            _edition(path, head["edition"], preset),
+            checked_edition(path, head["edition"], preset),
             _date(head["made"]),
             replicas,
             parts["order"],
             parts["catalog"],
-            _modes(dict(head.get("modes", {}))),
+            checked_modes(dict(head.get("modes", {}))),
             texts,
             preset,
             dict(head.get("settings", {})),
-            _price_decimals=decimals_in(head),
+            price_decimals=decimals_in(head),
         )
         if any(type(count) is not int or count not in GROUP_SIZES for count in replicas.values()):
             raise LocalError(
@@ -335,14 +335,14 @@ def _orders_up_to(row: str) -> int:
     return orders if isinstance(orders, int) else int(number)
 
 
-def _edition(path: Path | str, name: object, preset: dict[str, str]) -> str:
+def checked_edition(path: Path | str, name: object, preset: dict[str, str]) -> str:
     try:
         return find_edition(str(name), preset.get("like", ""), preset.get("dialect") or COURSE).name
     except EditionError as error:
         raise LocalError(f"{path}: cannot restore this backup: {error}") from None
 
 
-def _modes(found: dict[str, str]) -> dict[str, str]:
+def checked_modes(found: dict[str, str]) -> dict[str, str]:
     """The modes of a backup; one of an earlier version has none. Raises ValueError."""
     chosen = {role: str(found.get(role, modes.DEFAULT_MODE)) for role in GROUPS}
     for mode in chosen.values():
@@ -440,7 +440,7 @@ def restore(
     check_stopped(folder)
     folder.make()
     store = {"edition": backup.edition, **backup.replicas, **_preset(folder, backup)}
-    store |= modes.as_record(backup.modes | chosen) | decimals_record(backup._price_decimals)  # noqa: SLF001
+    store |= modes.as_record(backup.modes | chosen) | decimals_record(backup.price_decimals)
     settings = backup.settings | _settings(folder)
     try:
         done = _replace_groups(folder, backup, progress)
@@ -461,20 +461,20 @@ def _replace_groups(folder: StoreFolder, backup: StoreBackup, progress: Progress
     """Stage both groups, then replace them. The marker keeps a mix of old and new from starting."""
     with contextlib.ExitStack() as stack:
         commits, tables = {}, dict[tuple[int, str], Path]()
-        if table := backup._table:  # noqa: SLF001
+        if table := backup.table:
             tables[backup.catalog.ledger_length, backup.catalog.ledger_chain] = table
         for role in ROLES:
             folders = [folder.replica(f"{role}-{n}") for n in range(backup.replicas[role])]
             part = decode_backup(encode_backup(backup.part(role)))  # checks the fields' types
             texts = _counted(backup.row_texts(role), part, progress)
-            staged = _staged_rows(folders, part, texts, keys_of_rows, progress, tables)
+            staged = staged_rows(folders, part, texts, keys_of_rows, progress, tables)
             commits[role] = stack.enter_context(staged)
         write_json(folder.restoring_file, {"backup": backup.catalog.chain})
         done: list[str] = []
         for role, commit in commits.items():
             done += commit() + retire(folder.removed(role, backup.replicas[role]))
             for number in range(backup.replicas[role]):
-                record_decimals(folder.replica(f"{role}-{number}"), backup._price_decimals)  # noqa: SLF001
+                record_decimals(folder.replica(f"{role}-{number}"), backup.price_decimals)
         return done
 
 

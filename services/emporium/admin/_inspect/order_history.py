@@ -71,7 +71,7 @@ class OrderHistory:
                     for number in record.change.orders:
                         self._states[number] = _STATES.index(EXPIRED)
 
-    def _attributes_in_use(self) -> list[Attribute]:
+    def attributes_in_use(self) -> list[Attribute]:
         return [each for each in LATER_ORDER_ATTRIBUTES if each.name in self._set]
 
     def pages(self) -> Iterator[list[Order]]:
@@ -84,7 +84,7 @@ class OrderHistory:
         successor = self._successors.get(order.number)
         return with_later(order, replaced_by=successor) if successor else order
 
-    def _confirmed_sales(self) -> Iterator[list[Sale]]:
+    def confirmed_sales(self) -> Iterator[list[Sale]]:
         """Like `pages`, with a sale for each line of each confirmed order. It builds no `Order`."""
         states, confirmed = self._states, _STATES.index(CONFIRMED)
         for page in self._records():

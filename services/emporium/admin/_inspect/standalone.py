@@ -42,7 +42,7 @@ class ServiceRecord(msgspec.Struct):
     edition: str = ""
     like: str = ""
     output: str = ""  # absolute; empty without an output directory
-    _price_decimals: int = msgspec.field(default=DEFAULT_DECIMALS, name="price_decimals")
+    price_decimals: int = DEFAULT_DECIMALS
 
 
 def prepare_directory(settings: ReplicaSettings, like: str) -> None:
@@ -52,7 +52,7 @@ def prepare_directory(settings: ReplicaSettings, like: str) -> None:
     if _in_use(data):
         return
     last = _record(data)
-    recorded, decimals = last._price_decimals, settings.price_decimals  # noqa: SLF001
+    recorded, decimals = last.price_decimals, settings.price_decimals
     # The replica checks the value itself once it has recorded it, which 0.3.0 did not.
     unrecorded = (data / JOURNAL).exists() and not (data / DECIMALS_FILE).exists()
     if last.name and recorded != decimals and unrecorded:
@@ -93,7 +93,7 @@ class StandaloneFolder(StoreFolder):
     directories: Mapping[str, Path]
     edition: str
     like: str
-    _price_decimals: int = DEFAULT_DECIMALS
+    price_decimals: int = DEFAULT_DECIMALS
 
     def replica(self, name: str) -> Path:
         """The data directory of a replica."""
@@ -148,7 +148,7 @@ def find_standalone(root: Path) -> StandaloneFolder | None:
         editions.add(record.edition)
         like = like or record.like
         if voters and decimals == DEFAULT_DECIMALS:
-            decimals = record._price_decimals  # noqa: SLF001
+            decimals = record.price_decimals
     if not directories:
         return None
     editions.discard("")
@@ -174,7 +174,7 @@ def _identify(data: Path) -> tuple[ServiceRecord, list[str]]:
     record.edition = group["edition"]
     try:
         if (decimals := stored_decimals(data)) is not None:
-            record._price_decimals = decimals  # noqa: SLF001
+            record.price_decimals = decimals
     except JournalError as error:
         raise LocalError(str(error)) from None
     return record, list(voters.values())

@@ -103,14 +103,14 @@ def _items(catalog: CatalogState, edition: Edition, like: str, decimals: int) ->
 def _orders(
     name: str, history: OrderHistory, table: Table, progress: Progress, decimals: int
 ) -> Iterator[str]:
-    later = history._attributes_in_use() if table is DETAILS else []  # noqa: SLF001
+    later = history.attributes_in_use() if table is DETAILS else []
     header = replace(table, columns=(*table.columns, *(each.name for each in later))).header
     yield BOM + header if table is DETAILS and not history.is_ascii else header
     with _reading(name, progress):
         if table is DETAILS:
             yield from (detail_lines(page, later, decimals) for page in history.pages())
         else:
-            pages = history._confirmed_sales()  # noqa: SLF001
+            pages = history.confirmed_sales()
             yield from (order_lines(table, page, decimals) for page in pages)
 
 

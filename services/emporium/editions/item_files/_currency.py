@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from emporium.contracts._price_decimals import DEFAULT_DECIMALS
-from emporium.editions.item_files.amounts import _AROUND, _RARE_CODES, CURRENCY
+from emporium.editions.item_files.amounts import AROUND, CURRENCY, RARE_CODES
 from emporium.editions.item_files.drafts import Draft
 
 _DECIMALS: Final = {  # the minor units of ISO 4217 that are not 2
@@ -15,7 +15,7 @@ _DECIMALS: Final = {  # the minor units of ISO 4217 that are not 2
     **dict.fromkeys("¥￥円₩₫₲", 0),
     **dict.fromkeys("BHD IQD JOD KWD LYD OMR TND".split(), 3),
 }
-_IN_NAME: Final = re.compile(rf"{CURRENCY}|(?<![A-Za-z])(?:{_RARE_CODES})(?![A-Za-z])")
+_IN_NAME: Final = re.compile(rf"{CURRENCY}|(?<![A-Za-z])(?:{RARE_CODES})(?![A-Za-z])")
 _CENTS: Final = re.compile(r"[.,][0-9]{1,2}(?![0-9])")
 
 
@@ -24,7 +24,7 @@ def warning(drafts: Sequence[Draft], decimals: int) -> str:
     if not drafts or not drafts[0].price.column:
         return ""
     texts = dict.fromkeys(draft.price.text for draft in drafts)
-    in_prices = (max(found, key=len) for text in texts if (found := _AROUND.findall(text.strip())))
+    in_prices = (max(found, key=len) for text in texts if (found := AROUND.findall(text.strip())))
     in_column = (draft.currency for draft in drafts if _IN_NAME.fullmatch(draft.currency))
     in_header = max(_IN_NAME.findall(drafts[0].price.column), key=len, default="")
     name = in_header or next(in_column, "") or next(in_prices, "")

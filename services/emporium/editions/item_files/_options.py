@@ -19,7 +19,7 @@ class ReadOptions:
     skip_invalid: bool = False  # load the valid rows of a file that has invalid ones
     apply_discounts: bool = False  # also those with dates, and beside a chosen price column
     ignored_columns: tuple[str, ...] = ()
-    _price_decimals: int = 2  # of the store
+    price_decimals: int = 2  # of the store
     strict: bool = False  # an unused column or sheet is an error
     sheet: str = ""  # of a workbook; empty: the first with a header
     round_prices: bool = False  # to the store's decimal places

@@ -13,8 +13,8 @@ from emporium.editions.item_files import _workbook_script as script
 from emporium.editions.item_files._column_names import words_of
 from emporium.editions.item_files._options import ReadOptions
 from emporium.editions.item_files._prices import is_money
-from emporium.editions.item_files.amounts import _AROUND, readings
-from emporium.editions.item_files.columns import _LOCAL_STOCK, fields_in
+from emporium.editions.item_files.amounts import AROUND, readings
+from emporium.editions.item_files.columns import LOCAL_STOCK, fields_in
 from emporium.editions.text_files import FileError, read_text
 from emporium.ops._child import run_script
 
@@ -122,7 +122,7 @@ class _Lines:
             return fields
         if is_money(name):
             return {"price"}
-        return {"stock"} if _LOCAL_STOCK.fullmatch(words_of(name)) else set()
+        return {"stock"} if LOCAL_STOCK.fullmatch(words_of(name)) else set()
 
     def warnings(self, merged: list[script.Merged]) -> Iterator[str]:
         if shared := [
@@ -146,7 +146,7 @@ class _Lines:
         fields = self.fields.get(index, set())
         if isinstance(value, str) and (amount := _WITH_UNIT.fullmatch(value)):
             text, unit = self._cell(number, index, float(amount[1])), amount[2].strip()
-            is_currency = "price" in fields and _AROUND.fullmatch(unit)
+            is_currency = "price" in fields and AROUND.fullmatch(unit)
             return f"{text} {unit}" if is_currency else text
         if isinstance(value, bool):
             return str(value).upper()

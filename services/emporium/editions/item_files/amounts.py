@@ -29,14 +29,14 @@ CURRENCY: Final = (
 _SIGNS: Final = {"eur": "€", "euro": "€", "usd": "$", "us$": "$", "gbp": "£", "jpy": "¥"}
 # The rest of ISO 4217 counts only in capitals and beside a number, because many codes are words.
 # CUP and KGS are more often units.
-_RARE_CODES: Final = "|".join(
+RARE_CODES: Final = "|".join(
     "AFN ALL AMD ANG AOA AWG AZN BAM BBD BDT BHD BIF BMD BND BOB BSD BTN BWP BYN BZD CDF CRC CVE"
     " DJF DOP DZD ERN ETB FJD FKP GEL GHS GIP GMD GNF GTQ GYD HNL HTG IQD IRR JMD JOD KHR KMF KPW"
     " KWD KYD KZT LAK LBP LKR LRD LSL LYD MAD MDL MGA MKD MMK MNT MOP MRU MUR MVR MWK MZN NAD NIO"
     " NPR OMR PAB PEN PGK PYG QAR RSD RWF SBD SCR SDG SHP SLE SOS SRD SSP STN SYP SZL TJS TMT TND"
     " TOP TTD TZS UGX UYU UZS VES VUV WST XAF XCD XCG XOF XPF YER ZMW ZWG".split()
 )
-_AROUND: Final = re.compile(rf"^(?:{CURRENCY}|{_RARE_CODES})|(?:{CURRENCY}|{_RARE_CODES})$")
+AROUND: Final = re.compile(rf"^(?:{CURRENCY}|{RARE_CODES})|(?:{CURRENCY}|{RARE_CODES})$")
 _UNIT: Final = re.compile(r"([^\W\d]{1,4})\.? ?[0-9][0-9.,]*|[0-9][0-9.,]* ?([^\W\d]{1,4})\.?")
 # Nearly all numbers are plain, and a large catalog loads several times faster without `readings`.
 _PLAIN_PRICE: Final = re.compile(r"[0-9]{1,6}(?:\.[0-9]{1,2})?")
@@ -64,7 +64,7 @@ def readings(text: str) -> dict[str, Decimal]:
     """The value of a number under each decimal mark that fits it, without its currency."""
     if len(text) > _MAX_LENGTH or not _DIGIT.search(text):
         return {}
-    number = _AROUND.sub("", text.strip()).strip()
+    number = AROUND.sub("", text.strip()).strip()
     return {
         mark: Decimal(f"0{re.sub('[^0-9]', '', match[1])}.{match[2] or 0}")
         for mark, pattern in _PATTERNS.items()
@@ -91,7 +91,7 @@ def check_one_currency(prices: Iterable[FileCell]) -> None:
     """Raise CellError at the first price in a second currency."""
     seen: dict[str, FileCell] = {}
     for cell in prices:
-        if not _PLAIN_PRICE.fullmatch(cell.text) and (names := _AROUND.findall(cell.text.strip())):
+        if not _PLAIN_PRICE.fullmatch(cell.text) and (names := AROUND.findall(cell.text.strip())):
             name = max(names, key=len).lower().rstrip(".")  # "$5 CAD" is in CAD
             seen.setdefault(_SIGNS.get(name, name), cell)
         if len(seen) > 1:
@@ -134,7 +134,7 @@ def stock_of(cell: FileCell, mark: str) -> int:
     if _PLAIN_STOCK.fullmatch(cell.text):
         return int(cell.text)
     stock = _only(cell, set(filter(_is_whole, _candidates(cell, mark))))
-    if not 0 <= stock <= MOST_STOCK or _AROUND.search(cell.text):
+    if not 0 <= stock <= MOST_STOCK or AROUND.search(cell.text):
         raise CellError(cell, f"{cell.text[:40]!r} must be an integer from 0 to {MOST_STOCK}")
     return round(stock)
 

@@ -87,7 +87,7 @@ _CHARGED: Final = re.compile(
 )
 _MEASURE_NAME: Final = re.compile(r"unity|base unit.*|unit pric.* (measure|unit)")
 _MEASURE_VALUE: Final = re.compile(MEASURE)
-_LOCAL_STOCK: Final = re.compile(
+LOCAL_STOCK: Final = re.compile(
     r"(current quantity|(in|current) stock|inventory|on hand)"
     r"(?!.*\b(value|cost|id|alert|min|max|low|date|track\w*|policy|account)\b) .+"
     r"|(product|variant) (quantity|qty|stock|inventory quantity)|.+ warehouse quantity"
@@ -152,7 +152,7 @@ def positions(
         raise _missing(header, "title")
     rest = ["" if index in found.values() else name for index, name in enumerate(rest)]
     if "stock" not in found:  # a name with a location, such as "In stock [Main Street]"
-        local = [at for at, name in enumerate(rest) if _LOCAL_STOCK.fullmatch(words_of(name))]
+        local = [at for at, name in enumerate(rest) if LOCAL_STOCK.fullmatch(words_of(name))]
         if len(local := [at for at in local if _holds_quantities(values(at))]) == 1:
             found["stock"], rest[local[0]] = local[0], ""
     if "price" not in found and (matches := _price_candidates(rest, values)):

@@ -93,7 +93,7 @@ def _parse(text: str, name: str, options: ReadOptions, unused: Unused) -> ItemFi
         report.items = _consistent(items, options, report)
     except CellError as error:
         raise FileError(f"{name}:{error}") from None
-    if currency := _currency.warning(drafts, options._price_decimals):  # noqa: SLF001
+    if currency := _currency.warning(drafts, options.price_decimals):
         report.warnings[currency] = []
     if report.invalid and not (options.skip_invalid and (report.items or report.inactive)):
         raise FileError("\n".join(filter(None, (_rejection(report), currency))))
@@ -243,7 +243,7 @@ def _check_id(item: FileCell, first_lines: dict[str, int]) -> None:
 
 
 def _price(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> int:
-    decimals = options._price_decimals  # noqa: SLF001
+    decimals = options.price_decimals
     try:
         return _prices.charged(draft, mark, decimals)
     except CellError as error:

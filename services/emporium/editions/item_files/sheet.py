@@ -270,7 +270,7 @@ class Sheet:
         """A number whose unquoted comma could have changed the price or the stock."""
         if self._separator != ",":
             return None
-        stock, places = self.fields.get("stock", -1), max(2, self.options._price_decimals)  # noqa: SLF001
+        stock, places = self.fields.get("stock", -1), max(2, self.options.price_decimals)
         for index in reversed(
             range(min(max(self.fields.get("price", 0), stock) + 1, len(row.cells) - 1))
         ):

@@ -27,7 +27,7 @@ from emporium.frontend.events import cursors
 from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.order_reader import OrderReader, Page
 from emporium.frontend.routing.permits import single_permit
-from emporium.frontend.routing.reading import _LEADER_FIRST
+from emporium.frontend.routing.reading import LEADER_FIRST
 from emporium.http._web import access, web
 from emporium.http._web.loop_routes import async_route
 from emporium.http._web.replies import Reply, json_reply
@@ -72,7 +72,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         query = ListOrdersAt(after, fields.MOST_ORDERS, customer, *at)
         if not (at.position or feature_level.known_enabled(dependencies.cluster, query.min_level)):
             return await orders.page(after, query.limit, LINEARIZABLE, customer), ""
-        found = await reader.ask_async("order", query, _LEADER_FIRST)
+        found = await reader.ask_async("order", query, LEADER_FIRST)
         if isinstance(found, CursorInvalid):
             raise cursors.CursorGone(at, "start the download again")
         if not isinstance(found, OrdersAt):
@@ -87,7 +87,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         after, customer = fields.AFTER_ORDER.read(query), fields.CUSTOMER.read(query)
         async with single_permit():
             page, at = await page_at(cursors.Cursor.parse(AT.read(query)), after, customer)
-        decimals = dependencies._price_decimals  # noqa: SLF001 - not a released name
+        decimals = dependencies.price_decimals
         rows = [row for each in page.orders for row in _rows(order_of(each), decimals)]
         rest = str(page.orders[-1].number) if page.more else ""
         link = web.link_to_rest(CSV_ROUTE, after=rest, customer=customer, at=at)
@@ -100,7 +100,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         access.require(limits, access.READ)
         web.parameters()
         wanted = fields.ORDER_NUMBER.parse(number)
-        found = await reader.ask_async("order", ReadHistory(wanted), _LEADER_FIRST)
+        found = await reader.ask_async("order", ReadHistory(wanted), LEADER_FIRST)
         if isinstance(found, OrderMissing):
             raise errors.NotFound(f"order {wanted} does not exist")
         if not isinstance(found, OrderHistory):

@@ -28,7 +28,7 @@ from emporium.frontend.api.representations import item_of
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.permits import single_permit
-from emporium.frontend.routing.reading import _LEADER_FIRST, Reader
+from emporium.frontend.routing.reading import LEADER_FIRST, Reader
 from emporium.http._web import access, web
 from emporium.http._web.loop_routes import async_route
 from emporium.http._web.replies import Reply, json_reply
@@ -125,7 +125,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
         async def report_on(items: Iterable[str]) -> SalesReport:
             asked = ReadSales(dependencies.clock.stamp_ms(), *period, tuple(items))
-            found = await reader.ask_async("order", asked, _LEADER_FIRST)
+            found = await reader.ask_async("order", asked, LEADER_FIRST)
             if not isinstance(found, SalesReport):
                 raise errors.NotServing("unexpected response from the order replica")
             return found
@@ -158,7 +158,7 @@ async def _first_items(reader: Reader) -> tuple[dict[str, ItemView], bool]:
 
 async def _figures(reader: Reader, names: list[str]) -> dict[str, ItemFigures]:
     """Like `_with_used`, at one instant."""
-    found = await reader.ask_async("catalog", ReadFigures(tuple(names)), _LEADER_FIRST)
+    found = await reader.ask_async("catalog", ReadFigures(tuple(names)), LEADER_FIRST)
     if isinstance(found, ItemMissing):
         raise errors.NotFound(f"there is no item {found.item}")
     if not isinstance(found, FiguresReport):

@@ -46,7 +46,7 @@ def cluster(dependencies: FrontendDependencies) -> Document:
         "edition": dependencies.edition.name,
         "sides": list(dependencies.edition.sides),
         "currency": dependencies.currency,
-        "price_decimals": dependencies._price_decimals,  # noqa: SLF001
+        "price_decimals": dependencies.price_decimals,
         "request_timeout_ms": dependencies.limits.request_timeout_ms + client.extra_time_ms,
         "sales": {**observer.sales.figures(), "stopped_since": observer.stopped_since()},
         "checks": asdict(observer.checks()),

@@ -171,9 +171,9 @@ class Cluster(Struct):
     access: Access
     seen_by: Annotated[Object, Meta(description="This frontend's id and cache mode")]
     at: Annotated[str, Meta(description="This frontend's wall clock time")]
-    _price_decimals: Annotated[
+    price_decimals: Annotated[
         int, Meta(description="A price of 1250 means 12.50 with 2 decimal places, and 1250 with 0")
-    ] = field(default=2, name="price_decimals")
+    ] = 2
 
 
 class Change(Struct):

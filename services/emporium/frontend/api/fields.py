@@ -123,7 +123,7 @@ class SingleItemCart(_CartOptions):
     quantity: Quantity
 
 
-class _Cancellation(Struct, forbid_unknown_fields=True):
+class Cancellation(Struct, forbid_unknown_fields=True):
     """With `if_state`, an order in the other of these states stays as it is, and gets 409."""
 
     if_state: Literal["held", "confirmed"] | UnsetType = UNSET

@@ -23,9 +23,9 @@ from emporium.frontend.api import (
     openapi_events,
     responses,
 )
-from emporium.frontend.api.fields import _Cancellation
+from emporium.frontend.api.fields import Cancellation
 from emporium.frontend.api.openapi_blocks import (
-    _MANAGER,
+    MANAGER,
     READER,
     SELLER,
     Document,
@@ -37,7 +37,6 @@ from emporium.frontend.api.openapi_blocks import (
     ref,
     with_headers,
 )
-from emporium.frontend.api.responses import _Problem
 from emporium.frontend.api.write_requests import CART_FIELDS
 from emporium.http._server import malformed
 from emporium.http._web import documents
@@ -136,7 +135,7 @@ def _items() -> Document:
         answers(created, *rejected),
         "MaybeIdempotencyKey",
         requestBody=json_request("ItemCreation"),
-        security=_MANAGER,
+        security=MANAGER,
     )
     change_several = operation(
         "changeItems",
@@ -144,7 +143,7 @@ def _items() -> Document:
         answers({200: body("The items after the change", "WrittenItems")}, 404, *rejected),
         "MaybeIdempotencyKey",
         requestBody=json_request("ItemChanges"),
-        security=_MANAGER,
+        security=MANAGER,
     )
     change = operation(
         "changeItem",
@@ -153,7 +152,7 @@ def _items() -> Document:
         "Item",
         "MaybeIdempotencyKey",
         requestBody=json_request("ItemChange"),
-        security=_MANAGER,
+        security=MANAGER,
     )
     return {
         "/v1/items": {
@@ -326,7 +325,7 @@ def _schemas(sides: Sequence[str]) -> Document:
         fields.Cart,
         fields.CartLine,
         fields.SingleItemCart,
-        _Cancellation,
+        Cancellation,
         responses.WrittenItems,
         responses.OrderLine,
         responses.Item,
@@ -334,7 +333,7 @@ def _schemas(sides: Sequence[str]) -> Document:
         responses.Order,
         responses.OrderPage,
         responses.PurchaseState,
-        _Problem,
+        responses.Problem,
     )
     for name, options in (
         ("OrderRequest", ("Purchase", "Cart", "SingleItemCart")),

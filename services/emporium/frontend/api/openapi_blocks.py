@@ -12,8 +12,8 @@ _ANY: Final = (400, 403, 413, 414, 431, 503)
 """Any route may answer these: to a malformed request, a foreign `Host`, without a free thread."""
 _KIND_OF_PROBLEM: Final = {401: "Unauthorized", 429: "Busy", 503: "Busy"}
 OPERATOR: Final[list[dict[str, list[str]]]] = [{"operator": []}]
-_MANAGER: Final[list[dict[str, list[str]]]] = [*OPERATOR, {"manage": []}]
-SELLER: Final[list[dict[str, list[str]]]] = [*_MANAGER, {"sell": []}]
+MANAGER: Final[list[dict[str, list[str]]]] = [*OPERATOR, {"manage": []}]
+SELLER: Final[list[dict[str, list[str]]]] = [*MANAGER, {"sell": []}]
 READER: Final[list[dict[str, list[str]]]] = [*SELLER, {"read": []}]
 
 

@@ -20,9 +20,9 @@ from emporium.frontend.api.openapi_blocks import (
     parameter,
     with_headers,
 )
-from emporium.frontend.api.responses import _Access
+from emporium.frontend.api.responses import Access
 from emporium.frontend.ui.page_files import KINDS, PLAIN
-from emporium.frontend.ui.routes_page import _VIEW
+from emporium.frontend.ui.routes_page import VIEW
 from emporium.ops.deprecated_names import FIELDS, Aliases
 
 
@@ -33,7 +33,7 @@ def paths() -> Document:
 
 def schemas() -> Document:
     """The records that they return."""
-    found = json_schemas.components(Replica, Cluster, Frontend, FaultInForce, History, _Access)
+    found = json_schemas.components(Replica, Cluster, Frontend, FaultInForce, History, Access)
     _add_aliases(found["Cluster"], FIELDS["cluster"])
     _add_aliases(found["Replica"], FIELDS["cluster replica"])
     return found
@@ -89,7 +89,7 @@ def _own() -> Document:
         "/v1/openapi.json": {
             "get": operation("showDocument", "Get the OpenAPI document", answers({200: this}))
         },
-        "/": {"get": operation("showPage", "Get the web UI", html, parameters=[declared(_VIEW)])},
+        "/": {"get": operation("showPage", "Get the web UI", html, parameters=[declared(VIEW)])},
         "/page/{file}": {
             "get": operation("showPageFile", "Get a web UI asset", file, parameters=[named])
         },

@@ -15,7 +15,7 @@ from emporium.frontend.api.openapi_blocks import (
     ref,
 )
 from emporium.frontend.events import pages
-from emporium.frontend.events.pages import _EventLine
+from emporium.frontend.events.pages import EventLine
 
 _DESCRIPTION: Final = (
     "Returns changes to orders and items in commit order, without gaps. Pass `next` as `after` to"
@@ -40,7 +40,7 @@ def paths() -> Document:
 def schemas() -> Document:
     """The feed's response bodies."""
     found = json_schemas.components(
-        pages.EventPage, pages.Event, pages.EventOrder, _EventLine, pages.EventItem
+        pages.EventPage, pages.Event, pages.EventOrder, EventLine, pages.EventItem
     )
     variants = {
         "OrderEvent": _variant(found["Event"], "order", "previous_state"),

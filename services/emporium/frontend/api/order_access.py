@@ -28,6 +28,11 @@ class Viewer:
         scope = access.scope_of(limits, authorization)
         return cls(scope, tuple(filter(None, keys)), limits.keys_private)
 
+    @classmethod
+    def current(cls, limits: Limits, *keys: str) -> Viewer:
+        """Like `of`, for the current request."""
+        return cls(access.caller_scope(limits), tuple(filter(None, keys)), limits.keys_private)
+
     def owns(self, sale: Sale) -> bool:
         """Whether the caller presented the order's key, and could not have read it elsewhere."""
         own = sale.request_id.encode()

@@ -12,11 +12,11 @@ from emporium.contracts._item_rules import ITEM_CHANGED
 from emporium.contracts.catalog_requests import MOST_STOCK, OUT_OF_STOCK, STOCK_LIMIT, UNKNOWN_ITEM
 from emporium.contracts.events import CANCELLED
 from emporium.contracts.shop_requests import (
-    _INVALID_ITEM,
-    _LINE_LIMIT,
-    _ORDER_STATE,
-    _STATES,
-    _UNKNOWN_ORDER,
+    INVALID_ITEM,
+    LINE_LIMIT,
+    ORDER_STATE,
+    ORDER_STATES,
+    UNKNOWN_ORDER,
     _ExplainedRejection,
 )
 from emporium.ops import errors
@@ -60,10 +60,10 @@ _PROBLEMS: Final = {
     shop.ITEM_EXISTS: _Problem(errors.ItemExists, "item {item} already exists"),
     shop.ITEM_LIMIT: _Problem(errors.ItemLimit, "the limit is {value} items per store", "limit"),
     ITEM_CHANGED: _Problem(_ItemChanged, "item {item} has changed since that revision was read"),
-    _UNKNOWN_ORDER: _Problem(
+    UNKNOWN_ORDER: _Problem(
         errors.NotFound, "the order in `replaces` does not exist or has another idempotency key"
     ),
-    _LINE_LIMIT: _Problem(
+    LINE_LIMIT: _Problem(
         partial(errors.BadRequest, "lines"),
         "lines and the items that they use must not exceed {value} together",
         "limit",
@@ -81,10 +81,10 @@ def error_of(
     if 0 <= rejection.line < len(items):
         members |= {"line": rejection.line, "item": found.item or items[rejection.line]}
     error: errors.RequestError
-    if rejection.reason == _INVALID_ITEM:
+    if rejection.reason == INVALID_ITEM:
         error = errors.BadRequest(prefix + found.field, f"{prefix}{found.field} {found.rule}")
-    elif rejection.reason == _ORDER_STATE:
-        members["state"] = _STATES[rejection.value]
+    elif rejection.reason == ORDER_STATE:
+        members["state"] = ORDER_STATES[rejection.value]
         members |= {"replaced_by": found.replaced_by} if found.replaced_by else {}
         error = errors.WrongOrderState(_why_irreplaceable(members))
     else:

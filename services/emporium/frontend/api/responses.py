@@ -182,7 +182,7 @@ class Played(Struct):
     number: int
 
 
-class _Access(Struct):
+class Access(Struct):
     """The caller's `token`: read, sell, manage or operator, or null if it has no valid one."""
 
     token: str | None
@@ -209,11 +209,6 @@ class Problem(Struct):
     price: Cents | UnsetType = UNSET
     limit: int | UnsetType = UNSET
     state: OrderStatus | UnsetType = UNSET
-
-
-class _Problem(Problem):
-    __doc__ = Problem.__doc__
-
     replaced_by: int | UnsetType = UNSET
     sale_starts_at: Timestamp | UnsetType = UNSET
     sale_ends_at: Timestamp | UnsetType = UNSET

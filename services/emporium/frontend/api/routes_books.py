@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from flask import Blueprint, Response, request
+from flask import Blueprint, Response
 
 from emporium.contracts.catalog_requests import Sale
 from emporium.frontend.api import fields, responses
@@ -39,7 +39,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         if customer := fields.CUSTOMER.read(query):
             access.require(dependencies.limits, access.READ)
         found, rest = newest(before, limit, customer)
-        viewer = Viewer.of(dependencies.limits, request.headers.get("Authorization"))
+        viewer = Viewer.current(dependencies.limits)
         orders = [viewer.view(sale) for sale in found]
         return web.answer(responses.LedgerPage(orders, rest), 200, NO_STORE)
 

@@ -31,7 +31,7 @@ from emporium.frontend.api.representations import item_of
 from emporium.frontend.api.routes_answers import read_reply
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.http._web import documents, logged_keys, validation, web
-from emporium.http._web.access import _require_manager
+from emporium.http._web.access import require_manager
 from emporium.http._web.loop_routes import async_route
 from emporium.http._web.replies import Reply
 from emporium.http._web.web import KEY_HEADER
@@ -120,7 +120,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
 def _authorized_key(limits: web.Limits) -> str:
     """The idempotency key of an item write. Raises Unauthorized, BadRequest."""
-    _require_manager(limits)
+    require_manager(limits)
     logged_keys.mark_public(request.environ, limits)
     web.parameters()
     key = request.headers.get(KEY_HEADER)

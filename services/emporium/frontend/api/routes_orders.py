@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any, Literal
 
 from flask import Blueprint
@@ -31,19 +32,18 @@ from emporium.contracts.shop_requests import (
 )
 from emporium.frontend.api import fields, rejections, responses, write_requests
 from emporium.frontend.api.answer_headers import NO_STORE, write_headers
-from emporium.frontend.api.fields import _Cancellation
+from emporium.frontend.api.fields import Cancellation
 from emporium.frontend.api.order_access import Viewer
 from emporium.frontend.api.representations import order_of
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.frontend.monitor.sales_meter import SalesMeter
 from emporium.frontend.routing.order_reader import OrderReader
 from emporium.frontend.routing.permits import single_permit
 from emporium.frontend.routing.purchasing import PurchaseOutcome
 from emporium.http._overload.passes import next_pass
-from emporium.http._overload.request_queue import Line, _arrival_ms
+from emporium.http._overload.request_queue import arrival_ms
 from emporium.http._web import access, documents, public_keys, request_ids, validation, web
 from emporium.http._web.current import header
-from emporium.http._web.loop_routes import _Queue, async_route
+from emporium.http._web.loop_routes import Queue, async_route, queued_route
 from emporium.http._web.replies import Reply, encoded_reply, json_reply
 from emporium.http._web.web import KEY_HEADER
 from emporium.ops import errors
@@ -93,26 +93,20 @@ def _error_of(
             return errors.OutOfStock(f"item {items[0]}: {reason.replace('_', ' ')}").settling(key)
 
 
-def _order_queue(line: Line, meter: SalesMeter, limits: web.Limits) -> _Queue:
-    """Lets the writes of these routes wait in `line` before they are routed."""
-
-    def may_order(environ: dict[str, Any]) -> bool:
-        return access._may_order(limits, environ.get("HTTP_AUTHORIZATION"))  # noqa: SLF001
-
-    uncounted = dict.fromkeys((_CONFIRM, _CANCEL), lambda _error: None)
-    return _Queue(line, {ROUTE: meter._rejected, **uncounted}, may_order)  # noqa: SLF001 - not a released name
-
-
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     """The routes."""
     routes = Blueprint("orders", __name__)
     limits, orders = dependencies.limits, OrderReader(dependencies.cluster, dependencies.reader)
+    line, meter = dependencies.writer.line, dependencies.observer.meter
+    may_order = partial(access.may_order, limits)
+    placements = Queue(line, may_order, meter.count_rejection) if line else None
+    changes = Queue(line, may_order) if line else None
 
     @routes.post(ROUTE)
-    @async_route
+    @queued_route(placements)
     async def place_order() -> Reply:
-        started = _arrival_ms(dependencies.clock)
-        access.require_to_order(limits, header("Authorization"))
+        started = arrival_ms(dependencies.clock)
+        access.require_buyer(limits)
         web.parameters()
         request_id = id_of(header(KEY_HEADER))
         body = write_requests.batch_document(limits, "lines", *FIELDS)
@@ -127,12 +121,12 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         return encoded_reply(encoded, headers, 200 if repeated else 201)
 
     @routes.post(_CONFIRM)
-    @async_route
+    @queued_route(changes)
     async def confirm_order(number: str) -> Reply:
         return await _settle_route(dependencies, number, CONFIRMED)
 
     @routes.post(_CANCEL)
-    @async_route
+    @queued_route(changes)
     async def cancel_order(number: str) -> Reply:
         return await _settle_route(dependencies, number, CANCELLED)
 
@@ -149,7 +143,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
                 detail = f"order {wanted} does not exist or requires its idempotency key"
                 raise errors.NotFound(detail)
             sale = await orders.current(sale, level)
-        viewer = Viewer.of(limits, header("Authorization"), key)
+        viewer = Viewer.current(limits, key)
         return json_reply(viewer.view(sale), 200, NO_STORE)
 
     @routes.get("/v1/orders")
@@ -161,7 +155,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         limit, customer = fields.ORDER_LIST_LIMIT.read(query), fields.CUSTOMER.read(query)
         async with single_permit():
             page = await orders.page(after, limit, level, customer)
-        viewer = Viewer.of(limits, header("Authorization"))
+        viewer = Viewer.current(limits)
         listed = [viewer.view(sale) for sale in page.orders]
         rest = listed[-1].number if page.more else None
         return json_reply(responses.OrderPage(listed, page.watermark, rest), 200, NO_STORE)
@@ -222,19 +216,19 @@ async def _place(
 async def _settle_route(
     dependencies: FrontendDependencies, number: str, state: Literal["confirmed", "cancelled"]
 ) -> Reply:
-    started = _arrival_ms(dependencies.clock)
+    started = arrival_ms(dependencies.clock)
     proof = fields.KEY_IN_QUERY.read(web.parameters("request_id"))
     key = request_ids.given({})
     change = SettleOrder(key or proof or new_request_id(), fields.ORDER_NUMBER.parse(number), state)
     if web.has_body() and (content := web.body(web.JSON, "")):
-        known = validation.field_names(_Cancellation) if state == CANCELLED else ()
+        known = validation.field_names(Cancellation) if state == CANCELLED else ()
         if document := web.json_fields(content, *known):
-            required = validation.convert(document, _Cancellation).if_state
+            required = validation.convert(document, Cancellation).if_state
             if required is not UNSET:
                 change = _ConditionalSettle(
                     change.request_id, change.number, state, if_state=required
                 )
-    viewer = Viewer.of(dependencies.limits, header("Authorization"), key, proof)
+    viewer = Viewer.current(dependencies.limits, key, proof)
     await next_pass()
     result, timings = await _settle(dependencies, viewer, change, proof)
     headers = write_headers(timings, dependencies.clock.now_ms() - started)

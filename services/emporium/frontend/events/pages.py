@@ -27,7 +27,7 @@ TYPES: Final = (
 )
 
 
-class _EventLine(OrderLine):
+class EventLine(OrderLine):
     """One item of an order's event. If `used` is true, the order's items took these units through
     their `uses`, and the price is 0. Such lines come last."""
 
@@ -40,7 +40,7 @@ class EventOrder(Struct):
     that line's `item`, `quantity` and `price`."""
 
     number: int
-    lines: list[_EventLine]
+    lines: list[EventLine]
     total: int
     state: OrderStatus
     expires_at: Timestamp | None
@@ -121,8 +121,8 @@ def _events(entry: FeedEntry, place: int) -> Iterator[Event]:
 
 def _order(change: OrderChange) -> EventOrder:
     ordered = as_ordered(change).lines
-    lines = [_EventLine(line.item, line.quantity, line.price) for line in ordered]
-    lines += [_EventLine(line.item, line.quantity, 0, used=True) for line in used_lines(change)]
+    lines = [EventLine(line.item, line.quantity, line.price) for line in ordered]
+    lines += [EventLine(line.item, line.quantity, 0, used=True) for line in used_lines(change)]
     order = EventOrder(
         number=change.number,
         lines=lines,

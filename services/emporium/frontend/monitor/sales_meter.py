@@ -17,7 +17,7 @@ from typing import Final, Self
 
 from emporium.contracts.frontend_reports import SalesSecond
 from emporium.frontend.monitor.latencies import bucket_of
-from emporium.http._overload.request_queue import _arrival_ms
+from emporium.http._overload.request_queue import arrival_ms
 from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.errors import ServiceError
 from emporium.ops.telemetry.metrics import FAILED, RECORDED, REFUSED, REPEATED, UNKNOWN
@@ -93,13 +93,13 @@ class SalesMeter:
     def purchase(self) -> PurchaseTimer:
         """A context that times one purchase. After a ServiceError the customer doesn't know its
         outcome; any other exception says nothing about the store."""
-        timer = PurchaseTimer(self._clock.stamp_ms(), partial(self._end, _arrival_ms(self._clock)))
+        timer = PurchaseTimer(self._clock.stamp_ms(), partial(self._end, arrival_ms(self._clock)))
         with self._lock:
             self._forget_failures()
             self._under_way[timer] = None
         return timer
 
-    def _rejected(self, error: ServiceError) -> None:
+    def count_rejection(self, error: ServiceError) -> None:
         """Count a purchase that has failed before it was routed."""
         self._end(self._clock.now_ms(), PurchaseTimer(self._clock.stamp_ms()), error)
 

@@ -332,7 +332,7 @@ class ClusterClient:
             self._react_to(self._view.tick(self._clock.now_ms()))
             self._nominate()
             reports = self._view.report(self._clock.now_ms())
-            calm_ms = 0.0 if self._picker else self._view._calm_ms(self._clock.now_ms())  # noqa: SLF001
+            calm_ms = 0.0 if self._picker else self._view.calm_ms(self._clock.now_ms())
         for name, vitals in reports:
             self._caller.send(*name, vitals)
         return max(calm_ms, LOOK_MS)

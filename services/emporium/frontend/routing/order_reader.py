@@ -18,7 +18,7 @@ from emporium.contracts.order_requests import OrderFound, OrderMissing, ReadOrde
 from emporium.contracts.shop_requests import ListOrders, OrderList
 from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.cluster_client import ClusterClient
-from emporium.frontend.routing.reading import _LEADER_FIRST, Reader
+from emporium.frontend.routing.reading import LEADER_FIRST, Reader
 from emporium.ops import errors
 
 STATE_TIMEOUT_MS: Final = 2_000.0
@@ -51,7 +51,7 @@ class OrderReader:
     ) -> Sale | None:
         """An order, to check access to it. Its state may be stale: pass it to `current`. A
         `recent` order is requested from the leader first, because followers may lack it."""
-        where = _LEADER_FIRST if recent else level
+        where = LEADER_FIRST if recent else level
         found = await self.reader.ask_async("order", ReadOrder(number, level), where)
         if not isinstance(found, OrderFound | OrderMissing):
             raise errors.NotServing("unexpected response from the order replica")

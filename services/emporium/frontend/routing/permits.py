@@ -7,40 +7,39 @@ released its permit between calls, a busy frontend would reject the second call 
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import AbstractAsyncContextManager, AbstractContextManager
-from contextvars import ContextVar
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
 from typing import Final
 
+from emporium.http._overload.request_queue import HELD_PERMIT, HeldPermit
 from emporium.ops.coroutines import on_loop
 
+_ALREADY_HELD: Final = nullcontext()
 
-class _SinglePermit:
-    __slots__ = ("_token", "gate", "started_ms")
 
-    def __init__(self) -> None:
-        self.gate: SharedGate | None = None  # set once the permit is held
-        self.started_ms = 0.0
+class _SinglePermit(HeldPermit):
+    __slots__ = ("_token", "gate")
+
+    def __init__(self, gate: SharedGate | None) -> None:
+        self.gate, self.since = gate, None
 
     async def __aenter__(self) -> None:
-        self._token = _current.set(self)
+        self._token = HELD_PERMIT.set(self)
 
     async def __aexit__(self, *_: object) -> None:
-        _current.reset(self._token)
-        if self.gate is not None:
+        HELD_PERMIT.reset(self._token)
+        if self.gate is not None and self.since is not None:
             await self.gate.__aexit__()
 
 
-_current: Final[ContextVar[_SinglePermit | None]] = ContextVar("permit", default=None)
-
-
-def single_permit() -> AbstractAsyncContextManager[None]:
-    """Keep the permit of the block's first call until the block ends. Blocks must not nest."""
-    return _SinglePermit()
+def single_permit(gate: SharedGate | None = None) -> AbstractAsyncContextManager[None]:
+    """Keep the permit of the block's first call until the block ends. It is taken from `gate`, by
+    default from that call's own. An admitted request has its permit already."""
+    return _SinglePermit(gate) if HELD_PERMIT.get() is None else _ALREADY_HELD
 
 
 class SharedGate:
-    """Takes a permit of `gate` in a thread, and of `loop_gate` on the event loop. It honors
-    `single_permit`."""
+    """Takes a permit of `gate` in a thread, and of `loop_gate` on the event loop. A request that
+    holds a permit takes no other."""
 
     def __init__(
         self,
@@ -52,20 +51,25 @@ class SharedGate:
 
     async def __aenter__(self) -> float:
         """Return the ms of the request's timeout that are used up. Raises as the gate does."""
-        request = _current.get()
-        if request is not None and request.gate is not None:
-            return self._now_ms() - request.started_ms
-        if self._loop_gate is not None and on_loop():
-            waited_ms = await self._loop_gate.__aenter__()
-        else:
-            waited_ms = self._gate.__enter__()
-        if request is not None:
-            request.gate, request.started_ms = self, self._now_ms() - waited_ms
+        held = HELD_PERMIT.get()
+        if held is not None and held.since is not None:
+            return self._now_ms() - held.since
+        if not isinstance(held, _SinglePermit):
+            return await self.take()
+        held.gate = held.gate or self
+        waited_ms = await held.gate.take()
+        held.since = self._now_ms() - waited_ms
         return waited_ms
+
+    async def take(self) -> float:
+        """Take a new permit, and return the wait in ms."""
+        if self._loop_gate is not None and on_loop():
+            return await self._loop_gate.__aenter__()
+        return self._gate.__enter__()
 
     async def __aexit__(self, *_: object) -> None:
         """Release the permit, unless the request keeps it."""
-        if _current.get() is not None:
+        if HELD_PERMIT.get() is not None:
             return
         if self._loop_gate is not None and on_loop():
             await self._loop_gate.__aexit__(None, None, None)

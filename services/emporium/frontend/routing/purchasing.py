@@ -28,6 +28,7 @@ from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.frontend.routing.permits import SharedGate
 from emporium.frontend.routing.tries import MOST_TRIES, Tries
+from emporium.http._overload.request_queue import Line
 from emporium.ops import errors
 from emporium.ops.coroutines import blocking
 
@@ -49,7 +50,8 @@ class Writer:
         loop_gate: AbstractAsyncContextManager[float] | None = None,
     ) -> None:
         """`on_order` gets each order of which a customer is told. `loop_gate` replaces `gate` on
-        the event loop."""
+        the event loop. If it is a `Line`, the order routes use it for admission."""
+        self.line = loop_gate if isinstance(loop_gate, Line) else None
         self._cluster = cluster
         self._gate = SharedGate(gate, cluster.now_ms, loop_gate)
         self._timeout_ms = timeout_ms

@@ -36,7 +36,7 @@ from emporium.ops.coroutines import blocking
 FIRST_PAUSE_MS, LONGEST_PAUSE_MS = 5.0, 80.0
 MOST_TRIES = 200
 CATALOG = "catalog"
-_LEADER_FIRST = "leader first"  # routes like LINEARIZABLE after the first attempt
+LEADER_FIRST = "leader first"  # routes like LINEARIZABLE after the first attempt
 
 
 @dataclass(slots=True)
@@ -72,7 +72,7 @@ class Reader:
         self._cluster = cluster
         self._copies = copies
         self._gate = SharedGate(gate, cluster.now_ms, loop_gate)
-        self._list_gate = SharedGate(gate, cluster.now_ms, list_gate or loop_gate)
+        self.list_gate = SharedGate(gate, cluster.now_ms, list_gate or loop_gate)
         self._timeout_ms = timeout_ms
         self._try_ms = failure_timeout_ms
 
@@ -158,7 +158,7 @@ class Reader:
     ) -> object:
         """Return the answer of a replica of the group. `timeout_ms` shortens the read's timeout.
         Raises NotServing, Overloaded, BadRequest, FeatureNotEnabled."""
-        async with self._list_gate if _is_list(query) else self._gate as waited_ms:
+        async with self.list_gate if _is_list(query) else self._gate as waited_ms:
             return await self._ask(
                 role, query, level, min(timeout_ms, self._timeout_ms - waited_ms)
             )
@@ -217,7 +217,7 @@ class Reader:
         if level == PRIMARY:
             leader = self._cluster.direct_leader(role)
             return NO_REPLICA if leader is None else leader.replica
-        if level == _LEADER_FIRST and not tried and (leader := self._cluster.leader(role)):
+        if level == LEADER_FIRST and not tried and (leader := self._cluster.leader(role)):
             return leader.route
         chosen = self._cluster.choose(role, without=tried)
         if chosen == NO_REPLICA and level == LOCAL:  # one without a majority will do

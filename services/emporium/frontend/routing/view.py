@@ -145,7 +145,7 @@ class ClusterView:
             changes += self._settle(role)
         return changes
 
-    def _calm_ms(self, now: float) -> float:
+    def calm_ms(self, now: float) -> float:
         """For how long time alone changes nothing, at most a quarter of the failure timeout. It is
         0 while any replica is unhealthy or any leader is not reached directly."""
         direct = all(each and each.route == each.replica for each in self._leaders.values())

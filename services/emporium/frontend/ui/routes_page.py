@@ -17,7 +17,7 @@ from emporium.http._web.validation import Parameter
 from emporium.ops import errors
 
 HOST_NAME = re.compile(r"[A-Za-z0-9.-]{1,253}")
-_VIEW = Parameter[str](
+VIEW = Parameter[str](
     "view",
     "query",
     Literal["sale", "items", "item", "orders", "order", "cluster"],
@@ -35,7 +35,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     def show_page() -> Response:
         # Other parameters are for the page's scripts, or were added to a link by a mail service.
         own = (each for each in request.query_string.split(b"&") if each.startswith(b"view="))
-        view = _VIEW.read(web.form_fields(b"&".join(own), _VIEW.name)) or first_view
+        view = VIEW.read(web.form_fields(b"&".join(own), VIEW.name)) or first_view
         return answer(page_files.FIRST if view == "cluster" else "staff.html")
 
     @routes.get("/page/<rest:file>")

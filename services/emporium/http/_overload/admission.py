@@ -1,4 +1,4 @@
-"""Queues a request for its permit before it is routed.
+"""Queues a request for its permit before its handler runs.
 
 Under overload, most waiting requests time out. Here such a request has cost only its headers: it
 has no task, no timer and no parsed body.
@@ -21,7 +21,7 @@ SWEEP_MS: Final = 20.0
 
 
 class Admission(Generic[T]):
-    """The unrouted requests in one line, whose permits are all released on the event loop."""
+    """The waiting requests in one line, whose permits are all released on the event loop."""
 
     def __init__(
         self,
@@ -35,11 +35,11 @@ class Admission(Generic[T]):
         self._waiting: deque[tuple[T, QueuedRequest]] = deque()
         self._starting = self._sweeping = False
 
-    def add(self, request: T, arrived_ms: float) -> None:
+    def add(self, request: T) -> None:
         """Start or reject a request, now or later."""
         permit = QueuedRequest(self._granted)
-        if not self._line._request(permit, arrived_ms):  # noqa: SLF001 - not a released name
-            self._reject([request], self._line._rejection("queue-full"))  # noqa: SLF001
+        if not self._line.request(permit):
+            self._reject([request], self._line.rejection("queue-full"))
             return
         self._waiting.append((request, permit))
         if permit.granted:
@@ -73,4 +73,4 @@ class Admission(Generic[T]):
             late.append(waiting.popleft()[0])
         self._sweep_later()
         if late:
-            self._reject(late, self._line._rejection("long-wait", len(late)))  # noqa: SLF001
+            self._reject(late, self._line.rejection("long-wait", len(late)))

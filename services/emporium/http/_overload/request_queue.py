@@ -5,7 +5,7 @@ request takes a permit before it calls another process. When all permits are tak
 holds no thread meanwhile: it has done nothing yet, so its work is broken off (`Queued`), and the
 worker restarts it when it has a permit. A request that can't be restarted (in tests, under other
 servers) is refused. On the event loop, a request simply awaits its permit, and an order does so
-before it is routed (`_admission`).
+before its handler runs (`admission.py`).
 
 There are lines for different kinds of requests, and they take turns: a read doesn't wait for all
 the purchases that came before it. A line is bounded in number and in time. A request for a
@@ -80,14 +80,23 @@ class QueuedRequest:
             self.line.give_up(self)
 
 
-_ADMITTED: Final[ContextVar[QueuedRequest | None]] = ContextVar("admitted", default=None)
-"""The permit that a request on the event loop got before it was routed. It covers all its calls."""
+class HeldPermit:
+    """The one permit that covers all calls of a request."""
+
+    __slots__ = ("since",)
+
+    def __init__(self, since: float | None) -> None:
+        self.since = since  # when the wait for it began; None until it is taken
 
 
-def _arrival_ms(clock: Clock) -> float:
+HELD_PERMIT: Final[ContextVar[HeldPermit | None]] = ContextVar("permit", default=None)
+"""Set by the dispatcher for an admitted request, and otherwise by `single_permit`."""
+
+
+def arrival_ms(clock: Clock) -> float:
     """When the current request arrived if it has been admitted, and otherwise the time."""
-    permit = _ADMITTED.get()
-    return clock.now_ms() if permit is None else permit.since
+    permit = HELD_PERMIT.get()
+    return clock.now_ms() if permit is None or permit.since is None else permit.since
 
 
 @contextmanager
@@ -201,8 +210,6 @@ class Line:
 
     async def __aenter__(self) -> float:
         """Take a permit. On the event loop, wait for it instead of raising Queued."""
-        if (admitted := _ADMITTED.get()) is not None:
-            return self._permits.clock.now_ms() - admitted.since
         if not on_loop():
             return self.__enter__()
         permits = self._permits
@@ -212,30 +219,29 @@ class Line:
                 return 0.0
         granted = Wakeup()
         request = QueuedRequest(granted.set)
-        if not self._request(request, self.now_ms()):
-            raise self._rejection("queue-full")
+        if not self.request(request):
+            raise self.rejection("queue-full")
         if request.granted or await request.await_permit(granted):
             return self.now_ms() - request.since
-        raise self._rejection("long-wait")
+        raise self.rejection("long-wait")
 
     async def __aexit__(self, *_: object) -> None:
         """Give the permit back."""
-        if _ADMITTED.get() is None:
-            self._permits.release()
+        self._permits.release()
 
-    def _request(self, request: QueuedRequest, since: float) -> bool:
+    def request(self, request: QueuedRequest) -> bool:
         """Grant a free permit without a wake-up, or queue the request. False: the line is full."""
         permits = self._permits
         with permits.lock:
             if permits.free > 0:
                 permits.free -= 1
                 request.line, request.granted = self, True
+                request.since = request.until = permits.clock.now_ms()
             elif len(self._waiting) < permits.most_waiting:
                 self._enqueue(request)
-            request.since, request.until = since, since + permits.patience_ms
         return request.line is not None
 
-    def _rejection(self, reason: str, count: int = 1) -> Overloaded:
+    def rejection(self, reason: str, count: int = 1) -> Overloaded:
         REQUEST_LOAD.refuse(reason, count)
         return Overloaded(max(round(self.wait_ms), RETRY_AFTER_MS), "the request queue is full")
 

@@ -11,12 +11,12 @@ import asyncio
 import os
 import signal
 import threading
-from functools import partial
+from functools import cached_property, partial
+from types import SimpleNamespace
 from typing import Any, ClassVar, Final
 
 import uvloop
 from gunicorn.workers.base import Worker
-from uvicorn_worker import UvicornWorker
 
 from emporium.http._process.parent_death import die_with_parent
 from emporium.http._server.connection import ClientConnection
@@ -50,12 +50,12 @@ async def _serve(worker: AsgiWorker, responder: Responder) -> None:
     dispatcher = Dispatcher(responder, loop, table, worker.app.found.max_body_bytes)
     protocol, limit = partial(ClientConnection, dispatcher), worker.cfg.worker_connections
     listeners = [Listener(each.sock, table, limit, protocol) for each in worker.sockets]
-    dispatcher.on_stall = [each._discard_backlog for each in listeners]  # noqa: SLF001
+    dispatcher.on_stall = [each.discard_backlog for each in listeners]
     while worker.alive and worker.ppid == os.getppid():
         dispatcher.tick()
-        worker._stopped = Wakeup()  # noqa: SLF001
+        worker.stopped = Wakeup()
         if worker.alive:
-            await worker._stopped.wait(1000 * (TICK_S if len(table) else _IDLE_TICK_S))  # noqa: SLF001
+            await worker.stopped.wait(1000 * (TICK_S if len(table) else _IDLE_TICK_S))
     for listener in listeners:
         listener.close()
     table.stop()
@@ -65,7 +65,7 @@ async def _serve(worker: AsgiWorker, responder: Responder) -> None:
         await asyncio.sleep(TICK_S)
 
 
-class AsgiWorker(UvicornWorker):  # type: ignore[misc]
+class AsgiWorker(Worker):  # type: ignore[misc]
     """Serves a role's WSGI application and its routes for the event loop."""
 
     CONFIG_KWARGS: ClassVar[dict[str, Any]] = {
@@ -84,7 +84,29 @@ class AsgiWorker(UvicornWorker):  # type: ignore[misc]
     timeouts: ClassVar[Timeouts] = Timeouts()
     quitting = False
     _leaving = _serving = False
-    _stopped: Wakeup | None = None
+    stopped: Wakeup | None = None
+
+    @cached_property
+    def config(self) -> Any:
+        """For subclasses that expect uvicorn's worker: its `Config`, or without uvicorn, an object
+        with the same settings. The server does not read it."""
+        settings = {
+            "app": None,
+            "log_config": None,
+            "timeout_keep_alive": self.cfg.keepalive,
+            "timeout_notify": self.timeout,
+            "forwarded_allow_ips": self.cfg.forwarded_allow_ips,
+            "backlog": self.cfg.backlog,
+        } | self.CONFIG_KWARGS
+        try:
+            from uvicorn import Config  # noqa: PLC0415 (optional)
+        except ImportError:
+            return SimpleNamespace(**settings)
+        return Config(**settings)
+
+    async def callback_notify(self) -> None:
+        """For such subclasses: tell the master that this worker is alive."""
+        self.notify()
 
     def init_process(self) -> None:
         """In the new process: die with the master, then load the role and serve."""
@@ -96,7 +118,7 @@ class AsgiWorker(UvicornWorker):  # type: ignore[misc]
         if self.app.nohup:
             self.SIGNALS = [number for number in Worker.SIGNALS if number != signal.SIGHUP]
             signal.signal(signal.SIGHUP, signal.SIG_IGN)
-        Worker.init_signals(self)
+        super().init_signals()
 
     def run(self) -> None:
         """Serve until stopped, then close everything."""
@@ -137,8 +159,8 @@ class AsgiWorker(UvicornWorker):  # type: ignore[misc]
 
     def _stop(self) -> None:
         self.alive = False
-        if self._stopped is not None:
-            self._stopped.set()
+        if self.stopped is not None:
+            self.stopped.set()
 
 
 class FrontendAsgiWorker(AsgiWorker):

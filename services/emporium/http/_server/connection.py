@@ -88,7 +88,7 @@ class ClientConnection(asyncio.Protocol):
     def __init__(self, dispatcher: Dispatching) -> None:
         self.stalls = dispatcher.stalls  # before this connection was accepted
         self._dispatcher, self._table = dispatcher, dispatcher.table
-        self._output = self._table._output  # noqa: SLF001 - not a released name
+        self._output = self._table.output
         self._limits = RequestLimits(dispatcher.max_body_bytes)
         self._unread, self._body = bytearray(), bytearray()
         self._headers: list[tuple[bytes, bytes]] | None = []  # None: trailers are ignored
@@ -257,7 +257,7 @@ class ClientConnection(asyncio.Protocol):
 
     def _buffered(self) -> None:
         """Bound the input that this connection keeps."""
-        if not self._hold(self._limits._memory() + len(self._unread)):  # noqa: SLF001
+        if not self._hold(self._limits.memory_bytes() + len(self._unread)):
             if self._serving or self._responded:
                 self._unread.clear()
                 self._last = True

@@ -61,7 +61,7 @@ class ConnectionTable:
         self._since: list[dict[Connection, float]] = [{} for _ in State]  # the oldest first
         self._unsent: dict[Connection, int] = {}
         self._stop_at = math.inf
-        self._output = OutputBudget(UNSENT_BYTES, clock, self._on_progress, self._drop_reader)
+        self.output = OutputBudget(UNSENT_BYTES, clock, self._on_progress, self._drop_reader)
 
     def __len__(self) -> int:
         """The number of open connections."""
@@ -86,7 +86,7 @@ class ConnectionTable:
 
     def remove(self, connection: Connection) -> bool:
         """Stop tracking a connection, and return whether it was tracked."""
-        self._output.forget(connection)
+        self.output.forget(connection)
         state = self._states.pop(connection, None)
         if state is not None:
             del self._since[state][connection]
@@ -122,7 +122,7 @@ class ConnectionTable:
         """Close the connections that have timed out."""
         now, timeouts = self._clock.now_ms(), self._timeouts
         stopped = now > self._stop_at
-        self._output.expire(timeouts.response_ms)
+        self.output.expire(timeouts.response_ms)
         self._close_finished(State.NEW, math.inf if stopped else now - timeouts.request_ms)
         self._close_finished(State.IDLE, math.inf if stopped else now - timeouts.idle_ms)
         self._close_finished(State.CLOSING, now - timeouts.closing_ms)
@@ -137,8 +137,8 @@ class ConnectionTable:
         """A connection stays while it has queued output, or no limit would cover that output."""
         for connection in self._older(state, moment):
             if self._stop_at < math.inf:
-                self._output.forget(connection)  # the kernel delivers it after the process exits
-            if self._output.pending(connection):
+                self.output.forget(connection)  # the kernel delivers it after the process exits
+            if self.output.pending(connection):
                 self.move(connection, state)
             else:
                 self._abort(connection)
@@ -158,6 +158,6 @@ class ConnectionTable:
         return list(itertools.takewhile(lambda each: since[each] < moment, since))
 
     def _abort(self, connection: Connection) -> None:
-        self._output.discard(connection)
+        self.output.discard(connection)
         self.remove(connection)
         connection.abort()

@@ -13,17 +13,17 @@ from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, Final
 
 from emporium.contracts.failures import RETRY_AFTER_MS
-from emporium.contracts.limits import _MAX_STALL_MS
+from emporium.contracts.limits import MAX_STALL_MS
 from emporium.http._overload.admission import Admission
 from emporium.http._overload.lanes import Lane
 from emporium.http._overload.passes import IN_PASSES, MIN_ORDERS, next_pass
-from emporium.http._overload.request_queue import _ADMITTED, QueuedRequest
+from emporium.http._overload.request_queue import HELD_PERMIT, HeldPermit, Line, QueuedRequest
 from emporium.http._server.connection import STREAM_BUFFER_BYTES, ClientConnection
 from emporium.http._server.connection_table import ConnectionTable
 from emporium.http._server.input_budget import InputBudget
 from emporium.http._server.long_bodies import REST, LongBodies
 from emporium.http._server.malformed import RequestRefused, problem_parts
-from emporium.http._server.request_limits import _SMALL_BODY_BYTES
+from emporium.http._server.request_limits import SMALL_BODY_BYTES
 from emporium.http._server.wsgi_adapter import WsgiAdapter
 from emporium.http._web.documents import ERROR_FORM
 from emporium.http._web.feeds import Viewer
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIApplication, WSGIEnvironment
 
 VIEWER_CHECK_MS: Final = 1_000.0
-LARGE_BODY_BYTES: Final = _SMALL_BODY_BYTES
+LARGE_BODY_BYTES: Final = SMALL_BODY_BYTES
 BYTES_PER_COST: Final = 256
 """Parsing this much of a body takes about as long as serving a small request."""
 PROMPT_REJECTIONS: Final = 20
@@ -65,13 +65,13 @@ class Responder:
         """Raises RuntimeError if the threads cannot be started."""
         extensions = getattr(app, "extensions", {})
         self.queue_timeout_ms = queue_timeout_ms
-        self._routes: LoopRoutes | None = extensions.get(LOOP_ROUTES)
+        self.routes: LoopRoutes | None = extensions.get(LOOP_ROUTES)
         self._error_form = extensions.get(ERROR_FORM)
         self._adapter = WsgiAdapter(app, threads, queue_timeout_ms)
 
     async def respond(self, environ: WSGIEnvironment) -> Reply:
         """Raises RequestRefused under overload, and whatever the application raises."""
-        if reply := self._routes and await self._routes.respond(environ):
+        if reply := self.routes and await self.routes.respond(environ):
             return reply
         if self.long_bodies:
             environ[REST] = []
@@ -109,13 +109,11 @@ class Dispatcher:
         self.budget = InputBudget(clock)
         self.date = ""  # the header
         self.stalls = 0
-        self.orders = 0  # that have or await a permit of `_admission`
+        self.orders = 0  # that have or await a permit of `_admissions`
         self.on_stall: list[Callable[[], object]] = []
         self._responder, self._clock = responder, clock
         self._writes, self._large, self._others = (Lane(loop, self._start) for _ in range(3))
-        self._routes: LoopRoutes = getattr(responder, "_routes", None)  # type: ignore[assignment]
-        queue = getattr(self._routes, "_queue", None)
-        self._admission = queue and Admission(loop, queue.line, self._start_admitted, self._reject)
+        self._admissions: dict[Line, Admission[_Request]] = {}
         self._rejections = Lane(loop, _send)
         self._long_bodies = responder.long_bodies = LongBodies()
         self._ticked = math.inf
@@ -132,7 +130,7 @@ class Dispatcher:
     def _notice_stall(self, now: float) -> None:
         """Requests may have waited in the kernel for any time while the process was suspended, and
         their keys may have been rejected and forgotten since (PROTOCOL 3.3)."""
-        if now - self._ticked > _MAX_STALL_MS:
+        if now - self._ticked > MAX_STALL_MS:
             self._ticked = now
             self.stalls += 1
             for discard in self.on_stall:
@@ -145,9 +143,12 @@ class Dispatcher:
             self._large.add(request, body_bytes // BYTES_PER_COST)
         elif connection.environ["REQUEST_METHOD"] != "POST" or connection.status in _INVALID:
             self._others.add(request, 1)
-        elif self._admission and self._routes._queues(connection.environ):  # noqa: SLF001
+        elif (routes := self._responder.routes) and (line := routes.line_for(connection.environ)):
+            if line not in self._admissions:
+                reject = partial(self._reject, routes)
+                self._admissions[line] = Admission(self.loop, line, self._start_admitted, reject)
             self.orders += 1
-            self._admission.add(request, request[1])
+            self._admissions[line].add(request)
         else:
             self._writes.add(request, 1)
 
@@ -175,7 +176,7 @@ class Dispatcher:
     ) -> None:
         environ, connection.status = connection.environ, 0
         if permit is not None:
-            _ADMITTED.set(permit)
+            HELD_PERMIT.set(HeldPermit(permit.since))
             IN_PASSES.set(self.orders >= MIN_ORDERS)
         try:
             try:
@@ -206,11 +207,11 @@ class Dispatcher:
                 connection.respond(self.problem(environ["PATH_INFO"], RequestRefused(500, "")))
         connection.on_response_complete()
 
-    def _reject(self, requests: list[_Request], error: Overloaded) -> None:
+    def _reject(self, routes: LoopRoutes, requests: list[_Request], error: Overloaded) -> None:
         self.orders -= len(requests)
         environs = [(connection.environ, arrived) for connection, arrived in requests]
-        replies = contextvars.Context().run(self._routes._rejections, environs, error)  # noqa: SLF001
-        now, timeout_ms = self._clock.now_ms(), self._routes._limits.request_timeout_ms  # noqa: SLF001
+        replies = contextvars.Context().run(routes.rejections, environs, error)
+        now, timeout_ms = self._clock.now_ms(), routes.limits.request_timeout_ms
         longest_ms = min(2 * self._responder.queue_timeout_ms, timeout_ms)
         for (connection, arrived), reply in zip(requests, replies, strict=True):
             delay_ms = self._delay_ms(reply, arrived)

@@ -45,7 +45,7 @@ class Listener:
         self._loop.remove_reader(self._socket.fileno())
         self._socket.close()
 
-    def _discard_backlog(self) -> None:
+    def discard_backlog(self) -> None:
         with contextlib.suppress(OSError):
             for _ in range(descriptors.USEFUL):  # more than the backlog holds
                 self._socket.accept()[0].close()

@@ -26,7 +26,7 @@ MOST_FRAMING: Final = 8
 """A chunked body may take this many times its limit on the wire. One-byte chunks take six."""
 _HEADER_OVERHEAD: Final = 128  # bytes of Python objects
 _PARSED_BYTES: Final = 4  # per byte of a small body, which is parsed before it waits for a permit
-_SMALL_BODY_BYTES: Final = 4_096
+SMALL_BODY_BYTES: Final = 4_096
 _TOKEN: Final = rb"[!#$%&'*+\-.^_`|~0-9A-Za-z]+"
 _EXTENSION: Final = rb";" + _TOKEN + rb"(?:=(?:" + _TOKEN + rb'|"[ !#-\[\]-~]*"))?'
 _SIZE_LINE: Final = re.compile(rb"([0-9a-fA-F]+)(?:" + _EXTENSION + rb")*\r\n")
@@ -62,13 +62,13 @@ class RequestLimits:
     def transfer_budget(self) -> None:
         """Do nothing: the connection accounts for the memory of its request."""
 
-    def _memory(self) -> int:
+    def memory_bytes(self) -> int:
         """What the request takes while it arrives or waits. Only received bytes count, so that an
         announced length alone cannot exhaust the budget."""
         if self._limit is None:
             return 2 * self.received + _HEADER_OVERHEAD * self._lines
         body = self._body - self._remaining
-        return self._head + body + _PARSED_BYTES * min(body, _SMALL_BODY_BYTES)
+        return self._head + body + _PARSED_BYTES * min(body, SMALL_BODY_BYTES)
 
     def next_piece(self, data: bytearray) -> bytes:
         """Remove and return what the parser may read next."""

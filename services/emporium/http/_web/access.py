@@ -4,18 +4,21 @@ Tokens are ranked: operator > manage > sell > read. Each includes the access of 
 `Limits.faults` grants everything to every caller.
 
 The values of `Scope` are released and leave no room between SELL and OPERATOR. The manage token
-therefore has the scope SELL, and the item writes ask for it with `_require_manager`.
+therefore has the scope SELL, and the item writes ask for it with `require_manager`.
 """
 
 from __future__ import annotations
 
 import hmac
 from enum import IntEnum
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from emporium.http._web.current import header
+from emporium.http._web.current import current_request
 from emporium.http._web.limits import Limits
 from emporium.ops import errors
+
+if TYPE_CHECKING:
+    from _typeshed.wsgi import WSGIEnvironment
 
 
 class Scope(IntEnum):
@@ -30,6 +33,7 @@ class Scope(IntEnum):
 READ: Final = Scope.READ
 SELL: Final = Scope.SELL
 OPERATOR: Final = Scope.OPERATOR
+_CHECKED: Final = "emporium.token"  # in a request's environment
 _ACCEPTED: Final = {
     READ: "read, sell, manage or operator",
     SELL: "sell, manage or operator",
@@ -46,10 +50,10 @@ _SCOPES: Final = {
 
 def scope_of(limits: Limits, authorization: str | None) -> Scope:
     """The highest scope that an `Authorization` header grants. Needs no request context."""
-    return _SCOPES[_token_of(limits, authorization)]
+    return _SCOPES[token_of(limits, authorization)]
 
 
-def _token_of(limits: Limits, authorization: str | None) -> str:
+def token_of(limits: Limits, authorization: str | None) -> str:
     """The name of the token in an `Authorization` header: "read", "sell", "manage" or "operator",
     or empty if it has no valid token. Needs no request context."""
     if limits.faults:
@@ -61,20 +65,34 @@ def _token_of(limits: Limits, authorization: str | None) -> str:
             ("read", limits.read_token),
             ("sell", limits.sell_token),
             ("operator", limits.operator_token),
-            ("manage", limits._manage_token),  # noqa: SLF001 - not a released name
+            ("manage", limits.manage_token),
             ("read", limits.new_read_token),
             ("sell", limits.new_sell_token),
             ("operator", limits.new_operator_token),
-            ("manage", limits._new_manage_token),  # noqa: SLF001 - not a released name
+            ("manage", limits.new_manage_token),
         ):
             if expected and hmac.compare_digest(given, expected.encode()):
                 return name
     return ""
 
 
+def caller_token(limits: Limits, environ: WSGIEnvironment | None = None) -> str:
+    """`token_of` a request, by default the current one. Its token is checked only once."""
+    environ = environ or current_request().environ
+    checked: tuple[Limits, str] | None = environ.get(_CHECKED)
+    if checked is None or checked[0] is not limits:
+        checked = environ[_CHECKED] = limits, token_of(limits, environ.get("HTTP_AUTHORIZATION"))
+    return checked[1]
+
+
+def caller_scope(limits: Limits, environ: WSGIEnvironment | None = None) -> Scope:
+    """The scope of `caller_token`."""
+    return _SCOPES[caller_token(limits, environ)]
+
+
 def has(limits: Limits, scope: Scope) -> bool:
     """Whether the current request has `scope`."""
-    return scope_of(limits, header("Authorization")) >= scope
+    return caller_scope(limits) >= scope
 
 
 def require(limits: Limits, scope: Scope) -> None:
@@ -83,9 +101,9 @@ def require(limits: Limits, scope: Scope) -> None:
         raise _unauthorized("this route", scope)
 
 
-def _require_manager(limits: Limits) -> None:
+def require_manager(limits: Limits) -> None:
     """Raises Unauthorized unless the current request has the manage or the operator token."""
-    if _token_of(limits, header("Authorization")) not in ("manage", "operator"):
+    if caller_token(limits) not in ("manage", "operator"):
         raise errors.Unauthorized(
             "this route requires the manage or operator token as a bearer token"
         )
@@ -94,12 +112,18 @@ def _require_manager(limits: Limits) -> None:
 def require_to_order(limits: Limits, authorization: str | None) -> None:
     """Raises Unauthorized unless a request with this `Authorization` header may place an order.
     Needs no request context."""
-    if not _may_order(limits, authorization):
+    require_buyer(limits, {"HTTP_AUTHORIZATION": authorization})
+
+
+def require_buyer(limits: Limits, environ: WSGIEnvironment | None = None) -> None:
+    """Raises Unauthorized unless `may_order`."""
+    if not may_order(limits, environ):
         raise _unauthorized("ordering", SELL)
 
 
-def _may_order(limits: Limits, authorization: str | None) -> bool:
-    return not limits.ordering_needs_token or scope_of(limits, authorization) >= SELL
+def may_order(limits: Limits, environ: WSGIEnvironment | None = None) -> bool:
+    """Whether a request, by default the current one, may place an order."""
+    return not limits.ordering_needs_token or caller_scope(limits, environ) >= SELL
 
 
 def _unauthorized(action: str, scope: Scope) -> errors.Unauthorized:

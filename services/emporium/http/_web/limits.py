@@ -28,5 +28,5 @@ class Limits:
     new_operator_token: str = field(default="", repr=False)
     new_sell_token: str = field(default="", repr=False)
     new_read_token: str = field(default="", repr=False)
-    _manage_token: str = field(default="", repr=False)
-    _new_manage_token: str = field(default="", repr=False)
+    manage_token: str = field(default="", repr=False)
+    new_manage_token: str = field(default="", repr=False)

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 from flask import Flask, Response
 from werkzeug.exceptions import HTTPException
 
-from emporium.http._overload.request_queue import Line, _arrival_ms
+from emporium.http._overload.request_queue import Line, arrival_ms
 from emporium.http._web import cross_site, documents, forwarded_prefix, problems, request_spans
 from emporium.http._web.application import TRACE_HEADER, TRACED, ReadyAnswer, Traced
 from emporium.http._web.current import LOOP_REQUEST, LoopRequest
@@ -34,21 +34,37 @@ LOOP_ROUTES: Final = "emporium.loop_routes"
 ON_LOOP_START: Final = "emporium.on_loop_start"
 """The key of an extension that the worker calls with its event loop, in that loop's thread."""
 REMEMBERED_PATHS: Final = 4_096
+_MATCH: Final = "emporium.match"  # in the environment of a request that `line_for` has routed
 
 Handler = Callable[..., Coroutine[Any, Any, Reply]]
 Respond = Callable[["WSGIEnvironment"], Awaitable[Reply | None]]
 
 
+class Queue(NamedTuple):
+    """Where the POST requests of a route wait for their permit, before its handler runs."""
+
+    line: Line
+    admits: Callable[[WSGIEnvironment], bool]  # whether this caller may take a place
+    count_rejection: Callable[[Overloaded], object] | None = None
+
+
+class _View:
+    def __init__(self, handler: Handler, queue: Queue | None) -> None:
+        self.handler, self.queue, self.__name__ = handler, queue, handler.__name__
+
+    def __call__(self, **arguments: str) -> Response:
+        return run_blocking(self.handler(**arguments)).to_flask()
+
+
 def async_route(handler: Handler) -> Callable[..., Response]:
     """Make a coroutine function a Flask view. It reads its request with `current_request`. Of
     Flask's hooks, only the app's `before_request` functions apply on the event loop."""
+    return _View(handler, None)
 
-    def view(**arguments: str) -> Response:
-        return run_blocking(handler(**arguments)).to_flask()
 
-    view.__name__ = handler.__name__
-    vars(view)["handler"] = handler
-    return view
+def queued_route(queue: Queue | None) -> Callable[[Handler], Callable[..., Response]]:
+    """Like `async_route`, for a route whose requests the dispatcher admits through `queue`."""
+    return functools.partial(_View, queue=queue)
 
 
 class KnownReads(Protocol):
@@ -61,29 +77,18 @@ class KnownReads(Protocol):
         """The response, or None if the route has to make it."""
 
 
-class _Queue(NamedTuple):
-    """A line in which the POST requests of some rules wait before they are routed. Each rule's
-    function counts a rejection."""
-
-    line: Line
-    rules: Mapping[str, Callable[[Overloaded], object]]
-    admits: Callable[[WSGIEnvironment], bool]  # whether this caller may take a place
-
-
 class _Match(NamedTuple):
     rule: str
-    handler: Handler
+    view: _View
     arguments: Mapping[str, Any]
 
 
 class LoopRoutes:
     """Serves the `async_route`s of an app from `make_app`."""
 
-    _queue: _Queue | None = None
-
     def __init__(self, app: Flask, limits: Limits, known: KnownReads) -> None:
         """Create it after all routes and hooks are registered."""
-        self._app, self._limits, self._known = app, limits, known
+        self._app, self.limits, self._known = app, limits, known
         self._traced: Traced = app.extensions[TRACED]
         self._checks = tuple(app.before_request_funcs[None])
         self._urls = app.url_map.bind("")
@@ -94,8 +99,8 @@ class LoopRoutes:
         """The response, or None if the request is for Flask."""
         method, match = environ["REQUEST_METHOD"], None
         known = method == "GET" and self._known.knows(environ)
-        if not known or cross_site.foreign_host(environ, self._limits.hosts):
-            match = self._match(method, environ["PATH_INFO"])
+        if not known or cross_site.foreign_host(environ, self.limits.hosts):
+            match = environ.get(_MATCH) or self._match(method, environ["PATH_INFO"])
             if match is None:
                 return None
         if self._tracer is None:
@@ -105,25 +110,25 @@ class LoopRoutes:
                 responded(reply.status)
             return reply
 
-    def _queues(self, environ: WSGIEnvironment) -> bool:
-        """Whether this POST request waits in `_queue`."""
-        match = self._match("POST", environ["PATH_INFO"])
-        if self._queue is None or match is None:
-            return False
-        environ[ROUTE] = match.rule
-        return match.rule in self._queue.rules and self._queue.admits(environ)
+    def line_for(self, environ: WSGIEnvironment) -> Line | None:
+        """Route a POST request, and return the line in which it must wait, if any."""
+        match = environ[_MATCH] = self._match("POST", environ["PATH_INFO"])
+        queue = match.view.queue if match else None
+        return queue.line if queue and queue.admits(environ) else None
 
-    def _rejections(
+    def rejections(
         self, requests: Iterable[tuple[WSGIEnvironment, float]], error: Overloaded
     ) -> list[Reply]:
         """Count, log and answer queued requests, which are given with their times of arrival."""
         shared, replies = problems.problem_reply(error), []
         for environ, arrived in requests:
+            match: _Match = environ[_MATCH]
+            environ[ROUTE], queue = match.rule, match.view.queue
             trace_id, context = self._traced.identify(environ)
             logs.bind_trace(context)
             self._traced.record(environ, shared.status, arrived)
-            if self._queue is not None:
-                self._queue.rules[environ[ROUTE]](error)
+            if queue and queue.count_rejection:
+                queue.count_rejection(error)
             headers = [*shared.headers, (TRACE_HEADER, trace_id)]
             replies.append(Reply(shared.status, headers, shared.body))
         return replies
@@ -134,15 +139,15 @@ class LoopRoutes:
             rule, arguments = self._urls.match(decoded, method, return_rule=True)
         except HTTPException:
             return None
-        handler = getattr(self._app.view_functions[rule.endpoint], "handler", None)
-        return (
-            None if handler is None or method == "HEAD" else _Match(rule.rule, handler, arguments)
-        )
+        view = self._app.view_functions[rule.endpoint]
+        if isinstance(view, _View) and method != "HEAD":
+            return _Match(rule.rule, view, arguments)
+        return None
 
     async def _run(self, match: _Match | None, environ: WSGIEnvironment) -> Reply | None:
         """Identify, answer, count and log the request. Without a `match`, it is a known read."""
         trace_id, context = self._traced.identify(environ)
-        started = _arrival_ms(SYSTEM)
+        started = arrival_ms(SYSTEM)
         logs.bind_trace(context)  # each request is a task with its own context
         try:
             if match is not None:
@@ -150,7 +155,7 @@ class LoopRoutes:
                 self._enter(environ)
                 for check in self._checks:
                     check()
-                reply = await match.handler(**match.arguments)
+                reply = await match.view.handler(**match.arguments)
             elif ready := await self._known.respond(environ):
                 reply = encoded_reply(ready.body, ready.headers)
             else:
@@ -168,7 +173,7 @@ class LoopRoutes:
         return reply
 
     def _enter(self, environ: WSGIEnvironment) -> None:
-        LOOP_REQUEST.set(LoopRequest(environ, self._limits.max_body_bytes))
+        LOOP_REQUEST.set(LoopRequest(environ, self.limits.max_body_bytes))
 
     def _in_edition_form(self, path: str, reply: Reply) -> Reply:
         problem = json.loads(reply.body)

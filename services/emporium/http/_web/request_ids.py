@@ -25,7 +25,7 @@ def given(fields: Mapping[str, object]) -> str:
 def of_purchase(fields: Mapping[str, object], limits: web.Limits) -> str:
     """The request id of a purchase, the caller's or a new one. Raises BadRequest, TooMany,
     Unauthorized."""
-    access.require_to_order(limits, header("Authorization"))
+    access.require_buyer(limits)
     request_id = given(fields) or new_request_id()
     web.allow_purchase(limits, request_id)
     return request_id

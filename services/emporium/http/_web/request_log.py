@@ -34,7 +34,7 @@ def add(level: int, fields: dict[str, object]) -> None:
 def flush() -> None:
     """Write the waiting lines. For the thread of the event loop."""
     lines, _waiting[:] = list(_waiting), []
-    with logs.traced(""), logs._one_write():  # noqa: SLF001 - not a released name
+    with logs.traced(""), logs.one_write():
         for level, stamp_ms, trace, fields in lines:
             record = logging.LogRecord(log.name, level, "", 0, MESSAGE, (), None)
             record.created, record.fields = stamp_ms / 1000, fields

@@ -74,8 +74,8 @@ def limits_of(settings: CommonSettings) -> Limits:
         new_operator_token="".join(settings.operator_tokens[:-1]),
         new_sell_token="".join(settings.sell_tokens[:-1]),
         new_read_token="".join(settings.read_tokens[:-1]),
-        _manage_token="".join(settings.manage_tokens[-1:]),
-        _new_manage_token="".join(settings.manage_tokens[:-1]),
+        manage_token="".join(settings.manage_tokens[-1:]),
+        new_manage_token="".join(settings.manage_tokens[:-1]),
     )
 
 
@@ -105,7 +105,7 @@ def allow_purchase(limits: Limits, request_id: str) -> None:
         or request_queue.restarted()
         or (limits.operator_token and is_operator(limits))
         or (
-            (limits.sell_token or limits._manage_token)  # noqa: SLF001 - not a released name
+            (limits.sell_token or limits.manage_token)
             and limits.purchases.by == ADDRESS
             and access.has(limits, access.SELL)
         )

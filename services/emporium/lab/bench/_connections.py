@@ -8,9 +8,9 @@ from typing import Final
 
 from emporium.lab.bench import systems_under_test, wrk, wrk_workloads
 from emporium.lab.bench.failover import Progress
-from emporium.lab.bench.lasting_faults import _epochs
+from emporium.lab.bench.lasting_faults import epoch_sum
 from emporium.lab.bench.scale import MIB, ScaleFigure
-from emporium.lab.bench.tuned_comparison import _drain
+from emporium.lab.bench.tuned_comparison import drain
 from emporium.local.errors import LocalError
 from emporium.ops import descriptors
 from emporium.ops.telemetry.scrape import read_metrics
@@ -27,14 +27,14 @@ def measure(progress: Progress, *, quick: bool) -> Iterator[ScaleFigure]:
     progress("Connections: starting a store")
     runs: dict[int, list[wrk.WrkResult]] = {count: [] for count in CONNECTIONS}
     with systems_under_test.store(3, "server", items=wrk_workloads.ITEMS_FILE) as cluster:
-        address, epochs = systems_under_test.frontends_of(cluster)[0], _epochs(cluster)
+        address, epochs = systems_under_test.frontends_of(cluster)[0], epoch_sum(cluster)
         for count in CONNECTIONS * (1 if quick else ROUNDS):
             runs[count].append(wrk.run(address, wrk_workloads.ORDER, count, SECONDS))
             progress(f"  {count:,} connections: {runs[count][-1].rate:.0f} orders/s")
-            _drain(address)
+            drain(address)
         frontend = next(each for each in cluster.members() if each.role == "frontend")
         peak = read_metrics(frontend.health)["emporium_peak_memory_bytes"]
-        elections = _epochs(cluster) - epochs
+        elections = epoch_sum(cluster) - epochs
     for count, results in runs.items():
         pairs = zip(results, runs[CONNECTIONS[0]], strict=True)
         for name, values, unit in (

@@ -11,7 +11,7 @@ from typing import Final
 from emporium.contracts.activity import InitialItem
 from emporium.lab.bench.failover import Progress
 from emporium.lab.bench.held_store import write_held_store
-from emporium.lab.bench.lasting_faults import _buyers, _epochs, _settle
+from emporium.lab.bench.lasting_faults import background_buyers, epoch_sum, wait_for_failback
 from emporium.lab.bench.scale import ScaleFigure
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.cluster.port import wait_until
@@ -50,17 +50,17 @@ def _expire(
     due = time.monotonic() + seconds
     counts = {"frontend": 1, "catalog": 3, "order": 3}
     with LocalCluster.fresh(counts, faults=False, prepare=prepare) as cluster:
-        _settle(cluster)
-        epochs = _epochs(cluster)
+        wait_for_failback(cluster)
+        epochs = epoch_sum(cluster)
         if time.monotonic() > due - 2 * BEFORE_S:
             raise LocalError("the store started too late; run this benchmark on an idle machine")
-        with _buyers(cluster, CLIENTS) as buyers:
+        with background_buyers(cluster, CLIENTS) as buyers:
             time.sleep(max(due - time.monotonic(), 0))
             progress("  waiting for the stock")
             wait_until(lambda: not _open_holds(cluster), TIMEOUT_S, "all holds expire", poll_s=0.5)
             ended = time.monotonic()
             sales = buyers.end()["successes"]
-        elections = _epochs(cluster) - epochs
+        elections = epoch_sum(cluster) - epochs
     yield ScaleFigure("time until all stock is back", ended - due, "s")
     for name, first, last in (("before", due - BEFORE_S, due), ("meanwhile", due, ended)):
         rate = sum(first <= at < last for at in sales) / (last - first)

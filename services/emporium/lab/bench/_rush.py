@@ -27,7 +27,7 @@ from emporium.contracts.shop_requests import CUSTOMER_LIMIT
 from emporium.lab.bench._rush_checks import Stored, check
 from emporium.lab.bench.cpu_time import ROLE_ORDER
 from emporium.lab.bench.failover import DEADLINES, bring_back, primary
-from emporium.lab.bench.lasting_faults import _settle
+from emporium.lab.bench.lasting_faults import wait_for_failback
 from emporium.lab.bench.systems_under_test import frontends_of
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError
@@ -115,7 +115,7 @@ def run(size: Size, progress: Progress) -> Result:
             client.create_item(TICKET, price=4_500, stock=size.tickets, limit_per_customer=LIMIT)
             for name in size.offered if size.types > 1 else ():
                 client.create_item(name, price=4_500, stock=size.tickets, uses={TICKET: 1})
-            _settle(shop)
+            wait_for_failback(shop)
             return _measure(shop, client, size, progress)
     except (DeadlinePassedError, FaultInjectionError, NoAnswerError, StoreError) as error:
         raise LocalError(f"the rush could not be measured: {error}") from error

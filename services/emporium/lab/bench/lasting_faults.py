@@ -80,14 +80,14 @@ def measure(durations: Durations, progress: Progress) -> Iterator[ScaleFigure]:
     """Inject each fault into a fresh store under load. Raises LocalError."""
     for name, (inject, aim) in FAULTS.items():
         progress(f"Lasting faults: {name}")
-        with _store() as cluster, _buyers(cluster, CLIENTS) as buyers:
+        with _store() as cluster, background_buyers(cluster, CLIENTS) as buyers:
             time.sleep(durations.settle_s + durations.window_s)
             injected = time.monotonic()
             inject(cluster)
             time.sleep(durations.settle_s)
-            epochs, settled = _epochs(cluster), time.monotonic()
+            epochs, settled = epoch_sum(cluster), time.monotonic()
             time.sleep(durations.window_s)
-            sales, elections = buyers.end()["successes"], _epochs(cluster) - epochs
+            sales, elections = buyers.end()["successes"], epoch_sum(cluster) - epochs
         before = sum(injected - durations.window_s <= at < injected for at in sales)
         if not before:
             raise LocalError("the store sold nothing before the fault")
@@ -102,8 +102,8 @@ def measure_busy(durations: Durations, progress: Progress) -> list[ScaleFigure]:
     LocalError."""
     progress(f"Busy machine: {BUSY_CLIENTS} clients for {durations.busy_s:g} s")
     with _store() as cluster:
-        epochs = _epochs(cluster)
-        with _hogs(), _buyers(cluster, BUSY_CLIENTS) as buyers:
+        epochs = epoch_sum(cluster)
+        with _hogs(), background_buyers(cluster, BUSY_CLIENTS) as buyers:
             time.sleep(durations.busy_s)
             sales = len(buyers.end()["successes"])
         wait_healthy(cluster)
@@ -111,7 +111,7 @@ def measure_busy(durations: Durations, progress: Progress) -> list[ScaleFigure]:
         impaired = sum(cluster.event_counts(name).get("replica_impaired", 0) for name in names)
         return [
             ScaleFigure("throughput", sales / durations.busy_s, "orders/s"),
-            ScaleFigure("elections", _epochs(cluster) - epochs, "", NO_ELECTIONS),
+            ScaleFigure("elections", epoch_sum(cluster) - epochs, "", NO_ELECTIONS),
             ScaleFigure("reports of an impaired replica", impaired, ""),
         ]
 
@@ -120,11 +120,11 @@ def measure_busy(durations: Durations, progress: Progress) -> list[ScaleFigure]:
 def _store() -> Iterator[LocalCluster]:
     counts = {"frontend": 1, "catalog": 3, "order": 3}
     with LocalCluster.fresh(counts, items=systems_under_test.ITEMS, faults=True) as cluster:
-        _settle(cluster)
+        wait_for_failback(cluster)
         yield cluster
 
 
-def _settle(cluster: LocalCluster) -> None:
+def wait_for_failback(cluster: LocalCluster) -> None:
     """Wait for the failback that follows a start in which another replica was faster."""
     for role in GROUPS:
         FaultRunner(cluster, DEADLINES).settled_primary(role)
@@ -132,7 +132,10 @@ def _settle(cluster: LocalCluster) -> None:
 
 
 @contextmanager
-def _buyers(cluster: LocalCluster, clients: int) -> Iterator[systems_under_test.BackgroundBuyers]:
+def background_buyers(
+    cluster: LocalCluster, clients: int
+) -> Iterator[systems_under_test.BackgroundBuyers]:
+    """Buy through all frontends while the block runs."""
     addresses = systems_under_test.frontends_of(cluster)
     buyers = systems_under_test.BackgroundBuyers(addresses, clients, 0.0)
     try:
@@ -151,6 +154,6 @@ def _hogs() -> Iterator[None]:
         yield
 
 
-def _epochs(cluster: LocalCluster) -> int:
+def epoch_sum(cluster: LocalCluster) -> int:
     """The sum of both groups' newest epochs."""
     return sum(max(each.epoch for each in cluster.replicas(role)) for role in GROUPS)

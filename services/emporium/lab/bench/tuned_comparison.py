@@ -31,7 +31,7 @@ from emporium.lab.bench import (
 from emporium.lab.bench.failover import primary
 from emporium.lab.bench.throughput import Effort, Progress
 from emporium.lab.bench.tuned_results import Comparison, Round, Scenario
-from emporium.lab.bench.wrk_workloads import _SOLD_OUT, _SOLD_OUT_ITEM
+from emporium.lab.bench.wrk_workloads import SOLD_OUT, SOLD_OUT_ITEM
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.errors import LocalError
 from emporium.local.layout import HOST
@@ -45,7 +45,7 @@ SCENARIOS = (
     Scenario("read", wrk_workloads.READ, 32, 1.5),
     Scenario("ten lines", wrk_workloads.CART, 32),
     Scenario("hold+confirm", wrk_workloads.HOLD_AND_CONFIRM, 32),
-    Scenario("sold out", _SOLD_OUT, 256),
+    Scenario("sold out", SOLD_OUT, 256),
 )
 CACHE_MODES = ("frontend", "server")
 FULL, QUICK = Effort(4, 3), Effort(1, 1)  # wrk accepts only whole seconds
@@ -68,7 +68,7 @@ def run(effort: Effort, progress: Progress) -> Iterator[Comparison]:
         systems = {BASELINE: stack.enter_context(_baseline(bin_dir))}
         for mode in CACHE_MODES:
             store = systems_under_test.store(
-                3, mode, items=wrk_workloads.ITEMS_FILE + _SOLD_OUT_ITEM
+                3, mode, items=wrk_workloads.ITEMS_FILE + SOLD_OUT_ITEM
             )
             cluster = stack.enter_context(store)
             address = systems_under_test.frontends_of(cluster)[0]
@@ -89,11 +89,11 @@ def _measure(system: System, scenario: Scenario, seconds: int) -> Round:
     before = {role: cpu_time.tree_ms(pid) for role, pid in pids.items()}
     load = wrk.run(system.address, scenario.workload, scenario.clients, seconds)
     used = {role: cpu_time.tree_ms(pid) - before[role] for role, pid in pids.items()}
-    _drain(system.address)
+    drain(system.address)
     return Round(load, used, leader_changed=system.pids() != pids)
 
 
-def _drain(address: str) -> None:
+def drain(address: str) -> None:
     """Queue an order behind the requests that wrk abandoned, and wait for its response. Otherwise
     they would use CPU time during the next system's turn."""
     try:

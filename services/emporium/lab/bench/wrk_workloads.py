@@ -11,7 +11,7 @@ ITEM_COUNT = 100
 STOCK = 9_000_000
 """Units per item. Even the hot item lasts for a full run at 500,000 orders per second."""
 ITEMS_FILE = "".join(f"init,{item},{STOCK},10,books,a book\n" for item in range(1, ITEM_COUNT + 1))
-_SOLD_OUT_ITEM = "init,0,0,10,books,a book\n"
+SOLD_OUT_ITEM = "init,0,0,10,books,a book\n"
 CART_LINES = 10
 
 
@@ -89,7 +89,7 @@ function response(status)
 end
 """
 
-_SOLD_OUT = Workload(_ORDERING + _REJECTED)
+SOLD_OUT = Workload(_ORDERING + _REJECTED)
 ORDER = Workload(_ORDERING + "function request() return purchase(next_item()) end")
 HOT_ORDER = Workload(_ORDERING + "function request() return purchase(1) end")
 CART = Workload(_ORDERING + _CART)

@@ -1,7 +1,5 @@
 """Order writes as operations of a history, and the number of orders of each kind in it."""
 
-# ruff: noqa: SLF001 (the fields of `Operation` for this module are not public API)
-
 from __future__ import annotations
 
 from collections import Counter
@@ -60,8 +58,8 @@ def operation(
         number=number,
         repeated=repeated,
         reason=reason,
-        _request=request,
-        _response=msgspec.to_builtins(outcome),
+        request=request,
+        response=msgspec.to_builtins(outcome),
     )
 
 
@@ -78,11 +76,11 @@ class Tally:
         states: dict[str, list[str]] = {}
         self._counts: Counter[tuple[str, str]] = Counter()
         for each in operations:
-            request = each._request
+            request = each.request
             if each.acknowledged:
                 cart = HOLDS if request.get("hold_seconds") else CARTS
                 kinds[each.request_id] = cart if "lines" in request else PLAIN
-            if state := each._response.get("state"):
+            if state := each.response.get("state"):
                 states.setdefault(each.request_id, []).append(state)
             self._counts[RETRIES, ""] += each.kind == RETRY and each.outcome == history.OK
         for key, kind in kinds.items():

@@ -1,7 +1,5 @@
 """Gives the shop checker what HTTP clients saw of a real store: their history, and the feed."""
 
-# ruff: noqa: SLF001 (members that are shared within the lab, but are not public API)
-
 from __future__ import annotations
 
 import math
@@ -113,7 +111,7 @@ class ShopFeed:
         )
         del self._pending[: len(model.events)]
         self._start = 0
-        model._forget_events()
+        model.forget_events()
         return finding
 
     def _read(self, client: Client) -> None:
@@ -130,7 +128,7 @@ def plain_part(history: Sequence[Operation], shared_items: Collection[str]) -> l
     to the last moment without an open request before its first cart or cancellation."""
     end = dict.fromkeys(shared_items, -math.inf)
     for each in history:
-        if "lines" in each._request or each.kind == CANCEL:
+        if "lines" in each.request or each.kind == CANCEL:
             for item in _items(each):
                 end[item] = min(end.get(item, math.inf), each.invoked)
     for each in sorted(history, key=lambda each: -each.invoked):
@@ -141,7 +139,7 @@ def plain_part(history: Sequence[Operation], shared_items: Collection[str]) -> l
 
 
 def _items(operation: Operation) -> Iterator[str]:
-    yield from (line[0] for line in operation._request.get("lines", [(operation.item,)]))
+    yield from (line[0] for line in operation.request.get("lines", [(operation.item,)]))
 
 
 def _legacy(events: Sequence[Event]) -> int:
@@ -154,12 +152,12 @@ def _legacy(events: Sequence[Event]) -> int:
 
 def _call(operation: Operation, final: Mapping[int, SeenOrder]) -> Call | None:
     """None if the operation tells nothing about the shop."""
-    fields, key = operation._request, operation.request_id
+    fields, key = operation.request, operation.request_id
     request: QueryItem | requests.SettleOrder | requests.PlaceOrder | Purchase
     response: Page | SeenOrder | requests.Rejection | None
-    if operation.kind == READ and operation._response:
+    if operation.kind == READ and operation.response:
         request = QueryItem(operation.item, LINEARIZABLE)
-        response = Page((_item(operation._response),))
+        response = Page((_item(operation.response),))
     elif operation.kind in (CONFIRM, CANCEL):
         if operation.reason == "unauthorized":
             return None
@@ -182,7 +180,7 @@ def _call(operation: Operation, final: Mapping[int, SeenOrder]) -> Call | None:
 
 
 def _placed(operation: Operation) -> SeenOrder | requests.Rejection | None:
-    seen = operation._response
+    seen = operation.response
     if operation.outcome == REFUSED:
         values = (seen[name] for name in ("available", "price", "limit") if seen[name] is not None)
         line = -1 if seen["line"] is None else seen["line"]
@@ -195,8 +193,8 @@ def _settled(operation: Operation, final: SeenOrder | None) -> SeenOrder | Page 
     if operation.outcome == UNKNOWN:
         return None
     if operation.outcome == OK:
-        return _order(operation._response)
-    state = operation._response["state"]
+        return _order(operation.response)
+    state = operation.response["state"]
     return replace(final, state=state) if final and state else Page(())
 
 

@@ -49,8 +49,8 @@ class Operation:
     repeated: bool = False
     reason: str = ""  # of a refusal or an unknown outcome
     # For the shop checker: the arguments of a write, and the fields of the client's result.
-    _request: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
-    _response: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
+    request: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
+    response: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
 
     def __post_init__(self) -> None:
         """Refuse impossible records with ValueError."""
@@ -90,12 +90,17 @@ class Recorder:
             return len(self._operations)
 
 
+_KEYS = {"request": "_request", "response": "_response"}  # of these fields in a file
+_FIELDS = {key: name for name, key in _KEYS.items()}
+
+
 def write(path: Path, operations: Iterable[Operation]) -> None:
     """Write a history, one JSON object per line."""
     names = [each.name for each in dataclasses.fields(Operation)]
     with path.open("w", encoding="utf-8") as file:
         for operation in operations:
-            file.write(json.dumps({name: getattr(operation, name) for name in names}) + "\n")
+            values = {_KEYS.get(name, name): getattr(operation, name) for name in names}
+            file.write(json.dumps(values) + "\n")
 
 
 def read(path: Path) -> list[Operation]:
@@ -104,7 +109,9 @@ def read(path: Path) -> list[Operation]:
     with path.open(encoding="utf-8") as file:
         for number, line in enumerate(file, 1):
             try:
-                operations.append(Operation(**json.loads(line)))
+                values = dict(**json.loads(line))
+                fields = {_FIELDS.get(key, key): value for key, value in values.items()}
+                operations.append(Operation(**fields))
             except (TypeError, ValueError) as error:
                 raise ValueError(f"{path}, line {number}: {error}") from error
     return operations

@@ -11,8 +11,6 @@ searching for one:
    backtracking.
 """
 
-# ruff: noqa: SLF001 (members that are shared within the lab, but are not public API)
-
 from __future__ import annotations
 
 import dataclasses
@@ -42,12 +40,12 @@ from emporium.lab.checkers.shop_history import Call, Event, KeyedWrite, Page, Se
 from emporium.lab.checkers.shop_model import (
     IllegalEventError,
     ShopModel,
-    _awaited_successor,
-    _canonical,
-    _undeducted,
     as_cart,
+    awaited_successor,
+    canonical,
     edited,
     quantities,
+    undeducted,
 )
 from emporium.lab.checkers.shop_responses import fits
 
@@ -78,7 +76,7 @@ def check(
             model.apply(event)
         except IllegalEventError as error:
             return Finding(NAME, passed=False, detail=f"event {position}: {error}: {event}")
-    if any(map(_awaited_successor, model.events[-1:])):
+    if any(map(awaited_successor, model.events[-1:])):
         return Finding(NAME, passed=False, detail="the feed ends inside a replacement")
     history = _History(model)
     problems = list(history.match(calls))
@@ -103,7 +101,7 @@ class _History:
         self._observations: list[Call] = []
         for position, event in enumerate(model.events, 1):
             if isinstance(order := event.subject, SeenOrder):
-                if order._replaced_by:
+                if order.replaced_by:
                     self._inside_batch.add(position)
                     continue
                 if event.previous:
@@ -142,9 +140,9 @@ class _History:
                 automatic = subject.state == EXPIRED
             elif restock and (old := self._model.items.get(subject.item, position - 1)):
                 restocked = structs.replace(old, stock=restock.level - old.held)
-                automatic = old.stock + old.held < restock.below and _undeducted(
+                automatic = old.stock + old.held < restock.below and undeducted(
                     subject
-                ) == _undeducted(restocked)
+                ) == undeducted(restocked)
             else:
                 automatic = False
             if not (
@@ -177,7 +175,7 @@ class _History:
         if not isinstance(item, ItemState):
             return False
         old = self._model.items.get(item.item, position - 1)
-        return old is not None and old != item and _undeducted(old) == _undeducted(item)
+        return old is not None and old != item and undeducted(old) == undeducted(item)
 
     def _first_fit(self, call: Call, positions: range) -> int | None:
         if isinstance(call.request, KeyedWrite) and (own := self._by_key[call.request.request_id]):
@@ -235,7 +233,7 @@ class _History:
         replaces = later_of(cart).replaces
         old = self._model.orders.get(replaces, positions[0])
         wanted = (cart.customer or (old.customer if old else ""), side, *hold, replaces)
-        if (order.customer, order.side, order.state, order.expires_at, order._replaces) != wanted:
+        if (order.customer, order.side, order.state, order.expires_at, order.replaces) != wanted:
             return f"the order differs from its request: {event}"
         return self._missed_rejection(request, positions[0] - 1)
 
@@ -251,16 +249,16 @@ class _History:
         self._inside_batch.update(positions[:-1])
         for each in request.items:
             old = self._model.items.get(each.item, before)
-            wanted = _canonical(each) if isinstance(each, ItemState) else old and edited(old, each)
+            wanted = canonical(each) if isinstance(each, ItemState) else old and edited(old, each)
             found = self._model.items.get(each.item, after)
-            if not (found and wanted and _undeducted(found) == _undeducted(wanted)):
+            if not (found and wanted and undeducted(found) == undeducted(wanted)):
                 return f"event {after} should leave {wanted}"
         return self._missed_rejection(request, before)
 
     def _missed_rejection(self, request: KeyedWrite, before: int) -> str:
-        at, decided = self._model.events[before].at, self._model._decided_at(before)
+        at, decided = self._model.events[before].at, self._model.decided_at(before)
         placed = getattr(self._model.events[before].subject, "number", 0)
-        rejection = next(self._model._rejections(request, decided, (at, at), placed), None)
+        rejection = next(self._model.rejections_between(request, decided, (at, at), placed), None)
         if rejection is None or before < self._model.legacy:
             return ""
         return f"event {before + 1} should have been {rejection}"
@@ -269,7 +267,7 @@ class _History:
 def _shows_values(request: CreateItems | EditItems, page: Page) -> bool:
     """Whether a response has the requested values, apart from relative stock changes."""
     if isinstance(request, CreateItems):
-        return page.values == tuple(map(_canonical, request.items))
+        return page.values == tuple(map(canonical, request.items))
     return all(
         isinstance(item, ItemState) and item == edited(item, structs.replace(edit, restock=None))
         for item, edit in zip(page.values, request.items, strict=False)

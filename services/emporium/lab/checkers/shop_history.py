@@ -26,7 +26,7 @@ from emporium.contracts.shop_requests import (
 class SeenOrder:
     """An order in one state. `expires_at` is in ms since 1970, and 0 unless the order is held or
     expired. `state` is empty if the response to a `Purchase` did not show it. Only an
-    event shows `_used`: the units of each item that the lines took through `uses`."""
+    event shows `used`: the units of each item that the lines took through `uses`."""
 
     number: int
     state: str
@@ -34,9 +34,9 @@ class SeenOrder:
     customer: str = ""
     side: str = BUY
     expires_at: int = 0
-    _replaces: int = 0
-    _replaced_by: int = 0
-    _used: tuple[CartLine, ...] = field(default=(), compare=False)
+    replaces: int = 0
+    replaced_by: int = 0
+    used: tuple[CartLine, ...] = field(default=(), compare=False)
 
 
 @dataclass(frozen=True, slots=True)

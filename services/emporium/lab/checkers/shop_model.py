@@ -4,8 +4,6 @@ It replays the feed, rejects an event that the rules do not allow, and keeps eve
 n is the state after n events.
 """
 
-# ruff: noqa: SLF001 (members that are shared within the lab, but are not public API)
-
 from __future__ import annotations
 
 import dataclasses
@@ -31,7 +29,7 @@ from emporium.contracts.catalog_requests import (
 from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED, HELD, RELEASED, ItemState
 from emporium.contracts.order_requests import Purchase
 from emporium.contracts.shop_limits import MAX_ITEMS, MAX_OPEN_HOLDS
-from emporium.contracts.shop_requests import CartLine, Rejection
+from emporium.contracts.shop_requests import CartLine, Rejection, _ExplainedRejection
 from emporium.lab.checkers.shop_history import Event, KeyedWrite, SeenOrder
 
 _TRANSITIONS = {(HELD, CONFIRMED), (HELD, CANCELLED), (HELD, EXPIRED), (CONFIRMED, CANCELLED)}
@@ -104,12 +102,12 @@ def _later(item: ItemState | None) -> ItemAttributes:
     return getattr(item, "attributes", NO_ITEM_ATTRIBUTES)
 
 
-def _canonical(item: ItemState) -> ItemState:
+def canonical(item: ItemState) -> ItemState:
     """In a batch, an item without later attributes may have the class of those that have some."""
     return extended(item, _later(item))
 
 
-def _undeducted(item: ItemState) -> ItemState:
+def undeducted(item: ItemState) -> ItemState:
     """The item without what the store has counted and deducted for earlier orders (6.11)."""
     later = _later(item)
     plain = structs.replace(later, uncounted_units=0, deducted_units=0, balances=())
@@ -124,7 +122,7 @@ def _used_units(lines: tuple[CartLine, ...], uses: _Uses) -> Counter[str]:
 
 
 def _taken(order: SeenOrder) -> Counter[str]:
-    return quantities(order.lines + order._used)
+    return quantities(order.lines + order.used)
 
 
 def _keeps(old: SeenOrder | None, item: str, quantity: int) -> bool:
@@ -132,9 +130,9 @@ def _keeps(old: SeenOrder | None, item: str, quantity: int) -> bool:
     return old is not None and quantity <= quantities(old.lines)[item]
 
 
-def _awaited_successor(event: object) -> int:
+def awaited_successor(event: object) -> int:
     """The order whose event must come next, or 0."""
-    return getattr(getattr(event, "subject", None), "_replaced_by", 0)
+    return getattr(getattr(event, "subject", None), "replaced_by", 0)
 
 
 class ShopModel:
@@ -159,7 +157,7 @@ class ShopModel:
         before, subject = len(self.events), event.subject
         if before > self.legacy and event.at < self.events[-1].at:
             raise IllegalEventError("cluster time went backward")
-        if self.events and _awaited_successor(last := self.events[-1]):
+        if self.events and awaited_successor(last := self.events[-1]):
             self._check_successor(last, event)
         holds = self._holds[-1]
         if isinstance(subject, ItemState):
@@ -180,7 +178,7 @@ class ShopModel:
         self._holds.append(holds)
         self.events.append(event)
 
-    def _forget_events(self) -> None:
+    def forget_events(self) -> None:
         """Make the current state position 0."""
         self.legacy, self.events, self._holds = 0, [], self._holds[-1:]
         for versions in (self.items, self.orders, self._units):
@@ -190,9 +188,9 @@ class ShopModel:
         """Every rejection that is justified at `position`. With none, the request must succeed."""
         earliest = self.events[position - 1].at if position else 0
         latest = self.events[position].at if position < len(self.events) else math.inf
-        return self._rejections(request, position, (earliest, latest))
+        return self.rejections_between(request, position, (earliest, latest))
 
-    def _rejections(
+    def rejections_between(
         self, request: KeyedWrite, position: int, times: tuple[float, float], placed: int = 0
     ) -> Iterator[Rejection]:
         """`times` are the earliest and the latest cluster time of the decision. `placed` is the
@@ -211,9 +209,9 @@ class ShopModel:
             for each in self._order_rejections(cart, side, position, times, uses)
         )
 
-    def _decided_at(self, before: int) -> int:
+    def decided_at(self, before: int) -> int:
         """The position that decided the event after `before`. A replacement can have two events."""
-        return before - bool(before and _awaited_successor(self.events[before - 1]))
+        return before - bool(before and awaited_successor(self.events[before - 1]))
 
     def _check_item(self, event: Event, item: ItemState, before: int) -> None:
         old = self.items.get(item.item, before)
@@ -229,7 +227,7 @@ class ShopModel:
         if not (
             isinstance(old, SeenOrder)
             and isinstance(new, SeenOrder)
-            and (new.number, new._replaces, event.at) == (old._replaced_by, old.number, release.at)
+            and (new.number, new.replaces, event.at) == (old.replaced_by, old.number, release.at)
         ):
             raise IllegalEventError(f"the successor must directly follow {release}")
 
@@ -237,23 +235,23 @@ class ShopModel:
         """Check a new order, and link it to the order that it replaces."""
         if order.number != len(self.orders) + 1:
             raise IllegalEventError(f"the next order number is {len(self.orders) + 1}")
-        if order.state in RELEASED or order._replaced_by:
+        if order.state in RELEASED or order.replaced_by:
             raise IllegalEventError("a new order must be held or confirmed")
         cart = shop.PlaceOrder("", order.lines, order.customer, int(order.state == HELD))
-        cart, decided = with_later(cart, replaces=order._replaces), self._decided_at(before)
-        times, seen = (event.at, event.at), quantities(order._used)
+        cart, decided = with_later(cart, replaces=order.replaces), self.decided_at(before)
+        times, seen = (event.at, event.at), quantities(order.used)
         options = self._possible_uses(cart, decided, times)
         uses = max(options, key=lambda each: _used_units(order.lines, each) == seen)
         for rejection in self._order_rejections(cart, order.side, decided, times, uses):
             if before >= self.legacy or rejection.reason == UNKNOWN_ITEM:
                 raise IllegalEventError(f"the order should have got {rejection}")
-        old = self.orders.get(order._replaces, before)
+        old = self.orders.get(order.replaces, before)
         if seen != (used := _used_units(order.lines, uses)):
             raise IllegalEventError(f"the order should have used {dict(used)}")
         if old:
             if old.state not in RELEASED:
                 raise IllegalEventError("the replaced order was not released")
-            linked = dataclasses.replace(old, _replaced_by=order.number)
+            linked = dataclasses.replace(old, replaced_by=order.number)
             self.orders.put(old.number, before + 1, linked)
         self._placements[order.number] = event.key, uses
 
@@ -287,13 +285,13 @@ class ShopModel:
         if old.side != BUY:
             raise IllegalEventError("a sale back cannot be cancelled")
         expires_at = old.expires_at if order.state == EXPIRED else 0
-        successor = order._replaced_by if order.state in RELEASED else 0
+        successor = order.replaced_by if order.state in RELEASED else 0
         if order != dataclasses.replace(
-            old, state=order.state, expires_at=expires_at, _replaced_by=successor
+            old, state=order.state, expires_at=expires_at, replaced_by=successor
         ):
             raise IllegalEventError(f"more than the state differs from {old}")
         if _taken(order) != _taken(old):
-            raise IllegalEventError(f"the used units differ from those that it took: {old._used}")
+            raise IllegalEventError(f"the used units differ from those that it took: {old.used}")
         if old.state == HELD and order.state != EXPIRED and event.at >= old.expires_at:
             late = f"the hold was {order.state} after its expiry at {old.expires_at}"
             raise IllegalEventError(late)
@@ -339,17 +337,17 @@ class ShopModel:
                 for why, value in self._shortages(
                     name, needed[name], customer, side, old, position
                 ):
-                    used = shop._ExplainedRejection(why, index, value, name)
+                    used = _ExplainedRejection(why, index, value, name)
                     yield Rejection(why, index, value) if name == line.item else used
 
     def _irreplaceable(self, cart: shop.PlaceOrder, old: SeenOrder | None) -> Rejection | None:
         named = later_of(cart).replaces_request_id
         if old is None or named not in ("", self._placements[old.number][0]):
-            return Rejection(shop._UNKNOWN_ORDER)
+            return Rejection(shop.UNKNOWN_ORDER)
         states = (HELD, EXPIRED) if cart.hold_seconds else (HELD, EXPIRED, CONFIRMED)
-        if old.state in states and old.side == BUY and not old._replaced_by:
+        if old.state in states and old.side == BUY and not old.replaced_by:
             return None
-        return Rejection(shop._ORDER_STATE, -1, shop._STATES.index(old.state))
+        return Rejection(shop.ORDER_STATE, -1, shop.ORDER_STATES.index(old.state))
 
     def _shortages(
         self, name: str, units: int, customer: str, side: str, old: SeenOrder | None, position: int
@@ -380,7 +378,7 @@ class ShopModel:
                 item.item in used or name not in items or items[name].uses for name, _ in own.uses
             )
             if nested or 0 < own.sale_ends_at <= own.sale_starts_at:
-                yield Rejection(shop._INVALID_ITEM, index)
+                yield Rejection(shop.INVALID_ITEM, index)
 
     def _creation_rejections(self, request: shop.CreateItems, position: int) -> Iterator[Rejection]:
         for index, item in enumerate(request.items):
@@ -415,8 +413,8 @@ def _offer_problems(
     new = not _keeps(old, item.item, quantity)
     causes = (
         (shop.NOT_ON_SALE, 0, new and not item.on_sale),
-        (shop.NOT_ON_SALE, shop._TOO_EARLY, new and times[0] < window.sale_starts_at),
-        (shop.NOT_ON_SALE, shop._TOO_LATE, new and 0 < window.sale_ends_at <= times[1]),
+        (shop.NOT_ON_SALE, shop.TOO_EARLY, new and times[0] < window.sale_starts_at),
+        (shop.NOT_ON_SALE, shop.TOO_LATE, new and 0 < window.sale_ends_at <= times[1]),
         (shop.PRICE_CHANGED, item.price, new and price != item.price),
         (shop.PRICE_CHANGED, price, expected not in (shop.ANY_PRICE, price)),
     )

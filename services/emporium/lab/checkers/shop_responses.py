@@ -1,7 +1,5 @@
 """Whether a response is correct in one state of the shop model."""
 
-# ruff: noqa: SLF001 (members that are shared within the lab, but are not public API)
-
 from __future__ import annotations
 
 from collections.abc import Iterable
@@ -12,8 +10,9 @@ from emporium.contracts import shop_requests as shop
 from emporium.contracts.catalog_requests import BUY, OUT_OF_STOCK, QueryItem, QueryTopic
 from emporium.contracts.events import RELEASED, ItemState
 from emporium.contracts.order_requests import Purchase
+from emporium.contracts.shop_requests import _ExplainedRejection
 from emporium.lab.checkers.shop_history import Call, KeyedWrite, Page, Read, ReadEvents, SeenOrder
-from emporium.lab.checkers.shop_model import ShopModel, _awaited_successor
+from emporium.lab.checkers.shop_model import ShopModel, awaited_successor
 
 _REASONS_WITH_VALUE = (OUT_OF_STOCK, shop.PRICE_CHANGED, shop.CUSTOMER_LIMIT, shop.HOLD_LIMIT)
 
@@ -36,7 +35,7 @@ def fits(model: ShopModel, call: Call, position: int) -> bool:
     if isinstance(response, SeenOrder):
         order = model.orders.get(response.number, position)
         if order and isinstance(request, Purchase):  # its response does not name a successor
-            order = replace(order, _replaced_by=0)
+            order = replace(order, replaced_by=0)
         return order is not None and order == replace(response, state=response.state or order.state)
     return (
         isinstance(request, shop.CreateItems | shop.EditItems)
@@ -49,9 +48,9 @@ def _justified(model: ShopModel, request: KeyedWrite, seen: shop.Rejection, posi
     justified = [each for each in model.rejections(request, position) if each.reason == seen.reason]
     if isinstance(request, Purchase):  # its rejection has only a reason
         return bool(justified) or 0 < position <= model.legacy
-    if isinstance(seen, shop._ExplainedRejection):  # it shows the used item and the kind of value
+    if isinstance(seen, _ExplainedRejection):  # it shows the used item and the kind of value
         justified = [each for each in justified if getattr(each, "item", "") == seen.item]
-        if seen.reason in (shop.NOT_ON_SALE, shop._ORDER_STATE):
+        if seen.reason in (shop.NOT_ON_SALE, shop.ORDER_STATE):
             justified = [each for each in justified if each.value == seen.value]
     if seen.reason in _REASONS_WITH_VALUE:
         justified = [each for each in justified if each.value == seen.value]
@@ -61,7 +60,7 @@ def _justified(model: ShopModel, request: KeyedWrite, seen: shop.Rejection, posi
 def _read_fits(model: ShopModel, request: Read, page: Page, position: int) -> bool:
     if isinstance(request, ReadEvents):
         events = (model.events[index] for index in range(request.after, position))
-        split = any(map(_awaited_successor, page.values[-1:]))
+        split = any(map(awaited_successor, page.values[-1:]))
         return request.after <= position and not split and _begins(events, page)
     if isinstance(request, shop.ListOrders):
         orders = islice(model.orders.values(position), request.after, None)

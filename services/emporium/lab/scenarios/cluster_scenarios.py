@@ -20,7 +20,7 @@ from emporium.lab.cluster.port import (
 )
 from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import NotPossibleError, ScenarioContext
-from emporium.lab.scenarios.timed_faults import Compare, Threshold, _leader_on_another_node, repeat
+from emporium.lab.scenarios.timed_faults import Compare, Threshold, leader_on_another_node, repeat
 from emporium.lab.workload.store import Store
 
 CUT_THRESHOLD = Threshold(3.0, 8.0)
@@ -97,7 +97,7 @@ def node_drained(context: ScenarioContext) -> None:
     context.needs(
         fault_injection.DRAIN_NODE, fault_injection.UNCORDON_NODE, fault_injection.EVICT_POD
     )
-    before = _leader_on_another_node(context, "catalog")
+    before = leader_on_another_node(context, "catalog")
     begin, end = fault_injection.DRAIN_NODE, fault_injection.UNCORDON_NODE
     nodes: list[str] = []
     drain = kinds.per_process(

@@ -15,7 +15,7 @@ from emporium.lab.cluster.port import CUT, LOSE_DISK, PAUSE, DeadlinePassedError
 from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.items import LOAD_ITEMS
-from emporium.lab.scenarios.post_run_checks import _has_carts
+from emporium.lab.scenarios.post_run_checks import has_carts
 from emporium.lab.workload.store import Store
 from emporium.ops.random_ids import new_request_id
 
@@ -95,7 +95,7 @@ def retry_storm(context: ScenarioContext) -> None:
         "customer": "storm",
         "hold_seconds": None,
     }
-    cart_key = new_request_id() if _has_carts(context) else ""
+    cart_key = new_request_id() if has_carts(context) else ""
     carts: list[OrderOutcome] = []
 
     def client(number: int) -> None:

@@ -28,7 +28,7 @@ from emporium.lab.faults.runner import Outage
 from emporium.lab.report.results import Report, ScenarioResult
 from emporium.lab.scenarios.context import Options, ScenarioContext
 from emporium.lab.scenarios.post_run_checks import StoreAudit
-from emporium.lab.scenarios.runner import Scenario, _show_kinds, keep_logs, play
+from emporium.lab.scenarios.runner import Scenario, keep_logs, play, show_kinds
 
 ROUND_PURCHASES = 10
 """Purchases between two faults of the waiting form."""
@@ -110,7 +110,7 @@ def run(
     faults = partial(_inject, n=n, chance=random.Random(seed), waiting=waiting)
     scenario = Scenario(result.number, result.name, faults, under_load=True)
     play(context, scenario, StoreAudit(), "history-kill-loop.jsonl")
-    _show_kinds(result, progress)
+    show_kinds(result, progress)
     report.write(output_dir, "kill-loop")
     keep_logs(cluster, output_dir / "operation_logs")
     return report

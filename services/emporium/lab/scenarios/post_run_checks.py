@@ -1,8 +1,6 @@
 """The checks after each scenario: the load has stopped, the replicas become equal, and their state
 is checked."""
 
-# ruff: noqa: SLF001 (members that are shared within the lab, but are not public API)
-
 from __future__ import annotations
 
 import contextlib
@@ -28,7 +26,7 @@ FEWEST_DIGESTS = 2
 SHOWN_VIOLATIONS = 3
 CHECKED = "orders"
 """The figure of a result whose store was checked."""
-_KINDS = "checked"
+KINDS_FIGURE = "checked"
 """The figure with the number of orders of each kind."""
 
 
@@ -39,7 +37,7 @@ class StoreAudit:
     def __init__(self) -> None:
         """Start without known orders."""
         self._known: dict[int, Order] = {}
-        self._feed = ShopFeed()
+        self.feed = ShopFeed()
 
     def digests(self, context: ScenarioContext) -> list[Digest]:
         """The digest of every replica once all are equal; after the deadline, as they are."""
@@ -103,9 +101,9 @@ def stock_before(context: ScenarioContext, audit: StoreAudit) -> tuple[dict[str,
     if not digests:
         raise FaultInjectionError("no catalog replica returned a digest")
     best = max(digests, key=lambda digest: digest.applied)
-    if _has_carts(context):
+    if has_carts(context):
         with context.operator() as store:
-            audit._feed.begin(store)
+            audit.feed.begin(store)
     return {item: counts["stock"] for item, counts in best.inventory.items()}, best.length
 
 
@@ -120,10 +118,10 @@ def check_store(
         context.check("digests", passed=False, detail="some replicas returned no digest")
         return
     orders = audit.orders(context)
-    carts = _has_carts(context) or any("lines" in each._request for each in history)
+    carts = has_carts(context) or any("lines" in each.request for each in history)
     if carts:
         with context.operator() as store:
-            orders = audit._feed.with_used(store, orders)
+            orders = audit.feed.with_used(store, orders)
     context.result.checks += conservation.check_all(digests, orders, history)
     new = [order for order in orders if order.number > ordered]
     rule = next((digest.restock for digest in digests if digest.restock), None)
@@ -136,26 +134,26 @@ def check_store(
     finding = reads_linearizable(plain, initial, counted, rule)
     if finding.passed and carts:
         with context.operator() as store:
-            whole = audit._feed.check(store, history, orders, rule, shared)
+            whole = audit.feed.check(store, history, orders, rule, shared)
         finding = Finding(finding.name, whole.passed, whole.detail)
     context.result.checks.append(finding)
     _report_kinds(context, Tally(history), carts=carts)
     context.result.figures[CHECKED] = len(new)
 
 
-def _has_carts(context: ScenarioContext) -> bool:
+def has_carts(context: ScenarioContext) -> bool:
     """Whether the replicas report the feature level of carts and the feed."""
     return any(each.feature_level >= EVENTS_LEVEL for each in context.replicas("catalog"))
 
 
 def _is_mixed(context: ScenarioContext) -> bool:
     """Whether there is a load that places every kind of order if it can."""
-    return context.load is not None and context.load._operator_token is not None
+    return context.load is not None and context.load.operator_token is not None
 
 
-def _wait_for_every_kind(context: ScenarioContext) -> None:
+def wait_for_every_kind(context: ScenarioContext) -> None:
     """A short run can end before its first hold expires, or just after an upgrade."""
-    if _is_mixed(context) and _has_carts(context):
+    if _is_mixed(context) and has_carts(context):
         with contextlib.suppress(DeadlinePassedError):  # the evidence will show it
             context.cluster.wait_until(
                 lambda: not Tally(context.recorder.operations()).missing(),
@@ -173,7 +171,7 @@ def _report_kinds(context: ScenarioContext, tally: Tally, *, carts: bool) -> Non
     elif _is_mixed(context):
         text += f" (carts, holds and cancellations require feature level {EVENTS_LEVEL})"
     if text:
-        context.result.figures[_KINDS] = text
+        context.result.figures[KINDS_FIGURE] = text
 
 
 def reads_linearizable(

@@ -26,12 +26,12 @@ from emporium.lab.scenarios import (
 )
 from emporium.lab.scenarios.context import NotPossibleError, Options, ScenarioContext
 from emporium.lab.scenarios.post_run_checks import (
-    _KINDS,
     CHECKED,
+    KINDS_FIGURE,
     StoreAudit,
-    _wait_for_every_kind,
     check_store,
     stock_before,
+    wait_for_every_kind,
 )
 from emporium.lab.scenarios.timed_faults import latency
 from emporium.lab.workload import customers
@@ -220,7 +220,7 @@ def run(
         play(context, scenario, audit, f"history-{scenario.number:02}.jsonl")
         report.results.append(result)
         progress(_line(result))
-        _show_kinds(result, progress)
+        show_kinds(result, progress)
         report.write(output_dir, "scenarios")
     keep_logs(cluster, output_dir / "operation_logs")
     return report
@@ -237,8 +237,9 @@ def _line(result: ScenarioResult) -> str:
     return ", ".join(parts)
 
 
-def _show_kinds(result: ScenarioResult, progress: Progress) -> None:
-    if kinds := result.figures.get(_KINDS):
+def show_kinds(result: ScenarioResult, progress: Progress) -> None:
+    """Report the kinds of operations that the scenario has checked."""
+    if kinds := result.figures.get(KINDS_FIGURE):
         progress(f"   checked {kinds}")
 
 
@@ -267,7 +268,7 @@ def play(
         try:
             _attempt(context, lambda: act(context, scenario))
             if not result.error:
-                _attempt(context, lambda: _wait_for_every_kind(context))
+                _attempt(context, lambda: wait_for_every_kind(context))
         finally:  # an interrupt must stop the load too
             _attempt(context, lambda: finish(context))
         if result.error:

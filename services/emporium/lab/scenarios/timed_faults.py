@@ -118,7 +118,7 @@ def latency(operations: Sequence[Operation]) -> Latency:
     return Latency(timely / max(1, len(buys)), len(buys), max(took, default=0.0))
 
 
-def _leader_on_another_node(context: ScenarioContext, role: str) -> MemberStatus:
+def leader_on_another_node(context: ScenarioContext, role: str) -> MemberStatus:
     """Make replica 0 the leader, because the job never runs on its node. After repeated faults, a
     failback would take minutes (PROTOCOL 2.4). Raises DeadlinePassedError."""
 
@@ -140,7 +140,7 @@ def inject_timed(
     replica, and wait until the store is healthy. Returns the gap in seconds and the replica before
     and after. Raises DeadlinePassedError."""
     # Faults with a recovery are those of nodes.
-    before = context.primary(role) if recover is None else _leader_on_another_node(context, role)
+    before = context.primary(role) if recover is None else leader_on_another_node(context, role)
     injected = now_ns()
     with context.outage(kinds.per_process(inject, recover), before) as outage:
         context.wait_failover(outage)

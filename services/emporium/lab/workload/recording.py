@@ -83,7 +83,7 @@ class Load:
         self._frontends = list(frontends)
         self._recorder = recorder
         self._log = log
-        self._operator_token = operator_token
+        self.operator_token = operator_token
         self._sell_share = self.settings.sell_share if sells else 0.0
         self._engine = LoadEngine[None](self.settings.seed, self._failed)
         self._gap_lock = threading.Lock()
@@ -99,8 +99,8 @@ class Load:
             self._choose,
             settings.quantities,
             self._sell_share,
-            self._operator_token or str,
-            StoreFeatures(self._frontends) if self._operator_token else None,
+            self.operator_token or str,
+            StoreFeatures(self._frontends) if self.operator_token else None,
         )
         self._downtime, self._running = Downtime(time.monotonic()), True
         # Confirmations and cancellations are sent during the pause, to keep the rate of orders.

@@ -152,7 +152,7 @@ class Store(Client):
                     stock=read.stock,
                     commit_index=read.commit_index,
                     cached=read.cached,
-                    _response=response,
+                    response=response,
                 )
             )
         return read

@@ -12,7 +12,7 @@ from emporium.ops.config.setting_kinds import Kind
 _T = TypeVar("_T")
 
 
-def _of_kind(kind: Kind[_T]) -> Callable[[str], _T]:
+def of_kind(kind: Kind[_T]) -> Callable[[str], _T]:
     """A type for argparse: a value of a setting."""
 
     def parse(text: str) -> _T:

@@ -219,7 +219,7 @@ def wanted(log: logging.Logger, level: int, message: str) -> bool:
 
 
 @contextmanager
-def _one_write() -> Iterator[None]:
+def one_write() -> Iterator[None]:
     """Write the lines of the block together, at its end. Other threads wait meanwhile."""
     own = next(
         (each for each in logging.root.handlers if type(each) is logging.StreamHandler), None

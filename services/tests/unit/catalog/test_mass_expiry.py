@@ -189,6 +189,6 @@ def test_finding_scattered_holds_skips_the_large_orders_between_them(monkeypatch
     rows, read, holds = store.state.rows, [], range(1, 200, 2)
     after = rows.after
     monkeypatch.setattr(rows, "after", lambda *page: read.extend(after(*page)) or after(*page))
-    found = store.state.ordering.book._placements_of(holds)
+    found = store.state.ordering.book.placements_of(holds)
     assert [each.change.number for each in found] == list(holds)
     assert len(holds) < len(read) < 1.2 * len(holds)

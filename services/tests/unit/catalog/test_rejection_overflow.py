@@ -79,4 +79,4 @@ def test_a_snapshot_has_both_tables_and_their_limits(store):
     copy.rows.table = type("Table", (), {"text": staticmethod(store.state.rows.text)})
     copy.resume(store.state.head())
     assert (copy.digest(), copy.head()) == (store.state.digest(), store.state.head())
-    assert copy._overflow.table_of(last.request_id) is copy._overflow.brief
+    assert copy.overflow.table_of(last.request_id) is copy.overflow.brief

@@ -64,7 +64,7 @@ def test_a_quick_check_reads_the_run_file_only_after_a_change(tmp_path, number, 
                         supervisor.check(primaries=primaries)
             supervisor.check(primaries=False)
             child.send_signal(number)
-            wait_until(lambda: processes._state(key) == state, 10, "the signal takes effect")
+            wait_until(lambda: processes.process_state(key) == state, 10, "the signal takes effect")
             supervisor.check(primaries=False)
         finally:
             child.kill()

@@ -14,7 +14,7 @@ SETTING = "--price-decimals"
 
 def read(text: str, decimals: int) -> ItemFile:
     """The file as a store with these decimal places reads it."""
-    return reader.parse(text, "file", ReadOptions(_price_decimals=decimals))
+    return reader.parse(text, "file", ReadOptions(price_decimals=decimals))
 
 
 @pytest.mark.parametrize(

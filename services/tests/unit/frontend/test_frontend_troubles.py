@@ -7,6 +7,7 @@ from collections.abc import Callable
 from functools import partial
 
 import pytest
+from flask.testing import FlaskClient
 
 from emporium.contracts.cache_requests import CacheHit, CacheMiss, LookupCache, PutCache, Stored
 from emporium.contracts.catalog_requests import ItemFound, QueryItem
@@ -271,7 +272,8 @@ def test_waiting_places_are_bounded() -> None:
         leave.wait(30)
 
     waiting_rule(shop, wait)
-    thread = threading.Thread(target=lambda: order(shop.client, BODY))
+    threaded = FlaskClient(shop.client.application)  # as under another WSGI server
+    thread = threading.Thread(target=lambda: order(threaded, BODY))
     thread.start()
     assert inside.wait(30)
     assert is_problem(shop.client.get("/v1/items/1"), 503, "overloaded")

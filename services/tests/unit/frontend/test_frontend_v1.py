@@ -333,7 +333,7 @@ def test_a_body_without_a_length_is_not_cut(shop: Frontend) -> None:
     begun = json.dumps({"item": "1", "quantity": 1}).encode()
 
     def send(body: bytes) -> Any:
-        return shop.client.post(
+        return FlaskClient(shop.client.application).post(  # as under another WSGI server
             "/v1/orders",
             headers={"Idempotency-Key": KEY, "Content-Type": "application/json"},
             environ_overrides={

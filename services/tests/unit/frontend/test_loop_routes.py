@@ -3,6 +3,7 @@
 import io
 import json
 from contextlib import ExitStack
+from unittest.mock import Mock
 
 import pytest
 
@@ -10,8 +11,12 @@ from emporium.compat.plain_purchases import PlainPurchases
 from emporium.contracts.failures import Unavailable
 from emporium.contracts.order_requests import Purchase
 from emporium.frontend.app import create_app
+from emporium.frontend.wsgi import LOOP_PERMITS
+from emporium.http._overload.request_queue import Line
+from emporium.http._web import access
 from emporium.http._web.loop_routes import LOOP_ROUTES
 from tests.support import frontend as frontends
+from tests.support.cart_frontend import cart_frontend
 from tests.support.frontend import OPERATOR, make_frontend
 from tests.support.loop_server import THREADS, Server
 from tests.unit.frontend.test_event_feed import END, Bench
@@ -58,6 +63,41 @@ def test_many_more_orders_than_threads_are_in_flight(serve):
     responses = [client.responses()[0] for client in clients]
     assert {each.status for each in responses} <= {201, 409}
     assert [each.json["request_id"] for each in responses] == keys
+
+
+WRITES = [("", ORDER), ("/1/confirm", b""), ("/1/cancel", b"")]
+
+
+@pytest.mark.parametrize(("path", "body"), WRITES)
+def test_a_write_is_routed_authorized_and_admitted_once(serve, monkeypatch, path, body):
+    """Also if it makes several calls, and a rate limit exempts some tokens."""
+    shop = cart_frontend(purchases=9, sell_token="s", ordering_needs_token=True)
+    server, headers = serve(shop), JSON | {"Authorization": "Bearer s"}
+    assert server.ask(request("POST /v1/orders", headers, ORDER)).status == 201
+    routes = shop.client.application.extensions[LOOP_ROUTES]
+    steps = [(routes, "_match"), (access, "token_of"), (shop.writer.line, "request")]
+    for owner, name in steps:
+        monkeypatch.setattr(owner, name, Mock(wraps=getattr(owner, name)))
+    monkeypatch.delattr(Line, "__aenter__")
+    assert server.ask(request(f"POST /v1/orders{path}", headers, body)).status == 200
+    assert [getattr(owner, name).call_count for owner, name in steps] == [1, 1, 1]
+
+
+def test_a_full_queue_rejects_writes_before_they_are_parsed(serve):
+    """A caller who may not order takes no place in it, and reads have their own permits."""
+    shop = make_frontend(ordering_needs_token=True)
+    server, shop.connections.held = serve(shop), []
+    for _ in range(LOOP_PERMITS + frontends.MAX_WAITING):
+        server.connect(request("POST /v1/orders", JSON | OPERATOR, ORDER))
+    server.until(lambda: len(shop.connections.held) == LOOP_PERMITS)
+    held, shop.connections.held = shop.connections.held, None
+    for path, _ in WRITES:
+        assert server.ask(request(f"POST /v1/orders{path}", JSON | OPERATOR, b"{")).status == 503
+        assert server.ask(request(f"POST /v1/orders{path}", JSON, b"{")).status in (400, 401)
+    assert server.ask(request("GET /v1/items/1")).status == 200
+    for done in held:
+        done()
+    server.until(lambda: not server.dispatcher.orders)
 
 
 REQUESTS = [

@@ -195,9 +195,9 @@ def test_a_calm_view_is_checked_again_before_any_timeout():
     view = full_view()
     for now in range(0, int(TIMEOUT), 70):
         assert not view.tick(now)
-        assert 0 < view._calm_ms(now) <= TIMEOUT - now
+        assert 0 < view.calm_ms(now) <= TIMEOUT - now
     for role in ADDRESSES:
         for replica in (0, 1):
             view.observe(heartbeat(role, replica, leading=replica == 0), TIMEOUT)
     assert view.tick(TIMEOUT + 1)
-    assert view._calm_ms(TIMEOUT + 1) == 0
+    assert view.calm_ms(TIMEOUT + 1) == 0

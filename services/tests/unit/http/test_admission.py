@@ -1,4 +1,4 @@
-"""Orders wait for their permit before they are routed."""
+"""Orders wait for their permit before their handler runs."""
 
 import asyncio
 import logging
@@ -6,14 +6,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium.frontend.api.routes_orders import _order_queue
-from emporium.frontend.monitor.sales_meter import SalesMeter
+from emporium.frontend.routing.permits import SharedGate
 from emporium.http._overload.passes import MIN_ORDERS, next_pass
 from emporium.http._overload.request_queue import RequestPermits
 from emporium.http._web import web
 from emporium.http._web.application import make_app
 from emporium.http._web.limits import Limits
-from emporium.http._web.loop_routes import LOOP_ROUTES, LoopRoutes, _Queue, async_route
+from emporium.http._web.loop_routes import LOOP_ROUTES, LoopRoutes, Queue, queued_route
 from emporium.http._web.replies import Reply
 from emporium.ops.errors import Unauthorized
 from emporium.ops.telemetry.request_load import REQUEST_LOAD
@@ -34,23 +33,21 @@ def shop():
     limits, permits = Limits(), RequestPermits(1, PATIENCE_MS, MAX_WAITING)
     app, line = make_app(__name__, limits), permits.line()
     made = SimpleNamespace(permits=permits, release=asyncio.Event(), routed=[], counted=[])
+    queue = Queue(line, lambda each: each["HTTP_X_REQUEST_ID"] != "anonymous", made.counted.append)
 
     @app.post("/order")
-    @async_route
+    @queued_route(queue)
     async def order():
         made.routed.append(web.body(""))
         if made.routed[-1] in (b"invalid", b"anonymous"):
             raise Unauthorized
         await next_pass()
-        async with line as waited_ms:
+        async with SharedGate(line, line.now_ms, line) as waited_ms:
             await made.release.wait()
         return Reply(201, [], b"%d" % waited_ms)
 
     app.post("/operator")(lambda: "done")
-    app.extensions[LOOP_ROUTES] = routes = LoopRoutes(app, limits, None)
-    routes._queue = _Queue(
-        line, {"/order": made.counted.append}, lambda each: each["HTTP_X_REQUEST_ID"] != "anonymous"
-    )
+    app.extensions[LOOP_ROUTES] = LoopRoutes(app, limits, None)
     with Server(app) as made.server:
         permits.clock = made.server.clock
         made.invalid = made.server.connect(post(b"invalid"))
@@ -126,13 +123,3 @@ def test_the_next_rejection_is_late_for_a_client_that_ignores_retry_after(shop, 
     server.clock.advance(PATIENCE_MS + 1)
     assert [each.status for each in other.responses()] == [503]
     assert bool(client.output) != held
-
-
-@pytest.mark.parametrize(
-    ("needs_token", "token", "admitted"), [(True, "s", True), (True, "r", False), (False, "", True)]
-)
-def test_the_frontend_queues_only_callers_who_may_order(needs_token, token, admitted):
-    """Others would hold the permits of orders while the key of a confirmation is checked."""
-    limits = Limits(sell_token="s", read_token="r", ordering_needs_token=needs_token)
-    queue = _order_queue(RequestPermits(1).line(), SalesMeter(), limits)
-    assert queue.admits({"HTTP_AUTHORIZATION": f"Bearer {token}"}) == admitted

@@ -23,6 +23,9 @@ class Routes:
         self.extensions, self.served = {LOOP_ROUTES: self}, []
         self.status, self.headers = status, headers
 
+    def line_for(self, _environ):
+        return None
+
     async def respond(self, environ):
         self.served.append(environ["wsgi.input"].getvalue())
         return Reply(self.status, list(self.headers), b"")

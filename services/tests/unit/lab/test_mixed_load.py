@@ -352,7 +352,7 @@ def test_a_mishandled_order_fails_the_run(make_bug, diagnosis, tmp_path):
 
     def lapsed(context):
         operations = context.recorder.operations()
-        return any(x.kind == "confirm" and x._request["hold_seconds"] == 1 for x in operations)
+        return any(x.kind == "confirm" and x.request["hold_seconds"] == 1 for x in operations)
 
     def read_everything(context):
         context.cluster.wait_until(lambda: lapsed(context), 60, "a buyer has paid too late")

@@ -35,18 +35,18 @@ def test_only_units_without_a_later_change_are_cached(tmp_path):
     rows.persisted()
     order(CUSTOMERS[::5])
     book = OrderBook(ledger)
-    book._prefetch_units([(each, "a") for each in (*CUSTOMERS, "new")])
+    book.prefetch_units([(each, "a") for each in (*CUSTOMERS, "new")])
     assert list(book._units) == [("new", "a")]
     assert {each: book.customer_units(each, ["a"])["a"] for each in CUSTOMERS} == units
     firsts = {row: ledger.record(row).change for row in range(1, len(CUSTOMERS) + 1)}
     newest = {each.change.customer: each.number for each in ledger.after(0, 999, 999)}
     changed = [(newest[each], "a", count - 1) for each, count in units.items() if count > 1]
-    assert book._release_units(firsts, ()) == changed
-    assert OrderBook(ledger)._release_units(firsts, ()) == changed  # a restarted replica
+    assert book.release_units(firsts, ()) == changed
+    assert OrderBook(ledger).release_units(firsts, ()) == changed  # a restarted replica
     collision = secondary_hash(_units_key("c1", "a"))
     hiding = secondary_hash(_units_key("c3", "a"))  # its own later row comes before this entry
     journal.write(Persist(keys=[(collision, len(CUSTOMERS)), (hiding, rows.on_disk)]))
-    assert OrderBook(ledger)._release_units(firsts, ()) == changed
+    assert OrderBook(ledger).release_units(firsts, ()) == changed
     journal.close()
 
 
@@ -64,5 +64,5 @@ def test_a_changed_index_entry_does_not_hide_a_customer(tmp_path, change):
         other.execute(f"UPDATE row_keys SET {change} WHERE hash = ?", (secondary_hash(key),))  # noqa: S608
     journal.write(Persist())  # ends the journal's read transaction
     with pytest.raises(JournalError, match="checksum"):
-        list(next(rows._matching_each([key])))
+        list(next(rows.matching_each([key])))
     journal.close()

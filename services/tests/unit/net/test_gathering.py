@@ -40,7 +40,7 @@ class FakeSocket:
     def shut(self) -> None:
         """Do nothing."""
 
-    close = shut
+    close = awake_ms = shut
 
 
 def stream_on(sock: FakeSocket, version: int = gathering.BATCH_VERSION) -> streams.Stream:

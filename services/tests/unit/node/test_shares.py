@@ -23,7 +23,7 @@ def store(monkeypatch):
         return search(*arguments)
 
     monkeypatch.setattr(wired.state.inventory, "search", slow)
-    wired.catalog.context._stopwatch = lambda: spent[0]
+    wired.catalog.context.stopwatch = lambda: spent[0]
     return wired
 
 

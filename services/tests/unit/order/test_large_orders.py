@@ -93,7 +93,7 @@ def test_a_list_of_orders_decodes_no_other_rows(store):
     for price in range(4):
         store.operate(edit("a", price=price))
         store.ask(cart(("a", 1)))
-    with mock.patch.object(sales, "_sale", wraps=sales._sale) as decoded:
+    with mock.patch.object(sales, "decode_row", wraps=sales.decode_row) as decoded:
         orders, _ = store.state.ordering.book.page(0, 10)
     assert [order.price for order in orders] == [0, 1, 2, 3]
     assert decoded.call_count == len(orders)
