@@ -191,13 +191,13 @@ def test_bench_measures_lasting_faults_and_a_busy_machine(console, tmp_path, mon
 @pytest.mark.long
 def test_bench_measures_mass_expiry(monkeypatch):
     """The holds are open until the measurement begins."""
-    open_holds, epochs = [], _mass_expiry._epochs
+    open_holds, epochs = [], _mass_expiry.epoch_sum
 
     def count(cluster):
         open_holds.append(_mass_expiry._open_holds(cluster))
         return epochs(cluster)
 
-    monkeypatch.setattr(_mass_expiry, "_epochs", count)
+    monkeypatch.setattr(_mass_expiry, "epoch_sum", count)
     monkeypatch.setattr(_mass_expiry, "QUICK", (400, 45))
     monkeypatch.setattr(_mass_expiry, "HOLDS_PER_CUSTOMER", (4,))
     found = {each.name: each.value for each in _mass_expiry.measure(print, quick=True)}

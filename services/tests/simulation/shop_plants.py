@@ -306,7 +306,7 @@ SHOP_PLANTS = (
         43,
     ),
     _plant(
-        *("a feed page splits a replacement", "6.9", (event_feed, "_continues")),
+        *("a feed page splits a replacement", "6.9", (event_feed, "continues")),
         *(always(value=False), "wrong response to ReadEvents", 1, "short pages"),
     ),
     *(

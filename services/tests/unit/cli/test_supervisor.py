@@ -34,7 +34,7 @@ def test_a_new_leader_is_called_as_its_mode_does(
     console = Console(io.StringIO(), colour=False)
     supervisor = Supervisor(Launcher(StoreFolder(tmp_path), plan), console)
     monkeypatch.setattr(supervisor.launcher, "read_plan", lambda: None)
-    monkeypatch.setattr(supervisor.launcher, "_states", lambda names: dict.fromkeys(names, "up"))
+    monkeypatch.setattr(supervisor.launcher, "states", lambda names: dict.fromkeys(names, "up"))
     for epoch in (1, 2):
         status = {"epoch": epoch, "leading": True}
         monkeypatch.setattr("emporium.cli.supervisor.status_of", lambda _of, now=status: now)
