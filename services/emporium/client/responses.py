@@ -1,7 +1,7 @@
 """Tells the store's own response to a request from any other response.
 
 A status code proves nothing: a gateway that has lost its route also responds 404, perhaps after it
-has delivered the purchase. The rule is in docs/reference/http.md, "Settling an idempotency key".
+has delivered the purchase. The rule is in docs/selling/retries.md, "Settling an idempotency key".
 """
 
 from __future__ import annotations

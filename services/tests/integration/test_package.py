@@ -50,7 +50,7 @@ def test_the_package_sells_where_there_is_no_checkout(tmp_path: Path) -> None:
     try:
         terminal.up("emporium up")
         assert "<title>" in terminal.run("curl --silent --fail http://127.0.0.1:8000/")
-        programs = dict(blocks((ROOT / "README.md").read_text("utf-8")))
+        programs = dict(blocks((ROOT / "docs/start.md").read_text("utf-8")))
         (home / "buy.py").write_text(programs["python"], encoding="utf-8")
         assert terminal.run("python buy.py").startswith("Recorded(")
         terminal.run("emporium client --clients 2 --iterations 5 --json report.json")

@@ -1,4 +1,4 @@
-"""The commands of the README run as written and print the output shown there."""
+"""The commands of the README and the introductory pages run and print the output shown."""
 
 import re
 
@@ -17,17 +17,25 @@ def terminal(tmp_path):
     yield from repository_terminal(tmp_path)
 
 
-def test_the_readme_does_what_it_says(terminal: Terminal) -> None:
-    """Its commands, except those for containers. They print what it shows, with any numbers."""
-    text = (ROOT / "README.md").read_text("utf-8")
-    printed = ""
-    for commands, seen in steps(text):
+def follow(terminal: Terminal, page: str) -> None:
+    """Run a page's commands, except those for containers, and compare their output."""
+    for commands, seen in steps((ROOT / page).read_text("utf-8")):
         if re.search(r"(?m)^(docker|kind|helm|kubectl|terraform) ", commands):
             continue
         if commands.startswith("make up"):
             terminal.up(commands)
         else:
             output = terminal.run(commands)
-            assert is_seen(re.sub(r"\d+", "…", seen), output), output
-            printed += output
-    assert re.findall(r'"number":(\d+)', printed) == ["1", "2"]
+            assert is_seen(seen, output), f"{page}: {commands}\n{output}"
+
+
+def test_the_readme_does_what_it_says(terminal: Terminal) -> None:
+    """The demo passes."""
+    follow(terminal, "README.md")
+
+
+def test_the_first_steps_and_the_selling_examples_work(terminal: Terminal) -> None:
+    """The selling pages use the shop that the first steps leave running."""
+    follow(terminal, "docs/start.md")
+    for page in ("orders", "items", "importing", "retries", "events"):
+        follow(terminal, f"docs/selling/{page}.md")

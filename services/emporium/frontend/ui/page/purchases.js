@@ -5,7 +5,7 @@
 // `holdSeconds` and `cartId` (cart.js). A plain purchase has the fields of its one line instead.
 // `state` is `open`, `order` (with `number`, `total` and the order's `status`, see holds.js) or
 // `refused` (with `rejection`). One entry of the browser's storage for each, so that two
-// tabs don't overwrite each other's. docs/reference/http.md says which answers close a key.
+// tabs don't overwrite each other's. docs/selling/retries.md says which answers close a key.
 // `resumed` marks a purchase that outlived the page that started it, until the visitor acknowledges
 // its outcome. `blocked` is the reason why the store will not accept the request as it is.
 
