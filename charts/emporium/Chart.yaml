@@ -1,6 +1,6 @@
 apiVersion: v2
 name: emporium
-description: A replicated online store with exactly-once purchases
+description: A replicated inventory and order service with exactly-once purchases
 type: application
 version: 0.4.0
 appVersion: 0.4.0

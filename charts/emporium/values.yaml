@@ -102,7 +102,7 @@ currency: ""
 priceDecimals: 2
 # @schema {enum: [primary-backup, leader, raft]}
 # -- Election mode: `primary-backup` (lowest ID leads), `leader` (frontends nominate the highest ID)
-# or `raft`. Fixed when a group forms; see docs/reference/settings.md
+# or `raft`. Fixed when a group forms; see docs/operating/local.md
 mode: primary-backup
 # -- Initial catalog (`--set-file items=FILE`; see docs/reference/item-files.md), used only when the
 # catalog group forms. Empty uses the edition's items
@@ -160,7 +160,7 @@ image:
 
 upgrade:
   # -- Raise the feature level with a hook Job, after which older releases cannot run. Set it in a
-  # separate upgrade that changes no image; see UPGRADING.md
+  # separate upgrade that changes no image; see docs/operating/upgrading.md
   finalize: false
   # @schema {minimum: 1, maximum: 3600}
   # -- Time that the Job waits for every process to support the level; keep it below Helm's
@@ -261,7 +261,7 @@ ports:
   healthOffset: 2000
 tls:
   # -- Secret with `tls.crt`, `tls.key` and `ca.crt` for the internal ports. The certificate must
-  # name every role; see UPGRADING.md. Messages are authenticated even without TLS
+  # name every role; see docs/operating/security.md. Messages are authenticated even without TLS
   existingSecret: ""
   certManager:
     # -- Issue a certificate per role with cert-manager, so that one role cannot impersonate another
@@ -279,7 +279,7 @@ secrets:
   # generates one and keeps it across upgrades
   existing: ""
   # @schema {minimum: 1, maximum: 1000000}
-  # -- Increase to rotate the internal secret; follow the two steps in UPGRADING.md
+  # -- Increase to rotate the internal secret; follow the two steps in docs/operating/security.md
   generation: 1
   # -- Also accept the previous generation's secret
   acceptPrevious: false
@@ -296,9 +296,9 @@ secrets:
   # -- Increase to rotate the read token
   readTokenGeneration: 1
   # @schema {enum: [none, prepare, switch]}
-  # -- Step of a token rotation; see UPGRADING.md. With `prepare` and `switch`, pods accept the old
-  # and the new token, and the Secret publishes the old or the new token respectively. With `none`,
-  # a new generation revokes the old token
+  # -- Step of a token rotation; see docs/operating/security.md. With `prepare` and `switch`, pods
+  # accept the old and the new token, and the Secret publishes the old or the new token
+  # respectively. With `none`, a new generation revokes the old token
   tokenRotation: none
 
 # @schema {enum: [none, soft, nodes]}
@@ -609,7 +609,7 @@ backup:
 
 archive:
   # -- Continuously archive the ledger to `s3://BUCKET[/PREFIX]`; empty disables the archive.
-  # Requires feature level 3. See docs/operating/backup.md
+  # See docs/operating/backup.md
   url: ""
   # -- Bucket region, also for `restore.from`
   region: ""

@@ -1,4 +1,4 @@
-"""The README's commands for Compose run a store, which sells while replicas are killed.
+"""The manual's commands for Compose run a store, which sells while replicas are killed.
 
 Compose drives Docker where it answers, else Podman. With Podman, Compose builds each image on top
 of its counterpart in the archive of `make images`, which needs no registry.
@@ -97,9 +97,9 @@ def _store(environment: dict[str, str], *options: str) -> Iterator[Compose]:
         composed("down", "--volumes", "--timeout", "2")
 
 
-def readme_commands() -> list[list[str]]:
-    """The arguments that the README gives to Compose."""
-    text = (ROOT / "README.md").read_text("utf-8")
+def documented_commands() -> list[list[str]]:
+    """The arguments that the manual gives to Compose."""
+    text = (ROOT / "docs/operating/local.md").read_text("utf-8")
     found = re.findall(r"(?m)^docker compose -f images/compose.yaml (.*)", text)
     return [shlex.split(each, comments=True) for each in found]
 
@@ -123,7 +123,7 @@ def test_one_service_builds_or_pulls_each_image() -> None:
 
 def test_a_store_in_containers_sells_while_its_primaries_are_killed(compose: Compose) -> None:
     """Every purchase is recorded, once, at both frontends."""
-    up, kill, show_token, down = readme_commands()
+    up, kill, show_token, down = documented_commands()
     compose(*up)
     python = compose("exec", "-T", "frontend-0", "python3", "--version").decode()
     if shutil.which("micromamba") and "BASE_IMAGE" not in os.environ:  # otherwise Debian's may run

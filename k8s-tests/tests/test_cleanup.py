@@ -1,4 +1,4 @@
-"""The clean-up command of the chart's UPGRADING.md."""
+"""The clean-up command of docs/operating/kubernetes.md."""
 
 from __future__ import annotations
 
@@ -18,7 +18,8 @@ def test_deleting_the_data_keeps_the_backups(empty: Shop) -> None:
     def claims() -> list[str]:
         return [claim["metadata"]["name"] for claim in empty.kubectl.items("pvc")]
 
-    section = (CHART / "UPGRADING.md").read_text("utf-8").partition("## Uninstalling")[2]
+    page = CHART.parents[1] / "docs/operating/kubernetes.md"
+    section = page.read_text("utf-8").partition("## Uninstalling")[2]
     command = re.findall(r"kubectl ([^`\n]*delete pvc[^`\n]*)", section.replace("\\\n", ""))[0]
     words = shlex.split(command.replace("NAMESPACE", empty.namespace).replace("NAME", RELEASE))
     options = (*empty.chart_options(), VALUES)

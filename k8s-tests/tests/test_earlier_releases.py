@@ -1,4 +1,4 @@
-"""Upgrades from the real charts and images of earlier releases, as in the chart's UPGRADING.md."""
+"""Upgrades from the real charts and images of earlier releases, as the manual describes them."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """A formed group that gets more pods: they become voters, and leave the voters before they go.
 
-charts/emporium/UPGRADING.md describes it.
+docs/operating/kubernetes.md describes it.
 """
 
 from __future__ import annotations

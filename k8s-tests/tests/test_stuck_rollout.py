@@ -1,6 +1,6 @@
 """A roll-out that can't continue stops at one pod of the role, and `helm rollback` repairs it.
 
-charts/emporium/UPGRADING.md describes it.
+docs/operating/upgrading.md describes it.
 """
 
 from __future__ import annotations

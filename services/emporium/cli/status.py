@@ -200,7 +200,7 @@ def show(console: Console, reports: list[ProcessReport]) -> None:
         if each.role == "catalog" and abs(offset) > _MAX_CLOCK_OFFSET_S:
             console.line(
                 f"Cluster time is {abs(offset):,.0f} s {'behind' if offset > 0 else 'ahead of'} the"
-                ' wall clocks. See "Clock steps" in docs/operating/local.md.',
+                ' wall clocks. See "Clock steps" in docs/operating/recovery.md.',
                 "yellow",
             )
 

@@ -4,7 +4,7 @@ import re
 import shlex
 
 from tests.support.chart import CHART, COMPONENT, of_kind, render
-from tests.support.repository import ROOT
+from tests.support.repository import files
 
 DELETION = re.compile(r"\bdelete ([\w,]*(?:pvc|persistentvolumeclaim)[^`\n]*)")
 
@@ -26,7 +26,7 @@ def test_bulk_deletions_select_exactly_the_data_claims():
         claims += each["spec"].get("volumeClaimTemplates", [])
     labels = [claim["metadata"]["labels"] for claim in claims]
     assert {each[COMPONENT] for each in labels} == {"catalog", "order", "backup"}
-    pages = [*ROOT.glob("*.md"), *ROOT.glob("*/*.md"), *CHART.glob("*.md")]
+    pages = files(".md")
     pages += ROOT.glob("docs/*/*.md")
     commands = [
         (page.name, command)

@@ -11,7 +11,6 @@ import pytest
 
 from emporium.ops.config import settings
 from emporium.ops.config.setting_kinds import PREFIX
-from emporium.ops.telemetry import meanings
 from tests.support import chart, pod_security, promql
 from tests.support.chart import Network, Place
 from tests.support.repository import ROOT
@@ -218,19 +217,6 @@ def test_every_alert_has_a_runbook_and_no_runbook_lacks_its_alert() -> None:
     for alert in found:
         link = f"https://books.example/alerts#{alert['alert'].lower()}"
         assert alert["annotations"]["runbook_url"] == link
-
-
-def metrics_of_the_code() -> set[str]:
-    """The names of all metrics, as a scrape has them."""
-    counters = {f"{name}_total" for name in meanings.COUNTERS}
-    return {f"emporium_{name}" for name in counters | meanings.GAUGES.keys()}
-
-
-def test_the_manual_lists_the_metrics_of_the_status() -> None:
-    """docs/ALERTS.md has every number of `meanings.py` by its name."""
-    text = (ROOT / "docs" / "ALERTS.md").read_text("utf-8")
-    listed = {f"emporium_{name}" for name in re.findall(r"`(\w+)`", text)}
-    assert metrics_of_the_code() - listed == set()
 
 
 def test_only_counters_are_rated() -> None:

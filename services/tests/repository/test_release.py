@@ -67,7 +67,7 @@ def test_a_released_chart_lists_its_images(tmp_path: Path) -> None:
 def test_without_addresses_the_chart_is_that_of_the_checkout(tmp_path: Path) -> None:
     """Nothing is made up."""
     made = released(tmp_path, "", "")
-    for name in ("values.yaml", "README.md", "UPGRADING.md"):
+    for name in ("values.yaml", "README.md"):
         assert (made / name).read_bytes() == (chart.CHART / name).read_bytes()
 
 
