@@ -10,7 +10,9 @@ PARALLEL = -n $(WORKERS) --dist loadfile --no-loadscope-reorder
 PYTEST = $(RUN) -m pytest $(PARALLEL)
 PAGE_TESTS ?= not long
 REPOSITORY_TESTS := services/tests/repository
-REGULAR := not long and not acceptance and not planted
+REGULAR := not long and not slow and not acceptance and not planted
+# QUICK=1 reduces a suite to the part that CI runs. pytest obeys the last -m.
+QUICK_TESTS = $(if $(filter 1,$(QUICK)),-m "acceptance and not long")
 
 # Tests start hundreds of processes, each of which would compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -148,7 +150,7 @@ test: $(READY) ## Run the unit, simulation and integration tests (TESTS=PATH WOR
 
 .PHONY: test-acceptance
 test-acceptance: $(READY) ## Run the commands in the README and lessons, and the local scenarios
-	@$(PYTEST) -m "acceptance and not long" $(TESTS) $(ARGS)
+	@$(PYTEST) -m "(acceptance or slow) and not long" $(QUICK_TESTS) $(TESTS) $(ARGS)
 
 .PHONY: test-planted
 test-planted: $(READY) ## Check that the simulation detects each injected bug
@@ -156,7 +158,7 @@ test-planted: $(READY) ## Check that the simulation detects each injected bug
 
 .PHONY: test-long
 test-long: $(READY) ## Run the tests that `make test` omits: more modes, sizes and seeds
-	@$(PYTEST) -m "long or acceptance" $(TESTS) $(ARGS)
+	@$(PYTEST) -m "long or slow or acceptance" $(TESTS) $(ARGS)
 
 .PHONY: test-full
 test-full: ## Run everything in CI, plus the long tests and the full deployment suites
@@ -214,7 +216,7 @@ test-page: $(READY) build/page/installed ## Test the web UI in Chromium; screens
 	@command -v chromium >/dev/null || command -v chromium-browser >/dev/null || { \
 	  echo "make test-page: needs chromium (Debian: apt-get install chromium)" >&2; exit 1; }
 	@PYTHONPATH=build/page $(RUN) -m pytest -q -n 3 --dist loadfile --timeout 120 \
-	  -m "$(PAGE_TESTS)" services/tests/browser $(ARGS)
+	  -m "$(PAGE_TESTS)" $(QUICK_TESTS) services/tests/browser $(ARGS)
 
 .PHONY: page-pictures
 page-pictures: $(READY) build/page/installed ## Regenerate the screenshots in the README and docs

@@ -6,7 +6,7 @@ E2E_PYTEST = $(RUN) -m pytest -s -v -o console_output_style=classic
 
 .PHONY: e2e
 e2e: e2e-check ## Test install, pod faults and upgrade on Kubernetes (NAMES="21 node-cut" E2E_KEEP=1)
-	@$(E2E_ENV) $(E2E_PYTEST) k8s-tests/tests $(ARGS)
+	@$(E2E_ENV) $(E2E_PYTEST) k8s-tests/tests $(if $(QUICK_TESTS),$(QUICK_TESTS) --quick) $(ARGS)
 
 .PHONY: e2e-full
 e2e-full: e2e-check ## Run every Kubernetes test, repeating each timed fault 20 times (E2E_HELM=4)

@@ -55,7 +55,7 @@ aws-all: $(if $(call brake,DRY_RUN,1),,$(READY)) ## Create an environment, run t
 
 .PHONY: terraform-check
 terraform-check: $(READY) ## Validate and test the Terraform configuration against mock AWS
-	@$(RUN) terraform/check.py $(ARGS)
+	@$(RUN) terraform/check.py $(if $(QUICK_TESTS),format validity units types program) $(ARGS)
 
 .PHONY: terraform-check-full
 terraform-check-full: $(READY) ## Also run checkov, terraform-docs and the long tests

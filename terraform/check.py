@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks the Terraform configuration and the program around it, without an AWS account.
 
-    terraform/check.py [NAME ...]     run the CI checks, or the checks with these name prefixes
+    terraform/check.py [NAME ...]     run the usual checks, or the checks with these name prefixes
     terraform/check.py --full         also run checkov, terraform-docs and the long tests
 
 Each check is named with its duration. None is skipped: a missing tool is a failure. Packages from
@@ -31,7 +31,8 @@ from emporium_tools.checks import run_checks  # noqa: E402
 from emporium_tools.errors import ToolError  # noqa: E402
 
 ROOT: Final = HERE.parent
-CHECK_S: Final = 900
+CHECK_S: Final = 1800
+"""In CI, these checks get only the CPU time that other steps leave unused."""
 CHAIN_S: Final = 3600
 """The full chain needs about 15 minutes of CPU time, and shares the machine with other checks."""
 WORKERS: Final = 2

@@ -10,6 +10,7 @@ import os
 import sys
 from collections.abc import Callable, Generator, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -18,13 +19,7 @@ import pytest
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
 from emporium_e2e import session as e2e
-from emporium_e2e.cluster import (
-    CONTEXT,
-    NEWEST_RELEASE,
-    PREVIOUS_RELEASE,
-    Cluster,
-    build_release_images,
-)
+from emporium_e2e.cluster import CONTEXT, Cluster, build_release_images
 from emporium_e2e.session import RunResult
 from emporium_e2e.settings import Settings, modes_of
 from emporium_e2e.steps import Steps, report
@@ -35,6 +30,13 @@ from emporium_tools.signals import uninterrupted
 
 FOUND = pytest.StashKey[RunResult]()
 FAILED = pytest.StashKey[list[str]]()
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Add `--quick`."""
+    parser.addoption(
+        "--quick", action="store_true", help="omit the rollback and the deselected scenarios"
+    )
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -95,8 +97,19 @@ def steps() -> Steps:
     return Steps()
 
 
+def selected(request: pytest.FixtureRequest, test: str) -> tuple[str, ...]:
+    """The parameters with which this session runs a test."""
+    return tuple(item.callspec.id for item in request.session.items if item.originalname == test)
+
+
 @pytest.fixture(scope="session")
-def cluster(settings: Settings, steps: Steps, request: pytest.FixtureRequest) -> Iterator[Cluster]:
+def releases(request: pytest.FixtureRequest) -> tuple[str, ...]:
+    """The releases whose rolling upgrades this session tests."""
+    return selected(request, "test_rolling_upgrade_and_rollback")
+
+
+@pytest.fixture(scope="session")
+def cluster(settings: Settings, steps: Steps, releases: tuple[str, ...]) -> Iterator[Cluster]:
     """A cluster that is up and has the images."""
     with exit_on_error():
         chosen = e2e.choose_cluster(settings)
@@ -104,11 +117,10 @@ def cluster(settings: Settings, steps: Steps, request: pytest.FixtureRequest) ->
         with exit_on_error():
             next_images = e2e.NEXT in e2e.scenarios_of(settings, chosen.kind)
             chosen.prepare(steps, next_images=next_images)
-        upgrades = any(item.path.stem == "test_earlier_releases" for item in request.session.items)
         with ThreadPoolExecutor(1) as pool:
-            if upgrades and chosen.kind != CONTEXT and not settings.names:
+            if chosen.kind != CONTEXT and not settings.names:
                 # Fills the cache during the first tests. The upgrade test repeats a failed build.
-                for release in (PREVIOUS_RELEASE, NEWEST_RELEASE):
+                for release in releases:
                     pool.submit(build_release_images, release)
             yield chosen
     finally:
@@ -167,9 +179,13 @@ def shop(cluster: Cluster, settings: Settings, steps: Steps) -> Iterator[Shop]:
 
 
 @pytest.fixture(scope="session")
-def found(shop: Shop, settings: Settings, steps: Steps, pytestconfig: pytest.Config) -> RunResult:
+def found(
+    shop: Shop, settings: Settings, steps: Steps, request: pytest.FixtureRequest
+) -> RunResult:
     """The result of the scenario job; the page is written."""
+    if request.config.getoption("--quick") and not settings.names:
+        settings = replace(settings, names=selected(request, "test_scenario"))
     with exit_on_error():
         judged = e2e.run_scenarios(shop, settings, steps)
-    pytestconfig.stash[FOUND] = judged
+    request.config.stash[FOUND] = judged
     return judged

@@ -84,6 +84,7 @@ def order_pods(store: Shop) -> set[str]:
     return {pod["metadata"]["uid"] for pod in found}
 
 
+@pytest.mark.acceptance
 def test_the_readme_does_what_it_says(terminal: Terminal, store: Shop, steps: Steps) -> None:
     """Its shop sells after each deletion, the named replica takes over, and `helm test` passes."""
     found = [text for _, text in blocks((ROOT / "README.md").read_text("utf-8"))]

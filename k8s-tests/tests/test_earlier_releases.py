@@ -7,7 +7,6 @@ import shlex
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
-from functools import partial
 from typing import Any
 
 import pytest
@@ -177,7 +176,9 @@ def upgrade_and_fence(store: Shop, steps: Steps) -> None:
         assert replica_status(store, "incarnation") == incarnations
 
 
-def upgrade_with_open_holds(release: str, level: int, store: Shop, steps: Steps) -> None:
+def upgrade_with_open_holds(
+    release: str, level: int, store: Shop, steps: Steps, *, roll_back: bool = True
+) -> None:
     """Each release confirms a hold of the other, and a hold survives the finalization."""
 
     def hold(customer: str) -> Order:
@@ -201,43 +202,49 @@ def upgrade_with_open_holds(release: str, level: int, store: Shop, steps: Steps)
         with store.open_store("manage") as staff:
             staff.change(HELD_ITEM, title="Renamed with the manage token")
         held = hold("after")
-        with steps.step(f"roll back to {release}"):
-            store.helm.rollback(wait_s=ROLL_S)
-            wait_for_tags(store, release)
-        confirm(held)
-        held = hold("last")
-        with steps.step(f"upgrade from {release} again, and finalize"):
-            store.helm.upgrade(NEW_IMAGES, wait_s=ROLL_S)
-            wait_for_tags(store, VERSION)
+        if roll_back:
+            with steps.step(f"roll back to {release}"):
+                store.helm.rollback(wait_s=ROLL_S)
+                wait_for_tags(store, release)
+            confirm(held)
+            held = hold("last")
+            with steps.step(f"upgrade from {release} again"):
+                store.helm.upgrade(NEW_IMAGES, wait_s=ROLL_S)
+                wait_for_tags(store, VERSION)
+        with steps.step(f"finalize the upgrade from {release}"):
             finalize(store, from_level=level)
         confirm(held)
         assert replica_status(store, "incarnation") == incarnations
 
 
-UPGRADES: dict[str, Callable[[Shop, Steps], None]] = {
-    ROLLING: upgrade_and_fence,
-    NEWEST_RELEASE: partial(upgrade_with_open_holds, NEWEST_RELEASE, 5),
-}
-
-
 @pytest.fixture(scope="module")
 def upgrades(
-    start: Callable[..., Callable[[], None]], cluster: Cluster, steps: Steps
+    start: Callable[..., Callable[[], None]],
+    cluster: Cluster,
+    steps: Steps,
+    releases: tuple[str, ...],
+    pytestconfig: pytest.Config,
 ) -> dict[str, Callable[[], None]]:
     """A function per release that completes its upgrade."""
 
     def upgrade(release: str) -> None:
         with installed(release, cluster, steps) as store:
-            UPGRADES[release](store, steps)
+            if release == ROLLING:
+                upgrade_and_fence(store, steps)
+            else:
+                roll_back = not pytestconfig.getoption("--quick")
+                upgrade_with_open_holds(release, 5, store, steps, roll_back=roll_back)
             with store.evidence_of_failure():
                 expect_holds_and_feed(store)
 
-    for release in UPGRADES:
+    for release in releases:
         import_images(release, cluster, steps)
-    return {release: start(upgrade, release) for release in UPGRADES}
+    return {release: start(upgrade, release) for release in releases}
 
 
-@pytest.mark.parametrize("release", UPGRADES)
+@pytest.mark.parametrize(
+    "release", [ROLLING, pytest.param(NEWEST_RELEASE, marks=pytest.mark.acceptance)]
+)
 def test_rolling_upgrade_and_rollback(
     upgrades: dict[str, Callable[[], None]], release: str
 ) -> None:

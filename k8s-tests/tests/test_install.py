@@ -7,6 +7,8 @@ import pytest
 from emporium_e2e.workload import SELECTOR, Shop
 from emporium_tools.errors import ToolError
 
+pytestmark = pytest.mark.acceptance
+
 
 def test_every_pod_is_ready(shop: Shop) -> None:
     """Each role has its pods, and each pod is ready."""

@@ -137,16 +137,24 @@ def test_the_run_continues_after_failures(checkout):
 
 
 def test_nothing_runs_without_the_virtual_environment(checkout):
-    """This includes the background steps."""
+    """This includes the background steps, except one that does not use it."""
     status, output = checkout.run(FAIL="venv")
-    assert (status, checkout.calls()) == (1, ["venv"])
+    assert (status, sorted(checkout.calls())) == (1, ["cluster-build", "venv"])
     assert resume_arguments(output) == ["--from", "venv"]
 
 
-@pytest.mark.parametrize("options", [(), ("--full",)])
-def test_the_suggested_command_resumes_at_the_first_failure(checkout, options):
+def test_the_full_run_has_every_step_unreduced(checkout):
+    """Some of them are part of a larger target."""
+    checkout.run()
+    usual = {target.replace("test-acceptance", "test-long") for target in checkout.targets()}
+    checkout.run("--full")
+    assert usual <= {target.removesuffix("-full") for target in checkout.targets()}
+    assert not any("QUICK" in call for call in checkout.calls())
+
+
+def test_the_suggested_command_resumes_at_the_first_failure(checkout):
     """It also installs and builds what the remaining steps need."""
-    _, output = checkout.run(*options, FAIL="compose-test test-lowest")
+    _, output = checkout.run("--full", FAIL="compose-test test-lowest")
     assert "compose-test --old-file=images" in checkout.calls()
     status, output = checkout.run(*resume_arguments(output))
     found = results(output)
@@ -156,7 +164,7 @@ def test_the_suggested_command_resumes_at_the_first_failure(checkout, options):
     assert passed[3:] == list(found)[list(found).index("compose-test") :]
     assert len(checkout.calls()) == len(passed)
     assert "compose-test" in checkout.calls()
-    assert ("test-long" in passed) == bool(options)
+    assert "test-long" in passed
 
 
 @pytest.mark.parametrize("words", [("--from", "nothing"), ("--from", ""), ("--from=e2e-full",)])
@@ -180,7 +188,7 @@ def test_steps_that_the_machine_cannot_run_are_reported(checkout):
     (checkout.root / "bin" / "npm").unlink()
     status, output = checkout.run(NO_CLUSTER="requires root")
     assert status == 0
-    for name in ("e2e", "compose-test", "test-typescript"):
+    for name in ("e2e", "cluster-build", "test-typescript"):
         assert results(output)[name].startswith("not run: ")
         assert name not in checkout.targets()
 
@@ -207,6 +215,6 @@ def test_ctrl_c_stops_every_step_and_prints_the_summary(checkout, hanging):
     assert all((checkout.root / f"{name}.stopped").exists() for name in hanging)
     assert [name for name, result in found.items() if result == "interrupted"] == hanging
     assert resume_arguments(output) == ["--from", hanging[0]]
-    assert ("test-acceptance" in checkout.targets()) == (hanging == ["test"])
+    assert ("test-acceptance" in checkout.targets()) == ("e2e" not in hanging)
     if "simulate" in hanging:
         assert (checkout.root / "simulate.started").read_text() == "19"
