@@ -125,8 +125,9 @@ ARG BUILDARCH
 ARG TARGETARCH
 COPY images/wheels/ /tmp/wheels/
 COPY requirements/client.txt /tmp/requirements.txt
+# The asynchronous Kubernetes client is unused, and is over a quarter of these packages.
 RUN sh /tmp/install-packages.sh \
-    && rm -rf /opt/emporium/packages/bin \
+    && rm -rf /opt/emporium/packages/bin /opt/emporium/packages/kubernetes/aio \
     && PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/packages
 
