@@ -172,7 +172,7 @@ LOWEST_TESTS := unit/frontend unit/client unit/http integration/test_traces.py \
 .PHONY: test-lowest
 test-lowest: build/lowest/installed ## Run the demo and library-facing tests on the lowest declared versions
 	@PYTHONPATH=services build/lowest/bin/python -m emporium demo --output output/lowest
-	@build/lowest/bin/python -m pytest -q $(PARALLEL) -m "$(REGULAR)" \
+	@build/lowest/bin/python -m pytest -q $(PARALLEL) -m "not long" \
 	  -W ignore::DeprecationWarning $(addprefix services/tests/,$(LOWEST_TESTS)) $(ARGS)
 
 build/lowest/installed: requirements/lowest.txt $(READY)

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from hypothesis import settings as hypothesis_settings
+from werkzeug.routing import Rule
 
 TESTS = Path(__file__).parent
 MARK_OF_FOLDER = {"integration": "local", "simulation": "simulation"}
@@ -17,7 +18,7 @@ MARK_OF_FOLDER = {"integration": "local", "simulation": "simulation"}
 LONGEST = (
     *("test_rolling_upgrade.py", "test_scenarios_local.py", "test_measures.py", "test_lessons.py"),
     *("test_group_size.py", "test_package.py", "test_readme.py", "test_flash_sale.py"),
-    *("test_real_store.py", "test_modes.py", "test_token_rotation.py"),
+    *("test_real_store.py", "test_modes.py", "test_token_rotation.py", "test_surface.py"),
 )
 """Integration files that would keep one worker busy after the others have finished."""
 
@@ -26,6 +27,13 @@ collect_ignore = ["browser"]
 
 # At the default of 700 allocations, garbage collection takes a third of the time to load the tests.
 gc.set_threshold(20_000)
+
+# Werkzeug compiles two URL builders per route, which takes most of the time to create an app. The
+# tests create an app each and hardly build a URL, so they compile a builder when it is used.
+_compile_builder = Rule._compile_builder
+Rule._compile_builder = lambda _rule, unknown: (
+    lambda self, **values: _compile_builder(self, unknown)(self, **values)
+)
 
 # The same examples in every run: a test fails for a reason in the change, not by luck. Times are
 # no verdict on a machine that runs something else besides.

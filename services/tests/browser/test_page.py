@@ -6,6 +6,8 @@ import contextlib
 import http.client
 from typing import Any
 
+import pytest
+
 from tests.browser import browsing
 from tests.browser.browsing import (
     BUY,
@@ -97,6 +99,7 @@ def test_a_scenario_is_played(browser: Browser, store: RunningStore) -> None:
         browsing.picture(page, "scenario")
 
 
+@pytest.mark.acceptance
 def test_a_purchase_by_keyboard_alone(browser: Browser, store: RunningStore) -> None:
     """From the top of the page: the skip link, the tab, the fields, the first button."""
     before = store.orders()
@@ -112,6 +115,7 @@ def test_a_purchase_by_keyboard_alone(browser: Browser, store: RunningStore) -> 
         assert is_focused(page, BUY)
 
 
+@pytest.mark.acceptance
 def test_the_leader_is_killed_from_the_page(browser: Browser, store: RunningStore) -> None:
     """By keyboard: another one leads, the map strikes the old one out, the timeline marks it."""
     eventually(store.whole, "a whole store", timeout_s=60)

@@ -11,11 +11,11 @@ import pytest
 from tests.fuzz.questions import question
 from tests.support.frontend import TOKEN, make_frontend
 from tests.support.loop_server import Server
+from tests.support.sampling import sampled
 from tests.unit.cache import test_cache_routes as test_cache
 from tests.unit.catalog import test_catalog_routes as test_catalog
 from tests.unit.order import test_order_routes as test_order
 
-QUESTIONS = 1_500
 APPS = {
     "frontend": lambda: make_frontend().client.application,
     "catalog": lambda: test_catalog.make()[0].application,
@@ -30,11 +30,12 @@ def as_operator(asked: bytes) -> bytes:
     return line + end + (f"Authorization: Bearer {TOKEN}\r\n".encode() if end else b"") + rest
 
 
+@pytest.mark.parametrize("questions", sampled([250, 1_500]))
 @pytest.mark.parametrize("role", APPS)
-def test_no_question_breaks_a_role(role: str) -> None:
+def test_no_question_breaks_a_role(role: str, questions: int) -> None:
     """As a stranger and as an operator."""
     with Server(APPS[role]()) as server:
-        for number in range(QUESTIONS):
+        for number in range(questions):
             chance = random.Random(f"{role}/{number}")
             asked = question(chance, role)
             response = server.ask(as_operator(asked) if chance.random() < 0.5 else asked)

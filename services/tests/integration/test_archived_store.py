@@ -66,6 +66,7 @@ def restore_replica(source, data, *words, peers="127.0.0.1:1"):
     return restore_replica_module.main([str(source), *usual, *words])
 
 
+@pytest.mark.acceptance
 def test_until_undoes_an_import_that_wrecked_the_prices(tmp_path, run):
     """The restored store goes on archiving, and is the one that survives the next loss."""
     data, archive, items = (tmp_path / name for name in ("data", "archive", "items.csv"))
@@ -98,7 +99,7 @@ def test_until_undoes_an_import_that_wrecked_the_prices(tmp_path, run):
         assert run("export", tmp_path / "before", "--data", data) == items
 
 
-@pytest.mark.acceptance
+@pytest.mark.slow
 def test_sales_go_on_without_the_bucket_and_the_leader(tmp_path, run, monkeypatch):
     """The lag shows meanwhile. Then each catalog replica restores for itself, as its pod would."""
     if not s3_server.available():
@@ -199,7 +200,7 @@ def test_leftover_restore_values_undo_nothing(tmp_path, run):
     assert placed_backup(data, "catalog").ledger_length == 7
 
 
-@pytest.mark.acceptance
+@pytest.mark.slow
 def test_down_archives_every_acknowledged_order(tmp_path, run):
     """The frontends go on selling while they drain."""
     data, archive, numbers = tmp_path / "data", tmp_path / "archive", []

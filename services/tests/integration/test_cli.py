@@ -17,6 +17,7 @@ from emporium.local import processes
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.processes import ProcessKey
+from tests.support.sampling import sampled
 from tests.support.up_process import HOST, Up, config_text, processes_in, run_apart
 from tests.support.waiting import eventually
 
@@ -86,7 +87,7 @@ def keys_of(folder: StoreFolder) -> dict[str, ProcessKey]:
     return Launcher.running(folder).keys()
 
 
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
+@pytest.mark.parametrize("number", sampled([signal.SIGINT, signal.SIGTERM, signal.SIGHUP]))
 def test_up_stops_with_everything(up: Up, folder: StoreFolder, number: signal.Signals) -> None:
     """Ctrl-C, SIGTERM and a closed terminal stop every process; the data stays."""
     keys = list(keys_of(folder).values())
@@ -97,9 +98,7 @@ def test_up_stops_with_everything(up: Up, folder: StoreFolder, number: signal.Si
     assert folder.store_file.exists()
 
 
-@pytest.mark.parametrize(
-    "started", [0, 1, 5, *(pytest.param(n, marks=pytest.mark.long) for n in (2, 3, 4))]
-)
+@pytest.mark.parametrize("started", sampled([1, 0, 2, 3, 4, 5]))
 def test_up_can_be_interrupted_while_it_starts(
     start_up: StartUp, folder: StoreFolder, started: int
 ) -> None:
@@ -163,6 +162,7 @@ def test_down_after_up_was_killed(up: Up, run: Run, folder: StoreFolder) -> None
     assert not any(processes.alive(key) for key in keys)
 
 
+@pytest.mark.slow
 def test_old_data(up: Up, run: Run, start_up: StartUp, folder: StoreFolder) -> None:
     """`up` goes on from old data and reports it; another number of replicas is refused."""
     up.signal(signal.SIGTERM)

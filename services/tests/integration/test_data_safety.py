@@ -33,6 +33,7 @@ from emporium.storage.journal import Journal
 from tests.integration.test_journal_faults import grow, mounted, tmpfs
 from tests.support.journal_history import History, open_folder
 from tests.support.large_store import large_backup
+from tests.support.sampling import sampled
 from tests.support.store_journals import bring_to_disk, logs_with, state_at_start, write_store
 from tests.support.up_process import SERVICES, Up, config_text, run_apart
 from tests.support.waiting import eventually
@@ -100,7 +101,7 @@ def test_older_backup_keeps_the_design_of_the_same_edition(folder, run, tmp_path
     assert read_store(folder).get("like") == like
 
 
-@pytest.mark.parametrize("existing", [False, True])
+@pytest.mark.parametrize("existing", sampled([False, True]))
 def test_restore_is_retried_until_the_disk_has_room(folder, run, tmp_path, existing):
     """The disk grows by one page per attempt, so the restore fails at each of its steps."""
     run(folder, "backup", tmp_path / "backup")
@@ -120,7 +121,7 @@ def test_restore_is_retried_until_the_disk_has_room(folder, run, tmp_path, exist
         gc.collect()  # closes the readers, which would keep the file system busy
 
 
-@pytest.mark.parametrize("step", ["write_rows", "copy", "place"])
+@pytest.mark.parametrize("step", sampled(["write_rows", "copy", "place"]))
 def test_failed_restore_leaves_the_old_store_or_blocks_it(folder, run, tmp_path, monkeypatch, step):
     """A mix of old and restored groups never starts."""
     owner = restore.shutil if step == "copy" else restore
@@ -185,7 +186,9 @@ def unprivileged(root):
         os.setresuid(0, 0, 0)
 
 
-@pytest.mark.parametrize("pattern", ["replicas", "*/catalog-[01]", f"*/catalog-[01]/{JOURNAL}"])
+@pytest.mark.parametrize(
+    "pattern", sampled(["replicas", "*/catalog-[01]", f"*/catalog-[01]/{JOURNAL}"])
+)
 def test_missing_permission_is_named(folder, run, pattern):
     """An inaccessible journal counts as neither corrupt nor lost."""
     run(folder, "verify")  # imports, which the other user may not be allowed to do

@@ -25,10 +25,10 @@ from emporium.local.readiness import wait_until_answers
 from tests.support.up_process import SERVICES
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 START_S = 60.0
 MARK = "DEMO_UNDER_TEST"
-
-pytestmark = pytest.mark.slow
 
 
 def marked(mark: str) -> list[int]:

@@ -18,7 +18,7 @@ from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.workload.store import ClientLog, Store
 from tests.support.waiting import eventually
 
-pytestmark = [pytest.mark.slow, pytest.mark.local]
+pytestmark = pytest.mark.local
 GOLDEN = Path(__file__).with_name("design_001")
 IN_ORDER = (
     *("search?topic=distributed+systems", "search?topic=graduate+school"),

@@ -16,7 +16,7 @@ from tests.support.waiting import eventually
 
 DIVERGING = (sys.executable, str(Path(__file__).parents[1] / "support" / "diverging_replica.py"))
 
-pytestmark = pytest.mark.acceptance
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture

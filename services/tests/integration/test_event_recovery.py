@@ -16,7 +16,7 @@ from emporium.local.readiness import status_of, wait_until_answers
 from tests.support import level_3
 from tests.support.in_process import run_here
 
-pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 
 @pytest.fixture

@@ -15,6 +15,7 @@ from emporium.editions.files import parse_items
 from emporium.local.folder import StoreFolder, write_json
 from emporium.ops.files import JOURNAL
 from tests.support import store_journals as journals
+from tests.support.sampling import sampled
 
 
 @pytest.fixture
@@ -45,13 +46,16 @@ def export_items(folder, items, **store):
 
 @pytest.mark.parametrize(
     ("like", "title", "topic", "columns"),
-    [
-        ("", "Tux", "toys", 5),
-        ("003", "Tux", "toys", 3),
-        ("003", 'Tux, "the" penguin', "toys", 5),
-        ("004", "Tux", "birds", 5),
-        ("", "Pingüino", "toys", 5),
-    ],
+    sampled(
+        [
+            ("", "Tux", "toys", 5),
+            ("003", "Tux", "toys", 3),
+            ("003", 'Tux, "the" penguin', "toys", 5),
+            ("004", "Tux", "birds", 5),
+            ("", "Pingüino", "toys", 5),
+        ],
+        2,
+    ),
 )
 def test_titles_and_topics_are_never_lost(folder, like, title, topic, columns):
     """A design's three columns are kept only where they imply title and topic."""

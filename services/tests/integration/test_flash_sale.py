@@ -12,7 +12,7 @@ from emporium.local.modes import settings_of
 @pytest.mark.parametrize(
     "mode",
     [
-        pytest.param("primary-backup", marks=pytest.mark.acceptance),
+        pytest.param("primary-backup", marks=pytest.mark.slow),
         pytest.param("leader", marks=pytest.mark.long),
         pytest.param("raft", marks=pytest.mark.long),
     ],

@@ -10,6 +10,7 @@ from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_store
 from emporium.ops.files import JOURNAL
 from tests.support.forced_groups import force, new_catalog
+from tests.support.sampling import sampled
 from tests.support.store_history import History, data_files, write_disk, write_disks
 
 
@@ -49,7 +50,7 @@ def write_survivors(folder):
     return history
 
 
-@pytest.mark.parametrize("interruptions", [1, 2])
+@pytest.mark.parametrize("interruptions", sampled([1, 2]))
 def test_an_interruption_at_any_rename(tmp_path, monkeypatch, interruptions):
     """The store is either unchanged or blocked, and the last run loses nothing."""
     for renames in itertools.count():

@@ -95,6 +95,7 @@ def test_a_fork_that_is_not_in_the_run_file_never_runs(prepare, monkeypatch):
     assert processes_in(store.folder.root) == []
 
 
+@pytest.mark.slow
 def test_a_store_outlives_its_fork_server(prepare):
     """Only the exit codes are lost, and the next store starts too."""
     store = started(prepare())
@@ -107,6 +108,7 @@ def test_a_store_outlives_its_fork_server(prepare):
     started(prepare())
 
 
+@pytest.mark.slow
 def test_roles_are_executed_when_the_fork_server_fails(prepare, monkeypatch):
     """A changed environment needs another server, which exits at once here."""
     monkeypatch.setenv("ANOTHER_ENVIRONMENT", "1")

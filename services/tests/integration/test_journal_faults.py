@@ -21,6 +21,7 @@ from emporium.replication.messages import Entry
 from emporium.storage.backup import verify_journal
 from emporium.storage.data_folder import AMNESIAC, FRESH, INTACT, DataFolder, Opened
 from emporium.storage.journal_failures import POISONED
+from tests.support.sampling import sampled
 
 pytestmark = pytest.mark.local
 
@@ -160,12 +161,15 @@ def grow(place: Path, size: str) -> None:
 # --- kill -9 ---
 
 
-def test_killed_in_the_middle_of_writes_nothing_acknowledged_is_lost(tmp_path: Path) -> None:
-    """Eight kills in a row; each time every acknowledged entry is there, and the replica is the
+@pytest.mark.parametrize("kills", sampled([2, 8]))
+def test_killed_in_the_middle_of_writes_nothing_acknowledged_is_lost(
+    tmp_path: Path, kills: int
+) -> None:
+    """Kills in a row; each time every acknowledged entry is there, and the replica is the
     same voter."""
     chance = random.Random(1)
     writer = Writer(tmp_path / "data")
-    for number in range(8):
+    for number in range(kills):
         with writer.running() as process:
             writer.read(process, until=len(writer.acknowledged) + chance.randint(20, 200))
         assert writer.outcome == (INTACT if number else FRESH)
@@ -175,7 +179,7 @@ def test_killed_in_the_middle_of_writes_nothing_acknowledged_is_lost(tmp_path: P
         assert found.outcome == INTACT
         assert writer.missing(found.durable.entries) == []
         assert found.durable.incarnation == writer.incarnation
-    assert len(writer.acknowledged) >= 160
+    assert len(writer.acknowledged) >= 20 * kills
 
 
 @pytest.mark.parametrize("checks", [8, pytest.param(30, marks=pytest.mark.long)])
@@ -202,7 +206,7 @@ def test_check_beside_a_running_process_doesnt_disturb_it(tmp_path: Path, checks
 # --- a full disk ---
 
 
-@pytest.mark.parametrize("size", [10, 3_000, 60_000])
+@pytest.mark.parametrize("size", sampled([10, 3_000, 60_000]))
 def test_full_disk_stops_the_replica_and_keeps_everything(tmp_path: Path, size: int) -> None:
     """On a real small file system: it leaves as DiskFull, and comes back as the same voter."""
     with tmpfs(tmp_path / "disk", "1m") as disk:
@@ -224,7 +228,7 @@ def test_full_disk_stops_the_replica_and_keeps_everything(tmp_path: Path, size: 
         assert len(again.acknowledged) >= 3
 
 
-@pytest.mark.parametrize("size", ["4k", "8k", "16k", "28k", "40k", "64k"])
+@pytest.mark.parametrize("size", sampled(["4k", "8k", "16k", "28k", "40k", "64k"], 2))
 def test_disk_full_at_the_first_start_leaves_no_half_journal(tmp_path: Path, size: str) -> None:
     """Once there is space, the replica starts as if nothing had happened."""
     with tmpfs(tmp_path / "disk", size) as disk:
@@ -237,7 +241,7 @@ def test_disk_full_at_the_first_start_leaves_no_half_journal(tmp_path: Path, siz
         assert writer.missing(found.durable.entries) == []
 
 
-@pytest.mark.parametrize("limit", [1, 20_000, 100_000, 250_000, 1_000_000])
+@pytest.mark.parametrize("limit", sampled([1, 20_000, 100_000, 250_000, 1_000_000]))
 def test_file_size_limit_counts_as_a_full_disk(tmp_path: Path, limit: int) -> None:
     """SQLite reports it as a failed write; it is told apart all the same."""
     writer = Writer(tmp_path / "data", 500, limit)

@@ -29,7 +29,7 @@ SALES = int(os.environ.get("LARGE_STORE_SALES", "75000"))
 COUNTS = {"frontend": 1, "catalog": 3, "order": 3}
 PATIENCE_S = 120.0 + SALES / 1_000
 
-pytestmark = [pytest.mark.slow, pytest.mark.acceptance, pytest.mark.timeout(int(8 * PATIENCE_S))]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(int(8 * PATIENCE_S))]
 
 
 @pytest.fixture

@@ -27,6 +27,7 @@ from emporium.local.launcher import Launcher
 from emporium.local.layout import Plan, default_endpoints, next_endpoint, port_offsets
 from emporium.local.processes import ProcessKey
 from emporium.local.readiness import first_not_ready, wait_until_answers, wait_until_serves
+from tests.support.sampling import sampled
 from tests.support.up_process import processes_in
 from tests.support.waiting import eventually
 
@@ -187,7 +188,7 @@ def lose(folder: StoreFolder, how: str) -> None:
         folder.run_file.unlink()
 
 
-@pytest.mark.parametrize("how", ["", '{"format": 3}', "x", "folder"])
+@pytest.mark.parametrize("how", sampled(["", '{"format": 3}', "x", "folder"]))
 def test_a_launcher_stops_its_processes_without_the_run_file(launcher: Launcher, how: str) -> None:
     """Without a valid run file the launcher takes no process for dead, and stops all of them."""
     supervisor = Supervisor(launcher, Console(io.StringIO(), colour=False), restart=True)

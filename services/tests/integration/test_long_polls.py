@@ -15,8 +15,6 @@ from tests.support.shared_store import repaired
 from tests.support.up_process import run_apart
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.slow
-
 ITEMS = "init,1,1000,10,music,Concert\n"
 POLLS = 300
 TIMEOUT_S = 45  # less than the polls' wait, so an expired poll cannot pass for a woken poll
@@ -77,6 +75,7 @@ def _page(poll):
     return json.load(response)
 
 
+@pytest.mark.slow
 def test_hundreds_of_polls_leave_room_for_a_purchase(cluster, store):
     """They all get its event, and a connection can then poll again until its wait ends."""
     with _polls(cluster, _end_of_feed(store), POLLS) as polls:
@@ -135,7 +134,7 @@ def test_shutdown_ends_polls_with_an_empty_page(cluster, store):
         assert [_page(poll) for poll in polls] == [{"events": [], "next": cursor}] * 50
 
 
-@pytest.mark.acceptance
+@pytest.mark.slow
 def test_a_restore_invalidates_only_the_cursors_after_the_backup(tmp_path):
     """They stay invalid while the ledger is shorter, as long, and longer than before."""
     counts, backup = {"frontend": 1, "catalog": 1, "order": 1}, str(tmp_path / "backup")

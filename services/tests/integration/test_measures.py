@@ -92,7 +92,6 @@ def test_bench_compares_a_store_with_a_bare_endpoint(
     assert found["rates"][0]["system"] in printed(console)
 
 
-@pytest.mark.acceptance
 @pytest.mark.usefixtures("_small", "_in_process")
 def test_evaluate_writes_its_document(console: Console, tmp_path: Path, monkeypatch) -> None:
     """With eight requests of each kind, from one and two clients, all tables are written."""
@@ -172,7 +171,6 @@ def test_bench_measures_what_watching_costs(console, tmp_path, monkeypatch) -> N
     assert f"{total:.2f}" in printed(console)
 
 
-@pytest.mark.acceptance
 def test_bench_measures_lasting_faults_and_a_busy_machine(console, tmp_path, monkeypatch):
     """Both parts run against real stores and report their figures."""
     name = "catalog-0 syncs in 400 ms"

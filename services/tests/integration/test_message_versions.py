@@ -24,7 +24,7 @@ ALIEN = (*OTHER, str(NOW + 2), str(NOW + 1))
 BOOK, GROUP = "4", ("catalog-0", "catalog-1", "catalog-2")
 SERVES_S = 30.0
 
-pytestmark = pytest.mark.acceptance
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")

@@ -150,7 +150,7 @@ def test_frontends_pick_the_greatest_id_and_no_customer_notices(cluster: LocalCl
     assert "resync,1" in cluster.logs("order-2")
 
 
-@pytest.mark.acceptance
+@pytest.mark.slow
 def test_frontends_that_contradict_each_other_or_die_harm_nothing(
     cluster: LocalCluster, tmp_path: Path
 ) -> None:
@@ -161,6 +161,7 @@ def test_frontends_that_contradict_each_other_or_die_harm_nothing(
     assert report.passed, report.to_text()
 
 
+@pytest.mark.slow
 def test_a_group_keeps_its_mode_and_a_restored_one_gets_another(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

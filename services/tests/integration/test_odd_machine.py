@@ -56,6 +56,7 @@ def reachable() -> Iterator[Path]:
         yield folder
 
 
+@pytest.mark.slow
 @needs_root
 def test_a_user_without_passwd_entry_needs_a_folder(reachable: Path) -> None:
     """The commands work with --data or XDG_STATE_HOME; without one the error names both."""
@@ -73,6 +74,7 @@ def test_a_user_without_passwd_entry_needs_a_folder(reachable: Path) -> None:
     assert str(reachable / "emporium") in done.stderr
 
 
+@pytest.mark.slow
 @needs_root
 @pytest.mark.parametrize("mode", [0o700, pytest.param(0o755, marks=pytest.mark.long), 0o777])
 def test_the_folder_of_another_user_is_refused(reachable: Path, mode: int) -> None:
@@ -92,6 +94,7 @@ def test_the_folder_of_another_user_is_refused(reachable: Path, mode: int) -> No
     assert list(root.iterdir()) == []
 
 
+@pytest.mark.slow
 @needs_root
 def test_a_folder_that_cant_be_made_is_an_error(reachable: Path) -> None:
     """The parent belongs to another user; the error has the system's reason."""

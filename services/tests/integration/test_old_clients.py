@@ -13,7 +13,7 @@ from emporium.lab.cluster.local import LocalCluster
 from emporium_tools.releases import checkout
 from tests.support.in_process import run_here
 
-pytestmark = [pytest.mark.slow, pytest.mark.acceptance]
+pytestmark = pytest.mark.slow
 
 COUNTS = {"frontend": 1, "catalog": 1, "order": 1}
 OLD_CLIENT = """

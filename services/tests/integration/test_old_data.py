@@ -99,12 +99,13 @@ def buy(send):
     return send("POST", "/v1/orders", "after-the-migration", body).json()["number"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fixture", "kind"),
     [
         ("c35b047-restored", "store"),
-        pytest.param("c35b047-plain", "placed", marks=pytest.mark.acceptance),
-        pytest.param("b93e8d8-plain", "store", marks=pytest.mark.acceptance),
+        pytest.param("c35b047-plain", "placed", marks=pytest.mark.slow),
+        pytest.param("b93e8d8-plain", "store", marks=pytest.mark.slow),
         pytest.param("b93e8d8-plain", "placed", marks=pytest.mark.long),
         pytest.param("ea3d2c9-plain", "placed", marks=pytest.mark.long),
     ],
@@ -122,7 +123,7 @@ def test_up_serves_old_data(fixture, kind, tmp_path):
     ("fixture", "kind"),
     [
         ("5968580d-hall", "store"),
-        pytest.param("5968580d-hall", "archive", marks=pytest.mark.acceptance),
+        pytest.param("5968580d-hall", "archive", marks=pytest.mark.slow),
         pytest.param("5968580d-hall", "placed", marks=pytest.mark.long),
         pytest.param("92a41824-shop", "store", marks=pytest.mark.long),
         pytest.param("92a41824-finalized", "backup", marks=pytest.mark.long),
@@ -172,7 +173,7 @@ def test_a_released_backup_restores_the_state_of_its_store(fixture, tmp_path, ru
     assert state.digest() == expected["digest"]
 
 
-@pytest.mark.acceptance
+@pytest.mark.slow
 def test_a_migrated_store_finalizes(tmp_path, run):
     """`status` says that it must, and the keys of the first release still work afterwards."""
     calls, root = unpack("c35b047-restored", tmp_path)["calls"], tmp_path / "store"
@@ -187,7 +188,7 @@ def test_a_migrated_store_finalizes(tmp_path, run):
         run(root, "verify", "--all")
 
 
-@pytest.mark.acceptance
+@pytest.mark.slow
 def test_an_election_settles_uneven_logs(tmp_path, run):
     """The old leader returns late, so its last entry is overwritten. An order disk is lost."""
     expected, root = unpack("c35b047-uneven", tmp_path), tmp_path / "store"

@@ -198,7 +198,7 @@ def test_a_customers_orders_are_paged_and_not_public(api):
     assert api(200, "GET ledger?limit=1", public=True)["orders"] == [masked]
 
 
-@pytest.mark.acceptance
+@pytest.mark.slow
 def test_the_largest_requests_fit_and_larger_ones_name_the_limit(api):
     """The store has the default body limit."""
     ids, price = [f"{number:064}" for number in range(2_000)], 10**8
@@ -218,7 +218,7 @@ def test_the_largest_requests_fit_and_larger_ones_name_the_limit(api):
         assert limit in api(status, route, body)["detail"]
 
 
-@pytest.mark.acceptance
+@pytest.mark.slow
 def test_used_items_appear_in_the_feed_and_in_rejections_but_not_in_orders(api):
     """Also through the edition's route, and in cached reads of the used item."""
     hall = api.item(stock=3)
@@ -326,7 +326,7 @@ assert main(["orders", "--data", data]) == main(["items", "--data", data]) == 0
 """
 
 
-@pytest.mark.acceptance
+@pytest.mark.slow
 def test_the_released_sdk_and_cli_read_carts(api):
     """They index `item`, `quantity`, `price` and `request_id` in every order."""
     order = api(201, "POST orders", {"lines": [line(api.item()), line(api.item())]})
@@ -340,7 +340,7 @@ def test_the_released_sdk_and_cli_read_carts(api):
     )
 
 
-@pytest.mark.acceptance
+@pytest.mark.slow
 def test_released_replicas_serve_existing_requests_and_reject_new_ones(tmp_path):
     """Only the frontend runs this code, as during a rolling upgrade."""
     unknown = ("-u", "EMPORIUM_SELL_TOKEN_FILE", "-u", "EMPORIUM_READ_TOKEN_FILE")
@@ -423,6 +423,7 @@ def test_a_customers_orders_are_private_in_every_report(api):
     assert [api(200, "GET access", public=n)["token"] for n in (True, False)] == [None, "operator"]
 
 
+@pytest.mark.slow
 def test_the_pages_of_the_csv_export_join_into_one_safe_file(api):
     """A spreadsheet sees neither a formula nor a number in a customer or an item id."""
     item, customer = api.item(item=f"00{uuid.uuid4().int}", price=150, stock=999), '=A1;@x,"y"'

@@ -71,7 +71,7 @@ def shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shop]:
 @pytest.mark.parametrize(
     "number", [9, *(pytest.param(each, marks=pytest.mark.long) for each in (12, 15, 16, 11))]
 )
-@pytest.mark.acceptance
+@pytest.mark.slow
 def test_a_scenario_is_played_and_its_verdict_is_good(shop: Shop, number: int) -> None:
     """A group loses its leader while four clients buy; every frontend knows of it."""
     shop.ask("POST", f"/v1/scenarios/{number}?reading_ms=0")

@@ -34,7 +34,6 @@ BOOK = "4"
 SERVES_S = 30.0
 
 
-pytestmark = pytest.mark.slow
 StartUp = Callable[..., Up]
 
 
@@ -134,6 +133,7 @@ def check_metrics(folder: StoreFolder) -> None:
             assert (sales.name, sales.value) == ("emporium_sales_total", 1.0)
 
 
+@pytest.mark.slow
 def test_the_primary_is_killed_and_started_again(start_up: StartUp, folder: StoreFolder) -> None:
     """The store sells without its primary, which comes back as a voter with all sales."""
     up = start_up(folder, COUNTS)
@@ -171,7 +171,7 @@ def test_the_primary_is_killed_and_started_again(start_up: StartUp, folder: Stor
     run_here("verify", *data)
 
 
-@pytest.mark.acceptance
+@pytest.mark.slow
 def test_restart_restore_and_force_new(
     start_up: StartUp, folder: StoreFolder, tmp_path: Path
 ) -> None:
@@ -208,6 +208,7 @@ def test_restart_restore_and_force_new(
     run_here("verify", "--data", str(restored.root))
 
 
+@pytest.mark.slow
 def test_local_cluster_leaves_nothing() -> None:
     """The adapter for scenarios injects every fault, and stops all processes at the end."""
     with LocalCluster.fresh({"frontend": 1, "catalog": 3, "order": 1}, cache_mode="off") as cluster:

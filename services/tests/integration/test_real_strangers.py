@@ -26,8 +26,6 @@ from emporium.local.readiness import status_of, wait_until_serves
 from tests.support.up_process import Up, config_text
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.slow
-
 COUNTS = {"frontend": 1, "cache": 1, "catalog": 3, "order": 1}
 FILES = 200
 EACH = {0: 90, 1: 40, 2: 20}  # more than a process with so few files lets in, by port
@@ -115,7 +113,7 @@ class Crowd:
             self._come(selector, *stranger)
 
 
-@pytest.mark.acceptance
+@pytest.mark.slow
 def test_a_store_with_few_descriptors_sells_among_strangers(
     tmp_path: Path, many_files: None
 ) -> None:

@@ -80,6 +80,7 @@ def test_a_crashed_process_is_restarted_and_a_killed_one_is_not(store):
     crash_and_wait(store, "order-0")
 
 
+@pytest.mark.slow
 def test_no_restart_keeps_crashed_processes_dead(tmp_path: Path) -> None:
     """`--no-restart` is for lessons."""
     store = Started(tmp_path, "--no-restart")

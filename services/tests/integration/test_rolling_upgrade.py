@@ -23,7 +23,7 @@ from tests.support import level_3
 from tests.support.in_process import run_here
 from tests.support.up_process import run_apart
 
-pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.timeout(600)
 
 WAIT_S = 60.0
 LEVELS = {"92a41824": 4, "5968580d": 5}
@@ -190,6 +190,7 @@ def verify(store):
     run_here("verify", "--all", "--data", str(store.folder.root))
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("release", ["5968580d", pytest.param("92a41824", marks=pytest.mark.long)])
 def test_a_shop_upgrades_and_rolls_back_under_load(old_store, release, tmp_path, capsys):
     """Holds, limits and a feed cursor survive, and every mixture of processes settles carts. The
@@ -224,6 +225,7 @@ def test_a_shop_upgrades_and_rolls_back_under_load(old_store, release, tmp_path,
     verify(old_store)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", ["b93e8d8"])
 def test_upgrade_rollback_and_finalize_under_load(old_store, tmp_path, capsys):
     """Fenced old code keeps its data. Afterwards every new feature works, also on an order that

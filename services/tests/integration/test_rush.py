@@ -13,7 +13,7 @@ from emporium.cli.main import build_parser
 from emporium.lab.bench import _rush
 from emporium.lab.workload._crowd import Size
 
-pytestmark = [pytest.mark.local, pytest.mark.acceptance]
+pytestmark = [pytest.mark.local, pytest.mark.slow]
 
 
 def test_a_small_rush_sells_every_ticket_through_a_leader_kill(monkeypatch, tmp_path) -> None:

@@ -12,36 +12,48 @@ from emporium.lab.scenarios.context import Options
 from emporium.lab.scenarios.items import scenario_items
 from emporium.local.layout import DEFAULT_COUNTS
 from emporium.local.modes import settings_of
+from tests.support.sampling import sampled
+
+# Beside the stores of other tests, 16 scenarios can take longer than the default limit.
+pytestmark = pytest.mark.timeout(1200)
 
 OPTIONS = Options(purchases=60, before=20, during=20)
 MODES = [
-    pytest.param("primary-backup", marks=pytest.mark.acceptance),
+    pytest.param("primary-backup", marks=pytest.mark.slow),
     pytest.param("leader", marks=pytest.mark.long),
     pytest.param("raft", marks=pytest.mark.long),
 ]
 
 
+def expect_passed(scenarios: str, mode: str, output: Path) -> None:
+    """Run a range of scenarios on a new store."""
+    settings = settings_of({"catalog": mode, "order": mode})
+    with LocalCluster.fresh(DEFAULT_COUNTS, items=scenario_items(), settings=settings) as cluster:
+        report = runner.run(cluster, [scenarios], output, print, OPTIONS)
+    assert report.passed, report.to_text()
+
+
+@pytest.mark.acceptance
+def test_each_guarantee_holds(tmp_path: Path) -> None:
+    """A crash of all replicas, a paused leader, retries and a lost disk cover all guarantees."""
+    expect_passed("11-14", "primary-backup", tmp_path)
+
+
 @pytest.mark.parametrize("mode", MODES)
 def test_the_scenarios_pass(tmp_path: Path, mode: str) -> None:
     """Scenarios 1 to 16 pass. test_modes.py runs 17 and 18."""
-    settings = settings_of({"catalog": mode, "order": mode})
-    with LocalCluster.fresh(DEFAULT_COUNTS, items=scenario_items(), settings=settings) as cluster:
-        report = runner.run(cluster, ["1-16"], tmp_path, lambda _line: None, OPTIONS)
-    assert report.passed, report.to_text()
+    expect_passed("1-16", mode, tmp_path)
 
 
 @pytest.mark.parametrize("mode", MODES)
 def test_lasting_faults_are_tolerated(tmp_path: Path, mode: str) -> None:
     """Scenarios 41 and 42 pass. They get their own store, where no earlier fault delays a
     failback."""
-    settings = settings_of({"catalog": mode, "order": mode})
-    with LocalCluster.fresh(DEFAULT_COUNTS, items=scenario_items(), settings=settings) as cluster:
-        report = runner.run(cluster, ["41-42"], tmp_path, lambda _line: None, OPTIONS)
-    assert report.passed, report.to_text()
+    expect_passed("41-42", mode, tmp_path)
 
 
 @pytest.mark.parametrize(
-    ("waiting", "edition", "mode"), [(True, "stocks", "leader"), (False, "toys", "raft")]
+    ("waiting", "edition", "mode"), sampled([(True, "stocks", "leader"), (False, "toys", "raft")])
 )
 def test_a_short_kill_loop_passes(
     tmp_path: Path, *, waiting: bool, edition: str, mode: str

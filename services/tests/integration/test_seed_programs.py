@@ -15,6 +15,7 @@ import pytest
 from emporium.editions import designs, find_edition
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
+from tests.support.sampling import sampled
 from tests.support.up_process import Up, config_text
 
 PROGRAMS = Path(__file__).parent / "programs"
@@ -40,11 +41,13 @@ def store_like(design: str, tmp_path: Path) -> Iterator[str]:
 
 @pytest.mark.parametrize(
     ("design", "program", "words"),
-    [
-        ("002", "bazaar_002.py", ()),
-        ("003", "toys_003.py", ("{host}", "{port}")),
-        ("004", "toys_004.py", ("-p", "0.7", "-n", "50", "-i", "{host}:{port}")),
-    ],
+    sampled(
+        [
+            ("002", "bazaar_002.py", ()),
+            ("003", "toys_003.py", ("{host}", "{port}")),
+            ("004", "toys_004.py", ("-p", "0.7", "-n", "50", "-i", "{host}:{port}")),
+        ]
+    ),
 )
 def test_a_program_of_the_design_finds_its_orders_right(
     design: str, program: str, words: tuple[str, ...], tmp_path: Path

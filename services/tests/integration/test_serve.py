@@ -21,6 +21,7 @@ from emporium.local import ports, processes
 from emporium.ops.config.settings import read
 from emporium.ops.errors import SettingsError
 from tests.support import stub_role
+from tests.support.sampling import sampled
 from tests.support.waiting import eventually
 
 SERVICES = Path(__file__).parents[2]
@@ -221,7 +222,7 @@ def test_a_fatal_error_ends_worker_and_master_with_one_line(tmp_path: Path) -> N
         assert replica.logged('message="the journal can\'t be trusted"')
 
 
-@pytest.mark.parametrize("failure", ["DiskFull", "DataFolderInUse", "SettingsError"])
+@pytest.mark.parametrize("failure", sampled(["DiskFull", "DataFolderInUse", "SettingsError"]))
 def test_what_cannot_be_built_ends_with_one_line_and_no_traceback(
     tmp_path: Path, failure: str
 ) -> None:

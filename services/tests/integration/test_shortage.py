@@ -14,6 +14,7 @@ import pytest
 from emporium.ops import descriptors
 from emporium.ops.errors import FatalError
 from tests.integration.test_serve import Served, served
+from tests.support.sampling import sampled
 from tests.support.waiting import eventually
 
 FILES = 256
@@ -46,7 +47,7 @@ def few(folder: Path, role: str, files: int, **environ: str) -> Iterator[Served]
         yield started
 
 
-@pytest.mark.parametrize("words", [b"", b"GET / HTTP/1.1\r\n"])
+@pytest.mark.parametrize("words", sampled([b"", b"GET / HTTP/1.1\r\n"]))
 def test_more_connections_than_descriptors_end_nobody(tmp_path: Path, words: bytes) -> None:
     """Whoever comes later is answered, since the connection that is silent for the longest goes."""
     with few(tmp_path, "catalog", FILES) as role:
@@ -57,7 +58,7 @@ def test_more_connections_than_descriptors_end_nobody(tmp_path: Path, words: byt
         assert role.process.poll() is None
 
 
-@pytest.mark.parametrize("words", [b"GET /big HTTP/1.1\r\nHost: a\r\n\r\n", b"X\r\n\r\n"])
+@pytest.mark.parametrize("words", sampled([b"GET /big HTTP/1.1\r\nHost: a\r\n\r\n", b"X\r\n\r\n"]))
 def test_who_takes_no_answer_keeps_nobody_out(tmp_path: Path, words: bytes) -> None:
     """Neither while the answer waits for it, nor while its connection closes: the one that has
     been behind for the longest goes."""

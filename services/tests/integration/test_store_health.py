@@ -11,7 +11,7 @@ from emporium.client.http_client import Client, Recorded
 from emporium.lab.cluster.local import LocalCluster
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.acceptance
+pytestmark = pytest.mark.slow
 
 
 def test_status_names_a_cut_link_and_fails_only_when_sales_stop(capsys):

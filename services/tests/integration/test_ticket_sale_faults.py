@@ -23,7 +23,7 @@ from tests.support.ticket_shop import (
 )
 from tests.support.waiting import eventually
 
-pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 SEATS = 16
 PRICES = {"early": 19900, "regular": 29900, "student": 9900}

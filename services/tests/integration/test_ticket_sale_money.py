@@ -7,7 +7,7 @@ from emporium.lab.cluster.local import LocalCluster
 from tests.support.ticket_shop import TicketShop, tickets
 from tests.support.waiting import eventually
 
-pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 
 @pytest.fixture

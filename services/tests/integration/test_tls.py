@@ -6,8 +6,6 @@ import re
 import shutil
 from pathlib import Path
 
-import pytest
-
 from emporium.client.http_client import Recorded
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.workload.store import Store
@@ -20,7 +18,7 @@ EVERY_ROLE = ("emporium:frontend", "emporium:catalog", "emporium:order")
 BOOK = "4"
 SERVES_S = 30.0
 
-pytestmark = [pytest.mark.slow, needs_openssl]
+pytestmark = needs_openssl
 
 
 def test_certificates_are_replaced_under_a_running_store_and_bind_roles(tmp_path: Path) -> None:

@@ -29,8 +29,6 @@ SPANS = [  # their role and name, and those of the span that each belongs to
     ("order order/append", "order order/Purchase"),
 ]
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def collector(monkeypatch: pytest.MonkeyPatch) -> Iterator[Collector]:

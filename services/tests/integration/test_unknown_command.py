@@ -15,7 +15,7 @@ from emporium.local.readiness import status_of
 from tests.support.up_process import SERVICES, Up, config_text
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.acceptance
+pytestmark = pytest.mark.slow
 
 OLD = "catalog-2"
 NEWER_RELEASE = """

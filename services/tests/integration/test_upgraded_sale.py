@@ -21,7 +21,7 @@ from tests.support.up_process import Up, config_text
 from tests.support.waiting import eventually
 from tests.unit.editions.test_workbooks import xlsx
 
-pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 SEATS = 60
 TYPES = ("early", "regular", "student")

@@ -19,8 +19,6 @@ from emporium.local.readiness import status_of
 from tests.support.shared_store import repaired
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.slow
-
 COUNTS = {"frontend": 1, "catalog": 3, "order": 1}
 ASK = b"GET /v1/cluster/events HTTP/1.1\r\nHost: localhost\r\n\r\n"
 READERS = 100

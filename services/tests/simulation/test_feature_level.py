@@ -5,8 +5,9 @@ import pytest
 from emporium.replication import levels
 from tests.simulation.plan import plan_of
 from tests.simulation.run import run_seed
+from tests.support.sampling import sampled
 
-SEEDS = [*range(1, 9), *(pytest.param(seed, marks=pytest.mark.long) for seed in range(9, 301))]
+SEEDS = sampled(range(1, 301), 2)
 
 
 def check_fences(store):

@@ -127,6 +127,7 @@ def test_a_replica_with_slow_links_stops_leading_for_good(mode, role, delay_ms):
     assert s.problems()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["primary-backup", "leader"])
 def test_failed_transfers_back_off_when_the_vitals_show_nothing(mode):
     """Only the requests for a vote are lost."""
@@ -156,8 +157,7 @@ def test_a_leader_that_keeps_losing_its_majority_campaigns_last():
     assert first.node.core.election.timer.others_go_first()
 
 
-@every_mode
-@pytest.mark.parametrize("role", ROLES)
+@cases(role=ROLES, mode=MODES)
 def test_a_leader_with_a_slow_disk_hands_over_until_the_disk_recovers(mode, role):
     """The handover takes at most 10 s, and an idle replica notices the recovery."""
     s = Shop(mode)
@@ -189,6 +189,7 @@ def test_a_replica_that_restarts_on_a_slow_disk_gets_no_failback():
     assert s.epochs() == epochs
 
 
+@pytest.mark.slow
 @cases(mode=MODES, role=ROLES)
 def test_a_slow_disk_does_not_lead_even_when_every_commit_needs_it(mode, role):
     """Only two replicas are left, so their commit times are equal."""
@@ -217,6 +218,7 @@ def test_single_stalls_cause_no_handover():
     assert s.epochs() == epochs
 
 
+@pytest.mark.slow
 @every_mode
 def test_a_store_with_only_slow_disks_elects_leaders_and_sells(mode):
     """The failure timeout grows, and returns to its setting afterwards."""
@@ -290,6 +292,7 @@ def test_a_follower_that_cannot_forward_is_not_a_route():
     assert s.frontend.view.why_not_selling()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("slow", ["between the groups", "to the order group", "disks"])
 def test_a_store_that_is_slower_than_the_request_timeout_cannot_sell(slow):
     """Nothing is down, but no order completes within 5 s."""
@@ -304,6 +307,7 @@ def test_a_store_that_is_slower_than_the_request_timeout_cannot_sell(slow):
     assert {stopped for stopped, _ in health_samples(s, 30)} == {True}
 
 
+@pytest.mark.slow
 def test_a_very_slow_disk_is_named_steadily_and_no_link_is_blamed():
     """Its replica is silent for seconds at a time."""
     s = Shop()

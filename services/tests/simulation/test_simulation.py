@@ -13,6 +13,7 @@ import pytest
 from tests.simulation.command import ENOUGH_SEEDS, missing, run_many
 from tests.simulation.run import run_seed
 from tests.support.repository import SERVICES
+from tests.support.sampling import sampled
 
 SEEDS = int(os.environ.get("SIMULATION_SEEDS", "30"))
 PRINT_DIGEST = (
@@ -35,7 +36,7 @@ def test_promises_hold_in_every_seed() -> None:
     assert SEEDS < ENOUGH_SEEDS or not missing(counts)
 
 
-@pytest.mark.parametrize("seed", [3, 20])
+@pytest.mark.parametrize("seed", sampled([3, 20]))
 def test_a_seed_replays_its_trace(seed: int) -> None:
     """Bit by bit, in another process with other hash values too."""
     trace = "\n".join(run_seed(seed, tracing=True).trace)

@@ -30,7 +30,7 @@ def server(tmp_path_factory):
         yield running
 
 
-@pytest.fixture(params=["directory", pytest.param("s3", marks=pytest.mark.acceptance)])
+@pytest.fixture(params=["directory", pytest.param("s3", marks=pytest.mark.slow)])
 def objects(request, tmp_path, monkeypatch):
     """An empty target."""
     target = str(tmp_path / "archive")

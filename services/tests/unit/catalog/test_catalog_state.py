@@ -42,6 +42,7 @@ from tests.support.catalog_data import (
     take,
 )
 from tests.support.restarts import old_snapshot, restarted, whole
+from tests.support.sampling import sampled
 
 
 def lines(outcome: Outcome) -> tuple[str, ...]:
@@ -428,7 +429,7 @@ def word_of(fact: object) -> str:
     return words[type(fact)]
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", sampled(range(20), 4))
 def test_random_commands_do_what_the_dumb_model_says(seed: int) -> None:
     """300 commands over few ids and items, a restore in the middle of everything, equal digests
     at every point."""

@@ -9,11 +9,12 @@ from msgspec.structs import replace
 
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts.catalog_requests import BUY, Sale
+from tests.support.sampling import sampled
 
 SALE = Sale(1, "r", "1", 1, BUY, 100, 1, "chain")
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", sampled(range(20), 4))
 def test_the_newest_visible_sale_is_that_of_a_plain_search(seed: int) -> None:
     """Wherever the index lies, also where several sales came from a backup at index 0."""
     chance, ledger, indexes, index = random.Random(seed), CatalogState().ledger, list[int](), 0

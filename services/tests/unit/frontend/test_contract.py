@@ -30,6 +30,7 @@ from tests.support import contract
 from tests.support.cart_frontend import CART, cart_frontend
 from tests.support.frontend import OPERATOR, Frontend, make_frontend
 from tests.support.repository import package_modules
+from tests.support.sampling import sampled
 from tests.support.upgrading_frontend import upgrading_frontend
 
 KEY = "k" * 16
@@ -195,7 +196,7 @@ def of_a_market(shop: Frontend) -> None:
 OF_ONE_EDITION = {"bookstore": of_the_bookstore, "shop": lambda _: None}
 
 
-@every_edition
+@pytest.mark.parametrize("edition", sampled(OURS))
 def test_every_documented_answer_comes(edition: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """None is promised that never is, and no header."""
     seen: set[tuple[str, int]] = set()

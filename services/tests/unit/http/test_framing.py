@@ -7,6 +7,7 @@ import pytest
 from emporium.http._server.request_limits import HEAD_BYTES
 from tests.support.framings import LONGEST_BODY, framing, parsed, served
 from tests.support.loop_server import Server
+from tests.support.sampling import sampled
 
 GET = b"GET / HTTP/1.1\r\nHost: a\r\n\r\n"
 POST = b"POST / HTTP/1.1\r\nHost: a\r\ncontent-LENGTH: 4\r\n\r\n"
@@ -214,7 +215,7 @@ def work(server, data, piece):
     return Watched.touched
 
 
-@pytest.mark.parametrize("piece", [1, 1_000, 16_384])
+@pytest.mark.parametrize("piece", sampled([1_000, 1, 16_384]))
 @pytest.mark.parametrize(
     "request_of",
     [

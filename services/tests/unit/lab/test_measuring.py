@@ -202,6 +202,7 @@ def test_shares_add_up_to_what_the_client_sees() -> None:
             assert sum(shares(cell(operation, mode, 1)).values()) == 8.0
 
 
+@pytest.mark.slow
 def test_plots_are_the_same_for_the_same_figures(evaluation: Evaluation, tmp_path: Path) -> None:
     """They have no date and no random name."""
     pytest.importorskip("matplotlib")

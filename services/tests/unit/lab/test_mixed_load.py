@@ -37,6 +37,7 @@ from tests.support.fake_replicas import ReplicatedStore
 from tests.support.fake_server import forward, serve
 from tests.support.fake_store import items_in
 from tests.support.frontend import TOKEN, make_frontend
+from tests.support.sampling import sampled
 
 SPEED = 20
 """Time passes faster for the buyers and the store, so that holds expire soon."""
@@ -152,6 +153,7 @@ def test_every_kind_of_order_is_placed_and_checked(limits, tmp_path):
     assert kinds == {"read", "buy", "confirm", "cancel", "retry"}
 
 
+@pytest.mark.slow
 def test_a_run_keeps_no_events_of_earlier_runs(tmp_path):
     """A job of many long runs would otherwise exceed its memory limit."""
     counts = []
@@ -211,6 +213,7 @@ def test_other_clients_may_use_the_store_meanwhile(tmp_path):
     assert report.passed, report.to_text()
 
 
+@pytest.mark.slow
 def test_other_clients_may_use_items_and_replace_orders(tmp_path):
     """Only the feed shows that their orders take units of an item of the load."""
 
@@ -337,15 +340,18 @@ def cancels_unasked():
 
 @pytest.mark.parametrize(
     ("make_bug", "diagnosis"),
-    [
-        (loses_a_cart, "not in the feed"),
-        (keeps_cancelled_stock, "response to QueryItem"),
-        (partial(confirms_after, "cancelled"), "response to SettleOrder"),
-        (partial(confirms_after, "expired"), "response to SettleOrder"),
-        (repeats_a_cart, "several outcomes"),
-        (forgets_cancellations, "response to SettleOrder"),
-        (cancels_unasked, "no request could have caused it"),
-    ],
+    sampled(
+        [
+            (loses_a_cart, "not in the feed"),
+            (keeps_cancelled_stock, "response to QueryItem"),
+            (partial(confirms_after, "cancelled"), "response to SettleOrder"),
+            (partial(confirms_after, "expired"), "response to SettleOrder"),
+            (repeats_a_cart, "several outcomes"),
+            (forgets_cancellations, "response to SettleOrder"),
+            (cancels_unasked, "no request could have caused it"),
+        ],
+        2,
+    ),
 )
 def test_a_mishandled_order_fails_the_run(make_bug, diagnosis, tmp_path):
     """The shop checker names the fault."""

@@ -110,6 +110,7 @@ def test_a_noticed_failure_and_unequal_replicas_are_no_good_result(
     assert not unequal.good and not noticing.good
 
 
+@pytest.mark.slow
 def test_the_files_have_every_setting(result: ParameterSweepResult, tmp_path: Path) -> None:
     """The text has the means, and names plots that exist."""
     text = document(result)

@@ -18,6 +18,7 @@ from emporium.lab.workload.recording import LoadSettings
 from tests.support import fake_replicas, fake_store, healing_cluster
 from tests.support.fake_cluster import FakeCluster
 from tests.support.healing_cluster import HealingCluster
+from tests.support.sampling import sampled
 
 QUICK = Options(
     purchases=60,
@@ -51,6 +52,7 @@ def explain(report: Report) -> str:
     return report.to_text()
 
 
+@pytest.mark.slow
 def test_all_scenarios_pass_on_a_correct_store(tmp_path: Path) -> None:
     """Every scenario passes, and the output folder has the report and the histories."""
     report = run("", [], tmp_path)
@@ -110,14 +112,16 @@ def test_a_fault_that_did_not_happen_is_not_a_pass(name: str, tmp_path: Path) ->
 
 @pytest.mark.parametrize(
     ("bug", "name"),
-    [
-        (fake_replicas.NO_HANDOVER, "partial-partition"),
-        (fake_replicas.FLAPS, "partial-partition"),
-        (fake_replicas.NO_RELAY, "partial-partition"),
-        (fake_replicas.NO_HANDOVER, "slow-disk"),
-        (fake_replicas.FLAPS, "slow-disk"),
-        (fake_replicas.NO_FAILBACK, "slow-disk"),
-    ],
+    sampled(
+        [
+            (fake_replicas.NO_HANDOVER, "partial-partition"),
+            (fake_replicas.FLAPS, "partial-partition"),
+            (fake_replicas.NO_RELAY, "partial-partition"),
+            (fake_replicas.NO_HANDOVER, "slow-disk"),
+            (fake_replicas.FLAPS, "slow-disk"),
+            (fake_replicas.NO_FAILBACK, "slow-disk"),
+        ]
+    ),
 )
 def test_a_store_that_does_not_tolerate_a_lasting_fault_fails(
     bug: str, name: str, tmp_path: Path
@@ -131,6 +135,7 @@ def test_a_store_that_does_not_tolerate_a_lasting_fault_fails(
     assert report.results[0].verdict == FAILED, explain(report)
 
 
+@pytest.mark.slow
 def test_a_scenario_that_needs_a_fresh_store_runs_once(tmp_path: Path) -> None:
     """The second round leaves it out, reports that, and passes."""
     with FakeCluster.open() as cluster:
@@ -264,7 +269,7 @@ def test_the_kill_loop_sees_a_lost_order(tmp_path: Path) -> None:
     assert not report.passed
 
 
-@pytest.mark.acceptance
+@pytest.mark.slow
 class TestKubernetesScenarios:
     """Scenarios for a substrate that restarts processes."""
 

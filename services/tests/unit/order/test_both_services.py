@@ -35,6 +35,7 @@ from emporium.replication.effects import Answer, Call, CallReply, Pushed, Reques
 from tests.support.catalog_data import START
 from tests.support.fake_context import FakeContext, Sent, heartbeat
 from tests.support.restarts import restarted
+from tests.support.sampling import sampled
 
 DATA = json.dumps(
     {
@@ -246,7 +247,7 @@ def check(world: World) -> None:
         assert not any(isinstance(answer, PurchaseConflict) for answer in answers)
 
 
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", sampled(range(12), 2))
 def test_every_purchase_is_done_once_whatever_is_lost(seed: int) -> None:
     """Trouble, then quiet: in the end everybody gets the one answer that is in the ledger."""
     world = World(seed)
@@ -273,6 +274,7 @@ def test_every_purchase_is_done_once_whatever_is_lost(seed: int) -> None:
     check(world)
 
 
+@pytest.mark.slow
 def test_the_trouble_is_real() -> None:
     """Unknown outcomes, repeats and refusals all occur; else the test above shows little."""
     seen: Counter[str] = Counter()
@@ -316,13 +318,15 @@ def everything_visible(service: CatalogService, _context: object) -> int:
 
 @pytest.mark.parametrize(
     ("owner", "name", "bug"),
-    [
-        (Submissions, "_resent", new_id_per_retry),
-        (CatalogState, "_record_rejection", refusal_not_recorded),
-        (CatalogState, "known", forgotten),
-        (LedgerFollower, "_fetch_after", above_the_maximum),
-        (CatalogService, "_visible_length", everything_visible),
-    ],
+    sampled(
+        [
+            (Submissions, "_resent", new_id_per_retry),
+            (CatalogState, "_record_rejection", refusal_not_recorded),
+            (CatalogState, "known", forgotten),
+            (LedgerFollower, "_fetch_after", above_the_maximum),
+            (CatalogService, "_visible_length", everything_visible),
+        ]
+    ),
 )
 def test_a_planted_bug_is_seen(
     owner: type, name: str, bug: object, monkeypatch: pytest.MonkeyPatch

@@ -15,6 +15,7 @@ from emporium.contracts.catalog_requests import ChangeItem
 from emporium.contracts.events import RELEASED, OrderChange
 from emporium.contracts.failures import Malformed
 from emporium.contracts.order_requests import Purchase
+from tests.support.sampling import sampled
 from tests.support.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 from tests.unit.order.test_conference import HALL, change, create, replacing, restart
 
@@ -203,9 +204,7 @@ class RandomSale:
         assert self.shop.ask(reports.ReadSales(0, 0, 0, ())).revenue == revenue
 
 
-@pytest.mark.parametrize(
-    "seed", [*range(12), *(pytest.param(n, marks=pytest.mark.long) for n in range(12, 300))]
-)
+@pytest.mark.parametrize("seed", sampled(range(300), 2))
 def test_seats_and_money_add_up_after_random_edits_and_orders(seed):
     """The sale begins at level 5. A download of two orders per page runs beside it."""
     sale = RandomSale(seed)

@@ -10,6 +10,7 @@ from emporium.contracts.events import ItemState
 from emporium.contracts.failures import OutcomeUnknown, Overloaded
 from emporium.ledger import order_book, sales
 from emporium.order.submissions import MAX_LINES_IN_FLIGHT, RESUBMIT_MS
+from tests.support.sampling import sampled
 from tests.support.wired_shop import WiredShop, cancel, cart, edit, key
 
 LINES = [(f"i{n}", 1) for n in range(shop_limits.MAX_LINES)]
@@ -24,6 +25,7 @@ def store():
     return wired
 
 
+@pytest.mark.slow
 def test_cancellations_count_with_the_lines_of_their_orders(store):
     """The first one beyond the budget is rejected before it reaches the catalog."""
     admitted = 1 + MAX_LINES_IN_FLIGHT // len(LINES)
@@ -74,7 +76,7 @@ def test_resubmissions_back_off(store):
     assert sent == [1, 1, 0, 1, 0, 0, 0]
 
 
-@pytest.mark.parametrize("cached", [0, order_book.CACHED_UNITS])
+@pytest.mark.parametrize("cached", sampled([0, order_book.CACHED_UNITS]))
 def test_a_recent_customers_units_are_not_read_again(store, monkeypatch, cached):
     """The limit holds with and without the cache."""
     monkeypatch.setattr(order_book, "CACHED_UNITS", cached)

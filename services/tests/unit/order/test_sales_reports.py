@@ -13,6 +13,7 @@ from emporium.contracts.shop_requests import ListOrders
 from emporium.ledger import _sales_series, _sales_tally
 from emporium.ledger._sales_series import SalesSeries
 from emporium.replication import levels
+from tests.support.sampling import sampled
 from tests.support.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 from tests.unit.order.test_conference import HALL, change, create, replacing
 
@@ -49,7 +50,7 @@ def test_revenue_follows_confirmations_cancellations_and_replacements(shop):
     assert report(shop).revenue == 100
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", sampled(range(4)))
 def test_the_report_equals_the_sum_of_the_orders(seed):
     """Also for sales from before an upgrade, and whenever the report is read."""
     shop, chance = WiredShop(level=1), random.Random(seed)

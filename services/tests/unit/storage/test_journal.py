@@ -20,6 +20,7 @@ from emporium.storage.journal import HIGH_WATER_MARK, Journal, Storage
 from emporium.storage.journal_failures import POISONED
 from emporium.storage.memory_journal import MemoryJournal
 from tests.support.journal_history import History, check_rows, copy_files, open_folder
+from tests.support.sampling import sampled
 
 WAL = f"{JOURNAL}-wal"
 
@@ -71,12 +72,7 @@ def test_what_was_written_is_found_again(journal: Journal) -> None:
     assert found.entries == history.kept()
 
 
-def seeds(quick, total):
-    """Seeds below `total`. Those from `quick` on run only in the full tier."""
-    return [pytest.param(n, marks=pytest.mark.long) if n >= quick else n for n in range(total)]
-
-
-@pytest.mark.parametrize("seed", seeds(4, 12))
+@pytest.mark.parametrize("seed", sampled(range(12), 4))
 def test_journal_and_twin_keep_the_same(tmp_path: Path, seed: int) -> None:
     """Random transactions leave the same in the file, in memory and in a dumb list."""
     history = History(seed)
@@ -361,7 +357,7 @@ def rows_counter(folder: Path) -> int:
     return int(counter)
 
 
-@pytest.mark.parametrize("seed", seeds(1, 4))
+@pytest.mark.parametrize("seed", sampled(range(4)))
 def test_transaction_cut_short_anywhere_is_whole_or_absent(tmp_path: Path, seed: int) -> None:
     """The files as they are before every single statement hold the state before or after."""
     live = tmp_path / "live"
