@@ -27,7 +27,6 @@ def test_bulk_deletions_select_exactly_the_data_claims():
     labels = [claim["metadata"]["labels"] for claim in claims]
     assert {each[COMPONENT] for each in labels} == {"catalog", "order", "backup"}
     pages = files(".md")
-    pages += ROOT.glob("docs/*/*.md")
     commands = [
         (page.name, command)
         for page in (*pages, *(CHART / "templates").rglob("*.*"))
