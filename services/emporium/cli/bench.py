@@ -255,7 +255,7 @@ def _run_scale(
 def show_rates(console: Console, figures: Sequence[Figure]) -> None:
     """Print the table of one comparison."""
     console.line()
-    head = ("system", "clients", "ratio (range)", "baseline", "req/s", "p50 ms", "failed", "target")
+    head = ("system", "clients", "ratio (range)", "baseline", "req/s", "p50 ms", "failed")
     rows = [
         [
             f"{figure.comparison}: {figure.system}",
@@ -265,7 +265,6 @@ def show_rates(console: Console, figures: Sequence[Figure]) -> None:
             figure.rate.text("{:.0f}"),
             f"{figure.latency_ms:.2f}",
             str(figure.failed),
-            figure.verdict,
         ]
         for figure in figures
     ]
@@ -291,7 +290,7 @@ def show_tuned(console: Console, comparisons: Sequence[Comparison]) -> None:
 def show_failover(console: Console, results: Sequence[FailoverResult]) -> None:
     """Print the table of the gaps, in ms."""
     console.line()
-    head = ("write downtime (ms)", "runs", "median", "max", "heartbeats", *GROUPS, "targets")
+    head = ("write downtime (ms)", "runs", "median", "max", "heartbeats", *GROUPS)
     rows = [
         [
             result.fault.name,
@@ -300,7 +299,6 @@ def show_failover(console: Console, results: Sequence[FailoverResult]) -> None:
             f"{result.gap.high * 1000:.0f}",
             f"{result.gap.median * 1000 / result.fault.heartbeat_ms:.1f}",
             *(_ms(result.by_role(role)) for role in GROUPS),
-            "; ".join(result.verdicts),
         ]
         for result in results
     ]
@@ -344,21 +342,18 @@ def show_overload(console: Console, points: Sequence[LoadPoint]) -> None:
             f"{point.median_ms:.0f}",
             f"{point.p99_ms:.0f}",
             f"{point.generator:.0%}",
-            point.verdict,
         ]
         for point in points
     ]
-    console.table((*head, "generator CPU", "target"), rows)
+    console.table((*head, "generator CPU"), rows)
     console.line()
 
 
 def show_values(console: Console, title: str, figures: Sequence[ScaleFigure]) -> None:
     """Print a table of single values."""
     console.line()
-    rows = [
-        [each.label or each.name, f"{each.value:.2f}", each.unit, each.verdict] for each in figures
-    ]
-    console.table((title, "value", "unit", "target"), rows)
+    rows = [[each.label or each.name, f"{each.value:.2f}", each.unit] for each in figures]
+    console.table((title, "value", "unit"), rows)
     console.line()
 
 

@@ -409,9 +409,6 @@ def _plot(pyplot: Any, figures: Sequence[ScaleFigure]) -> Any:
         found = [each for each in figures if each.name == name]
         values = [each.value for each in found]
         axis.plot([each.sales for each in found], values, marker="o")
-        if found[0].aim is not None:
-            values.append(found[0].aim.bound)
-            axis.axhline(found[0].aim.bound, color="grey", linestyle="--")
         axis.set_xscale("log")
         axis.set_ylim(0, 1.1 * max(values))
         axis.set_title(LABELS[name], fontsize=9)

@@ -24,11 +24,11 @@ def throughput(comparisons: Sequence[Comparison]) -> Table:
     for scenario, grouped in groupby(comparisons, lambda each: each.scenario):
         group = list(grouped)
         baseline = _cells(group[0].baseline, "")
-        rows.append([scenario.name, str(scenario.clients), "PostgreSQL x3", *baseline, ""])
+        rows.append([scenario.name, str(scenario.clients), "PostgreSQL x3", *baseline])
         for each in group:
             store = _cells(each.store, each.ratio.text())
-            rows.append(["", "", f"store, cache {each.cache_mode}", *store, each.verdict])
-    return [*head, "failed", "target"], rows
+            rows.append(["", "", f"store, cache {each.cache_mode}", *store])
+    return [*head, "failed"], rows
 
 
 def cpu_by_role(comparisons: Sequence[Comparison], cache_mode: str) -> Table:

@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from emporium.cli import bench
+from emporium.cli.console import Console
 from emporium.compat.reports import markdown_table
 from emporium.lab.bench.cost_by_tier import (
     BUY,
@@ -21,6 +23,7 @@ from emporium.lab.bench.cost_by_tier import (
 from emporium.lab.bench.failover import FAULTS, FailoverResult, Injection
 from emporium.lab.bench.measuring import Aim, mean_by_tier, ratios, server_timing, spread
 from emporium.lab.bench.overload import LoadPoint
+from emporium.lab.bench.scale import ScaleFigure
 from emporium.lab.bench.systems_under_test import Sample
 from emporium.lab.bench.throughput import Figure, figure
 from emporium.lab.downtime import longest_gap
@@ -109,6 +112,18 @@ def test_a_figure_compares_rates_and_counts_failures() -> None:
     assert (found.ratio.low, found.ratio.high) == (0.25, 0.5)
     assert (found.latency_ms, found.failed) == (2.0, 1)
     assert found.to_json()["aim"] == ">= 0.8x: not met"
+
+
+def test_tables_omit_the_targets(capsys: pytest.CaptureFixture[str]) -> None:
+    """Only the JSON document has them."""
+    aim, samples = Aim(0.8, ">= 0.8x"), {"store": [Sample(1.0, [1.0], 0)]}
+    bench.show_rates(Console(), [figure("lookup", samples, ("store", "store"), 9, aim)])
+    bench.show_values(Console(), "scale", [ScaleFigure("ratio", 0.25, "x", aim)])
+    bench.show_failover(Console(), [FailoverResult(FAULTS[0], (Injection("order-0", 0.1, 0),))])
+    bench.show_overload(Console(), [])
+    words = capsys.readouterr().out.split()
+    assert "0.25" in words
+    assert not {"target", "targets", "met"}.intersection(words)
 
 
 def test_gaps_are_shown_by_role_and_compared_with_both_aims() -> None:

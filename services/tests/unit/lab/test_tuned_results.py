@@ -79,9 +79,9 @@ def test_the_throughput_table_shows_the_baseline_once_per_scenario():
     rows = [compare(SCENARIO, mode, rounds(200), baseline) for mode in ("frontend", "server")]
     store = ["200 (200-200)", "2.00 (2.00-2.00)", "20.00", "0.500", "0"]
     assert tuned_tables.throughput(rows)[1] == [
-        ["order", "32", "PostgreSQL x3", "100 (100-100)", "", "10.00", "1.000", "2", ""],
-        ["", "", "store, cache frontend", *store, ">= 1x: met"],
-        ["", "", "store, cache server", *store, ""],
+        ["order", "32", "PostgreSQL x3", "100 (100-100)", "", "10.00", "1.000", "2"],
+        ["", "", "store, cache frontend", *store],
+        ["", "", "store, cache server", *store],
     ]
 
 
