@@ -96,10 +96,11 @@ class Taken:
     """A socket that keeps what it is sent; or that is gone."""
 
     def __init__(self, *, gone: bool = False) -> None:
-        self.gone, self.data = gone, b""
+        self.gone, self.data, self.attempts = gone, b"", 0
 
     def sendall(self, data: bytes) -> None:
         """Keep it."""
+        self.attempts += 1
         if self.gone:
             raise BrokenPipeError
         self.data += data
@@ -131,5 +132,6 @@ def test_what_isnt_http_enough_is_refused_as_a_whole_answer(
 
 
 def test_a_client_that_is_gone_gets_nothing() -> None:
-    """And nobody is the worse for it."""
-    malformed.write_problem(Taken(gone=True), HTTPStatus.BAD_REQUEST, "")
+    """The response is attempted once, and its failure is ignored."""
+    malformed.write_problem(gone := Taken(gone=True), HTTPStatus.BAD_REQUEST, "")
+    assert gone.attempts == 1

@@ -215,6 +215,10 @@ def test_journal_may_be_a_symbolic_link(journal, history, tmp_path):
     journal.path.symlink_to(journal.path.rename(tmp_path / "elsewhere"))
     journal.open()
     journal.write(history.append())
+    assert (tmp_path / "elsewhere-wal").stat().st_size > 0
+    journal.close()
+    assert journal.open().entries == history.kept()
+    assert journal.path.is_symlink()
 
 
 def test_rejoin_marker_is_removed_once_the_replica_has_a_group(journal):
