@@ -125,3 +125,20 @@ export function rejectsKey({ problem }, key, item) {
   if (problem.status === 404) return problem.detail === `there is no item ${item}`;
   return (/^item (\S+): /.exec(problem.detail)?.[1] ?? item) === item;
 }
+
+/** Makes a function that runs `read`, or runs it once more afterwards if it is still `busy`. At a
+ * slow store, overlapping reads would use up the browser's connections. `read` must not throw. */
+export function oneAtATime(read) {
+  let outdated = false;
+  async function refresh() {
+    outdated = true;
+    if (refresh.busy) return;
+    refresh.busy = true;
+    while (outdated) {
+      outdated = false;
+      await read();
+    }
+    refresh.busy = false;
+  }
+  return refresh;
+}

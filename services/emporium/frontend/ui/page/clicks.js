@@ -1,4 +1,4 @@
-// Protects buttons that place orders from accidental repeats.
+// Protects buttons from accidental repeats.
 
 const QUICK_MS = 500;
 const NEAR_PX = 16; // the first tap may have put another button under the finger
@@ -7,6 +7,13 @@ let clicked = null;
 const isNear = (one, other) =>
   one.target === other.target ||
   (other.detail && Math.hypot(one.clientX - other.clientX, one.clientY - other.clientY) < NEAR_PX);
+
+/** Makes a held Enter key inside `parent` count once. */
+export function ignoreHeldEnter(parent) {
+  parent.addEventListener("keydown", (event) => {
+    if (event.repeat && event.key === "Enter") event.preventDefault();
+  });
+}
 
 /** Makes a double click, a double tap or a held key inside `parent` count once. */
 export function takeOnce(parent) {
@@ -19,7 +26,5 @@ export function takeOnce(parent) {
     if (detail > 1 || (tap && soon)) event.stopPropagation();
   };
   parent.addEventListener("click", click, true);
-  parent.addEventListener("keydown", (event) => {
-    if (event.repeat && event.key === "Enter") event.preventDefault();
-  });
+  ignoreHeldEnter(parent);
 }

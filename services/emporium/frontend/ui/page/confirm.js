@@ -1,5 +1,6 @@
 // Dialogs that ask before an action that cannot be undone.
 
+import { ignoreHeldEnter } from "./clicks.js";
 import { make } from "./dom.js";
 
 const WARNING =
@@ -23,7 +24,7 @@ export function openDialog(question, content, no, yes, kind) {
   const dialog = make("dialog", { "aria-label": question, "aria-describedby": body.id }, form);
   // The second half of a double click, or a held key, must not answer the question.
   dialog.addEventListener("click", (event) => event.detail > 1 && event.preventDefault());
-  dialog.addEventListener("keydown", (event) => event.repeat && event.key === "Enter" && event.preventDefault());
+  ignoreHeldEnter(dialog);
   document.body.append(dialog);
   dialog.showModal();
   const answer = new Promise((closed) => dialog.addEventListener("close", closed)).then(() => {

@@ -1,6 +1,7 @@
 // The Shop view: one page of the catalog or of a search, kept up to date.
 
 import { mayOrder } from "./access.js";
+import { oneAtATime } from "./api.js";
 import { makeCard, showCard, showOutcomes } from "./card.js";
 import { announce, arrange, byId, make, pause, plural, report } from "./dom.js";
 import { on } from "./model.js";
@@ -14,8 +15,6 @@ const TYPING_MS = 200;
 let cards = new Map(); // by item
 let query = { text: "", after: null, earlier: [] }; // `earlier` has the `after` of the previous pages
 let shown = null; // {query, page}, once a page has been read
-let reading = false;
-let outdated = false; // something changed during the current read
 let typing = 0;
 
 const pager = (id, text) => make("button", { type: "button", id, class: "quiet", hidden: "" }, text);
@@ -69,17 +68,7 @@ async function readItems() {
   }
 }
 
-/** One read at a time: at a slow store, overlapping reads would use up the browser's connections. */
-async function refresh() {
-  outdated = true;
-  if (reading) return;
-  reading = true;
-  while (outdated) {
-    outdated = false;
-    await readItems();
-  }
-  reading = false;
-}
+const refresh = oneAtATime(readItems);
 
 function turnTo(text, cursors) {
   query = { text, after: cursors.at(-1), earlier: cursors.slice(0, -1) };
@@ -128,6 +117,6 @@ export async function startShop() {
   on("access", showCards);
   for (;;) {
     await pause(PERIOD_MS);
-    if (!reading && isShown("shop") && byId("panel").offsetParent) await refresh();
+    if (!refresh.busy && isShown("shop") && byId("panel").offsetParent) await refresh();
   }
 }

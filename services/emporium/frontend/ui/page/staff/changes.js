@@ -116,14 +116,6 @@ export function submit(change) {
   return pursue(pending, true);
 }
 
-/** Opens the page of what a change has created. The notice stays. */
-export function keepingNotice(navigate) {
-  const message = byId("notice").querySelector("p");
-  const [state, text] = [message.dataset.state, message.textContent];
-  navigate();
-  notify(state, text);
-}
-
 export const luggage = () => pack({ change: pending });
 
 export function startChanges() {

@@ -4,7 +4,7 @@ import { hasScope } from "../access.js";
 import { count, dateTime, make, patch, report, write } from "../dom.js";
 import { money } from "../money.js";
 import { UNCHECKED, capacityOf, isChecked, mayDeduct, shortfall } from "./capacity.js";
-import { isIdle, isPending, keepingNotice } from "./changes.js";
+import { isIdle, isPending } from "./changes.js";
 import { closeSale, createItem, deductEarlierSales, openSale, restock, saveChanges } from "./item-actions.js";
 import { makeFields } from "./item-fields.js";
 import { LIVE_MS, keepLoaded, readEntries } from "./loading.js";
@@ -80,7 +80,7 @@ function itemForm(isNew, signal, save) {
 function newItemPage(signal) {
   const { root } = itemForm(true, signal, async (body) => {
     const outcome = await createItem(body);
-    if (outcome.data && !signal.aborted) keepingNotice(() => go(urlOf("item", { id: body.item }), true));
+    if (outcome.data && !signal.aborted) go(urlOf("item", { id: body.item }), { replace: true, keepNotice: true });
     return outcome;
   });
   return [pageHead(back(), [heading("New item")]), root];

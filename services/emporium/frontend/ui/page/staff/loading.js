@@ -1,7 +1,7 @@
 // Loads a view's data, and keeps it current.
 
 import { callAs } from "../access.js";
-import { having, isProblem, isTransient, withQuery } from "../api.js";
+import { having, isProblem, isTransient, oneAtATime, withQuery } from "../api.js";
 import { capitalized, make, report } from "../dom.js";
 import { readItem } from "../search.js";
 import { analysed } from "./stock.js";
@@ -30,13 +30,9 @@ export async function readEntries(ids) {
 export function keepLoaded(signal, load, periodMs = Infinity) {
   const said = make("p", { class: "problem", role: "status" });
   let timer = 0;
-  let busy = false;
-  let outdated = false;
-  async function refresh() {
+  const refresh = oneAtATime(async () => {
     clearTimeout(timer);
-    outdated = busy;
-    if (busy || signal.aborted) return;
-    busy = true;
+    if (signal.aborted) return;
     let waitMs = periodMs;
     try {
       if (await load()) waitMs = 0;
@@ -47,10 +43,8 @@ export function keepLoaded(signal, load, periodMs = Infinity) {
       report(said, lasting ? "rejected" : "retrying", text);
       if (!lasting) waitMs = LIVE_MS;
     }
-    busy = false;
-    if (outdated) refresh();
-    else if (waitMs < Infinity) timer = setTimeout(() => document.hidden || refresh(), waitMs);
-  }
+    if (waitMs < Infinity) timer = setTimeout(() => document.hidden || refresh(), waitMs);
+  });
   const resume = () => document.hidden || (periodMs === Infinity && !said.dataset.state) || refresh();
   document.addEventListener("visibilitychange", resume, { signal });
   document.addEventListener("changed", refresh, { signal });

@@ -26,14 +26,14 @@ function signInPage() {
 
 let shown = new AbortController();
 
-function show() {
+function show({ keepNotice = false } = {}) {
   if (!model.cluster) return;
   const { view = "sale", ...state } = parameters();
   const main = byId("page");
   const focused = main.contains(document.activeElement) && document.activeElement.id;
   const isFirst = !main.querySelector("h1");
   document.querySelector("dialog")?.close();
-  if (!isFirst) clearNotice();
+  if (!isFirst && !keepNotice) clearNotice();
   shown.abort();
   shown = new AbortController();
   main.replaceChildren(...(hasScope("read") ? PAGES[view](state, shown.signal) : signInPage()));

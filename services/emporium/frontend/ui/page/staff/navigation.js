@@ -12,11 +12,12 @@ export const parameters = () => Object.fromEntries([...new URLSearchParams(locat
 export const urlOf = (view, state = {}) => withQuery("", { view, ...state });
 export const linkTo = (view, state, text, attributes = {}) => make("a", { href: urlOf(view, state), ...attributes }, text);
 
-export function go(url, replace = false) {
+/** Opens a view. `keepNotice` is for the page of what a change has just created. */
+export function go(url, { replace = false, keepNotice = false } = {}) {
   history[replace || url === location.search ? "replaceState" : "pushState"](null, "", url);
   shown = location.search;
   scrollTo(0, 0);
-  show();
+  show({ keepNotice });
 }
 
 /** Records a change that the view has made itself. */

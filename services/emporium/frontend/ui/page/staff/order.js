@@ -5,7 +5,6 @@ import { having, isProblem } from "../api.js";
 import { capitalized, count, dateTime, make, patch } from "../dom.js";
 import { money } from "../money.js";
 import { readItem } from "../search.js";
-import { keepingNotice } from "./changes.js";
 import { LIVE_MS, keepLoaded } from "./loading.js";
 import { go, linkTo, urlOf } from "./navigation.js";
 import { cancelOrder, confirmOrder, reduceOrder, unitsOf } from "./order-actions.js";
@@ -43,7 +42,7 @@ export function orderPage({ id = "" }, signal) {
   const act = (action) => async () => {
     const { data } = await action(order, titleOf);
     if (document.activeElement === document.body) title.focus(); // the button vanished behind the dialog
-    if (data && !signal.aborted && data.number !== order.number) keepingNotice(() => go(urlOf("order", { id: data.number })));
+    if (data && !signal.aborted && data.number !== order.number) go(urlOf("order", { id: data.number }), { keepNotice: true });
   };
   const buttons = [button("Reduce", act(reduceOrder)), button("Cancel order", act(cancelOrder)), button("Confirm", act(confirmOrder), null)];
   const offer = (...offered) =>
