@@ -132,6 +132,18 @@ def test_searches_and_pages_have_urls(browser: Browser, store: RunningStore) -> 
 
 
 @pytest.mark.acceptance
+def test_the_last_page_lists_only_new_items(browser: Browser, store: RunningStore) -> None:
+    """The items that it already shows are read with their sales."""
+    before, last = new_item(store), new_item(store)
+    with signed_in(browser, store, f"view=items&after={before}") as page:
+        rows_are(page, last)
+        with page.expect_response(lambda each: "v1/items?" in each.url) as listed:
+            page.evaluate("document.dispatchEvent(new Event('changed'))")
+        assert listed.value.json()["items"] == []
+        rows_are(page, last, new_item(store))
+
+
+@pytest.mark.acceptance
 def test_text_stays_text(browser: Browser, store: RunningStore) -> None:
     """Long markup fits every page, and a customer can look like an order number."""
     item = new_item(store, title=(MARKUP + "W" * 500)[:500], topic=MARKUP, price=10**8)

@@ -42,8 +42,11 @@ export function itemsPage({ q = "", after }, signal) {
     show();
   });
 
+  const find = (cursor) => findItems({ text: q, after: cursor }, () => signal.aborted);
+  // New items are added at the end of the catalog.
+  const hasGrown = async () => !q && !page.next && (await find(page.items.at(-1)?.item ?? after)).items.length > 0;
   const { said } = keepLoaded(signal, async () => {
-    if (!page || (!q && !page.next)) page = await findItems({ text: q, after }, () => signal.aborted);
+    if (!page || (await hasGrown())) page = await find(after);
     if (!entries.length) {
       entries = analysed(page.items.map((item) => ({ item }))); // shown while their sales are counted
       show();
