@@ -28,20 +28,10 @@ resource "aws_iam_role" "archive" {
   name        = "${var.name}-${each.key}"
   description = "S3 access for the ${each.key} of the store in the EKS cluster ${var.name}"
 
-  assume_role_policy = jsonencode({
-    Version = "2012-10-17"
-    Statement = [{
-      Effect    = "Allow"
-      Action    = ["sts:AssumeRole", "sts:TagSession"]
-      Principal = { Service = "pods.eks.amazonaws.com" }
-      Condition = {
-        StringEquals = {
-          "aws:RequestTag/eks-cluster-name"           = var.name
-          "aws:RequestTag/kubernetes-namespace"       = local.namespace
-          "aws:RequestTag/kubernetes-service-account" = local.archive_access[each.key].account
-        }
-      }
-    }]
+  assume_role_policy = templatefile("${path.module}/modules/backup/pod-trust.json.tftpl", {
+    cluster         = var.name
+    namespace       = local.namespace
+    service_account = local.archive_access[each.key].account
   })
 }
 

@@ -79,20 +79,10 @@ resource "aws_iam_role" "this" {
   name        = "${var.cluster_name}-backup"
   description = "Backup Job in the EKS cluster ${var.cluster_name}"
 
-  assume_role_policy = jsonencode({
-    Version = "2012-10-17"
-    Statement = [{
-      Effect    = "Allow"
-      Action    = ["sts:AssumeRole", "sts:TagSession"]
-      Principal = { Service = "pods.eks.amazonaws.com" }
-      Condition = {
-        StringEquals = {
-          "aws:RequestTag/eks-cluster-name"           = var.cluster_name
-          "aws:RequestTag/kubernetes-namespace"       = var.namespace
-          "aws:RequestTag/kubernetes-service-account" = var.service_account
-        }
-      }
-    }]
+  assume_role_policy = templatefile("${path.module}/pod-trust.json.tftpl", {
+    cluster         = var.cluster_name
+    namespace       = var.namespace
+    service_account = var.service_account
   })
 }
 
