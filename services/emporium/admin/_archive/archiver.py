@@ -42,6 +42,7 @@ IDLE_CHECK_MS: Final = 10_000
 MAINTENANCE_S: Final = 300.0
 WAIT_S: Final = 4.0
 """How long starting and stopping wait for the archive."""
+_EVERY_ROW: Final = 2**53  # the highest row that a leader accepts
 
 
 class _LevelTooLow(LocalError):
@@ -58,6 +59,7 @@ class Archiver:
         self._tip: Header | None = None  # the newest that is known to be stored and the store's
         self._taken = -1  # the tip at which the last append found an object
         self._checked = 0  # when the target was last read
+        self._reads_ahead = False  # wasteful while writes fail or another archiver stores the rows
         self._condition, self._succeeded_at = "", time.monotonic()
 
     def sync(self) -> bool:
@@ -68,7 +70,7 @@ class Archiver:
                 done = self.copy()
                 self._report()
         except Exception as error:  # noqa: BLE001 - it is reported, and archiving must go on
-            self._checked = 0
+            self._checked, self._reads_ahead = 0, False
             self._failed(error)
             return False
         self._succeeded_at = time.monotonic()
@@ -79,7 +81,8 @@ class Archiver:
     def copy(self) -> bool:
         """Write at most one object. True if the archive is up to date. Raises LocalError."""
         known = self._tip
-        page = self._source(ReadRows(known.last if known else 0))
+        last = _EVERY_ROW if self._reads_ahead else 0
+        page = self._source(ReadRows(known.last if known else 0, last))
         if page.store.level < EVENTS_LEVEL:
             raise _LevelTooLow(
                 f"it needs feature level {EVENTS_LEVEL}; run `emporium upgrade finalize`"
@@ -105,6 +108,7 @@ class Archiver:
 
     def _append(self, history: History, page: RowPage) -> bool:
         run = history.ledger
+        # Read before every write: the write replaces the marker, which would hide a lost archive.
         tip = marker = run.marker()
         if tip is None or self._tip is None or tip.last < self._tip.last or self._taken >= 0:
             tip = run.tip()
@@ -117,8 +121,10 @@ class Archiver:
             tip = Header(VERSION, origin, page.store, page.store.base)
         if tip.last == self._taken:
             raise OtherHistory(f"{self._objects.url}/{run.key(tip.last + 1)} is corrupt")
+        self._reads_ahead = tip == self._tip
         if tip.last < page.length:
-            header, rows = next_object(self._source, history, tip, page.length)
+            first_page = page if self._reads_ahead and page.rows else None
+            header, rows = next_object(self._source, history, tip, page.length, first_page)
             if not run.append(header, rows):
                 self._tip, self._taken = tip, tip.last
                 return False

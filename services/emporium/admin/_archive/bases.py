@@ -5,7 +5,7 @@ A base backup is read from the store, so it also repairs the loss of any earlier
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import chain, pairwise, takewhile
 from typing import Final, NamedTuple
 
@@ -61,7 +61,7 @@ def maintain(
         say(f"base backup of {newest:,} rows is complete")
     old = [rows for rows, time in complete.items() if now - time >= retention.days * 24 * HOUR_MS]
     if old:
-        yield from _prune(history, max(old), say)
+        yield from _prune(history, max(old), tips, say)
 
 
 def _check(history: History, base: int, last: int, *, read_back: bool) -> Iterator[None]:
@@ -92,7 +92,7 @@ def _copy(source: Source, history: History, like: Header, rows: int) -> Iterator
         yield
 
 
-def _prune(history: History, rows: int, say: Say) -> Iterator[None]:
+def _prune(history: History, rows: int, bases: Iterable[int], say: Say) -> Iterator[None]:
     """Delete what the base backup of `rows` rows supersedes, after reading it back. The ledger
     keeps the object with that row, so that it is never empty."""
 
@@ -100,7 +100,7 @@ def _prune(history: History, rows: int, say: Say) -> Iterator[None]:
         covered = takewhile(lambda first: first <= rows, history.ledger.firsts())
         return (first for first, _ in pairwise(covered))
 
-    older = [run for length, run in history.bases().items() if length < rows]
+    older = [history.base(length) for length in bases if length < rows]
     if not any(chain(older, superseded())):
         return
     yield from _check(history, rows, rows, read_back=True)

@@ -68,21 +68,28 @@ class CatalogLeader:
 
 def read_after(source: Source, history: History, row: int, chain: str, last: int = 0) -> RowPage:
     """The page after a row of `history` that has the hash `chain`. Raises OtherHistory."""
-    page = source(ReadRows(row, last))
+    return _continuing(source(ReadRows(row, last)), history, row, chain)
+
+
+def _continuing(page: RowPage, history: History, row: int, chain: str) -> RowPage:
     if page.previous != chain or not history.belongs_to(page.group):
         raise OtherHistory(f"the store does not continue history {history.name} at row {row}")
     return page
 
 
 def next_object(
-    source: Source, history: History, tip: Header, last: int
+    source: Source, history: History, tip: Header, last: int, first_page: RowPage | None = None
 ) -> tuple[Header, list[str]]:
     """The object that follows `tip` and ends at or before row `last`. It ends with a whole log
-    entry, so that a restore never has half of an item batch or of a replacement."""
+    entry, so that a restore never has half of an item batch or of a replacement. A
+    `first_page` that is already read must begin after `tip`. Raises OtherHistory."""
     rows: list[str] = []
     chain, characters = tip.chain, 0
     while True:
-        page = read_after(source, history, tip.last + len(rows), chain, last)
+        if first_page and not rows:
+            page = _continuing(first_page, history, tip.last, chain)
+        else:
+            page = read_after(source, history, tip.last + len(rows), chain, last)
         if not page.rows:
             raise OtherHistory(f"the store no longer has row {last}")
         rows += page.rows

@@ -215,12 +215,14 @@ def test_the_archive_catches_up_after_a_failure(objects, restore, monkeypatch, m
     assert contents(restore()) == contents(shop.state)
 
 
-def test_an_emptied_target_is_filled_again(objects, restore):
-    """Even while nothing is sold."""
+@pytest.mark.parametrize(("sales", "idle_ms"), [(1, 0), (0, HOUR)])
+def test_an_emptied_target_is_filled_again(objects, restore, sales, idle_ms):
+    """With the next sale, and even while nothing is sold."""
     shop = Shop()
     archiver = shop.sell_and_archive(objects, 2)
     layout.History(objects, A).ledger.delete()
-    shop.now += HOUR
+    shop.sell(sales)
+    shop.now += idle_ms
     assert archiver.sync()
     assert contents(restore()) == contents(shop.state)
 
@@ -384,3 +386,40 @@ def test_objects_that_are_briefly_not_found_start_no_history(objects, monkeypatc
         assert not archiver.sync()
     assert archiver.sync()
     assert list(objects.names("")) == [A]
+
+
+def test_a_sole_archiver_reads_new_rows_with_one_request(objects, restore):
+    """Beside another archiver, it does not read the rows that the other has stored."""
+    shop, sizes = Shop(), []
+    other, read = shop.archiver(objects), shop.read
+
+    def counting(query):
+        sizes.append(len((page := read(query)).rows))
+        return page
+
+    shop.read = counting
+    archiver = shop.sell_and_archive(objects, 2)
+    shop.sell(3)
+    sizes.clear()
+    assert archiver.copy()
+    assert sizes == [3]
+    for _ in range(2):
+        sizes.clear()
+        for each in (other, archiver):
+            shop.sell()
+            assert each.copy()
+    assert sum(sizes) == 1
+    assert contents(restore()) == contents(shop.state)
+
+
+@pytest.mark.parametrize("group", "ab")
+def test_a_running_archiver_notices_a_replaced_store(objects, restore, group):
+    """The rows that it has read ahead do not continue the history."""
+    shop, other = Shop(), Shop(group, START + HOUR)
+    archiver = shop.sell_and_archive(objects, 3)
+    before = everything(objects, A)
+    other.sell(9)
+    vars(shop).update(vars(other))
+    assert archiver.sync()
+    assert everything(objects, A) == before
+    assert contents(restore(history=archiver.history.name)) == contents(other.state)
