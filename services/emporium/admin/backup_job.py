@@ -17,7 +17,6 @@ import contextlib
 import http.client
 import json
 import os
-import shutil
 import ssl
 import sys
 import tempfile
@@ -31,21 +30,22 @@ from urllib.parse import urlencode
 
 from emporium.admin._backup.bucket_index import BucketIndex
 from emporium.admin._backup.in_pod import SUFFIX
+from emporium.admin._backup.object_store import s3_client
 from emporium.admin._backup.pods import Source, in_pod_source, pull, unpack
 from emporium.admin._backup.rotation import is_backup_of, read_ledger, read_position, replaced
+from emporium.admin._backup.scratch import SCRATCH_PREFIX, remove_abandoned, scratch_in
 from emporium.admin._backup.store_backup import back_up, read_store_backup
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_store
 from emporium.ops.errors import DataFolderInUse
 from emporium.ops.files import sync_folder
-from emporium.storage.data_folder import locked
 
 ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 ANSWER_S: Final = 60.0
 """How long the API server, or a pod behind it, may be silent."""
 PATIENCE_S: Final = 300
 PAUSE_S: Final = 10.0
-PULLED: Final = ".pulled-"  # the copies of journals, and the new backup until it is read back
+PULLED: Final = SCRATCH_PREFIX  # the copies of journals, and the new backup until it is read back
 
 
 class Channel(IntEnum):
@@ -171,8 +171,8 @@ def make_backup(pods: Source, folder: Path, say: Callable[[str], object]) -> Pat
     """Make one backup in `folder`, verified. Returns its path. Raises LocalError."""
     made = folder / f"{pods.store}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}{SUFFIX}"
     try:
-        _remove_abandoned(folder)
-        with _scratch(folder) as scratch:
+        remove_abandoned(folder)
+        with scratch_in(folder) as scratch:
             pulled = StoreFolder(scratch / "data")
             for line in pull(pods, pulled):
                 say(line)
@@ -190,20 +190,6 @@ def make_backup(pods: Source, folder: Path, say: Callable[[str], object]) -> Pat
     size = made.stat().st_size
     say(f"{made.name}: {found.orders('order')} orders, {size:,} bytes, verified")
     return made
-
-
-@contextlib.contextmanager
-def _scratch(folder: Path) -> Iterator[Path]:
-    """A new folder, locked while this process uses it. Raises OSError."""
-    with tempfile.TemporaryDirectory(dir=folder, prefix=PULLED) as name, locked(Path(name)):
-        yield Path(name)
-
-
-def _remove_abandoned(folder: Path) -> None:
-    """Remove what killed pods have left, which may be most of the volume. Raises OSError."""
-    for old in folder.glob(f"{PULLED}*"):
-        with contextlib.suppress(DataFolderInUse), locked(old):  # or another backup is under way
-            shutil.rmtree(old, ignore_errors=True)
 
 
 def make_backup_soon(
@@ -253,7 +239,7 @@ def move_to_bucket(
     """Copy a backup into a bucket, delete there as `keep_newest` does, and delete it here. Returns
     the keys of the deleted. Raises boto3's errors, and LocalError."""
     ledger = read_ledger(made)
-    with _scratch(made.parent) as scratch:
+    with scratch_in(made.parent) as scratch:
         index = BucketIndex(s3, bucket, prefix, scratch, say)
         # First, so that no backup lacks its record and the newest object is a backup.
         index.record(made.name, made.stat().st_size, ledger.end if ledger else None)
@@ -315,13 +301,12 @@ def _upload(
     made: Path, bucket: str, prefix: str, keep: int, say: Callable[[str], object]
 ) -> list[str]:
     """As `move_to_bucket`, for the account of this pod. Raises LocalError."""
-    import boto3  # noqa: PLC0415 - only the client's image has it
-    from boto3.exceptions import Boto3Error  # noqa: PLC0415
+    from boto3.exceptions import Boto3Error  # noqa: PLC0415 - only the client's image has it
     from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
 
     try:
-        s3 = boto3.client("s3", endpoint_url=os.environ.get("AWS_ENDPOINT_URL_S3") or None)
-        return move_to_bucket(s3, made, bucket, prefix, keep, say=say)
+        with contextlib.closing(s3_client(timeout_s=60, attempts=5)) as s3:
+            return move_to_bucket(s3, made, bucket, prefix, keep, say=say)
     except (Boto3Error, BotoCoreError, ClientError, OSError) as error:
         made.unlink(missing_ok=True)
         raise LocalError(f"s3://{bucket}: {error}") from None

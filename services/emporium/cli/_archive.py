@@ -12,8 +12,8 @@ from emporium.admin._archive.bases import Retention
 from emporium.admin._archive.restore import occasionally, read_archive
 from emporium.admin._archive.source import CatalogLeader
 from emporium.admin._backup.object_store import open_target
+from emporium.admin._backup.scratch import remove_abandoned, scratch_in
 from emporium.admin._backup.store_backup import StoreBackup, check_stopped, portable_settings
-from emporium.admin.backup_job import _remove_abandoned, _scratch
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
 from emporium.local import processes
@@ -79,15 +79,18 @@ def backup_from(
         console.progress("")
         console.line(f"Warning: {line}", "yellow")
 
+    def is_restored() -> bool:
+        return folder.store_file.exists() and not folder.restoring_file.exists()
+
     check_stopped(folder)
     progress = console.progress if console.stream.isatty() else occasionally(console.line)
     with (
         open_target(arguments.file, patient=True) as objects,
-        folder.removed_on_failure(keep=lambda: False),
+        folder.removed_on_failure(keep=is_restored),
     ):
         folder.make()
-        _remove_abandoned(folder.root)
-        with _scratch(folder.root) as scratch:
+        remove_abandoned(folder.root)
+        with scratch_in(folder.root) as scratch:
             found = read_archive(
                 objects, scratch, warn, progress, until=arguments.until, history=arguments.history
             )

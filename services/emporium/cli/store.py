@@ -10,7 +10,7 @@ import time
 from dataclasses import asdict
 
 from emporium.admin._inspect.replay import has_sales
-from emporium.cli import _archive, remote_status, status, status_health
+from emporium.cli import remote_status, status, status_health
 from emporium.cli.console import Console
 from emporium.cli.item_files import add_item_options
 from emporium.cli.options import Commands, add_data, folder_of
@@ -179,6 +179,8 @@ def _add_simulations(parser: argparse.ArgumentParser) -> None:
 
 def up(arguments: argparse.Namespace, console: Console) -> int:
     """Start a store, wait until it answers, watch it, stop it."""
+    from emporium.cli import _archive  # noqa: PLC0415 - it would slow `status` and `down`
+
     folder = folder_of(arguments)
     requested = requested_store(arguments, folder)
     launcher = Launcher(folder, requested.plan)

@@ -1,8 +1,11 @@
 """`up --archive` and `restore` with real processes."""
 
 import contextlib
+import io
 import json
 import shutil
+import subprocess
+import sys
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta
 
@@ -11,7 +14,8 @@ import requests
 
 from emporium.admin._archive import restore_replica as restore_replica_module
 from emporium.admin._backup.object_store import open_target
-from emporium.cli.main import main
+from emporium.cli.console import Console
+from emporium.cli.main import build_parser, main
 from emporium.client.addresses import direct_request
 from emporium.contracts._archive import ROWS_PATH
 from emporium.lab.cluster.local import LocalCluster, temporary_plan
@@ -254,11 +258,51 @@ def test_a_leftover_source_does_not_replace_the_store_s_own_archive(tmp_path):
         assert restore_replica(new.url, tmp_path / "second", "--archive", new.url) == 0
 
 
-def test_peers_that_answer_late_still_prevent_a_restore(tmp_path, monkeypatch):
+@pytest.mark.parametrize("words", [(), ("--price-decimals=0",)])
+def test_peers_that_answer_late_still_prevent_a_restore(tmp_path, monkeypatch, words):
     """Their NetworkPolicies admit a new pod only after a moment."""
     statuses = iter([None, {"group": "formed"}])
     monkeypatch.setattr(restore_replica_module, "read_status", lambda _: next(statuses))
     with open_target(str(tmp_path / "archive")) as objects:
         Shop().sell_and_archive(objects)
-        assert restore_replica(objects.url, tmp_path / "data") == 0
+        assert restore_replica(objects.url, tmp_path / "data", *words) == 0
     assert placed_backup(tmp_path / "data", "catalog") is None
+
+
+@pytest.mark.parametrize(
+    ("option", "cause"),
+    [("--edition=bookstore", "edition=shop"), (f"--history={'a' * 16}-1", "restored before")],
+)
+def test_a_pod_rejects_the_wrong_archive_by_its_headers(tmp_path, capsys, option, cause):
+    """A download would fail for the missing objects instead."""
+    with open_target(str(tmp_path / "archive")) as objects:
+        Shop().sell_and_archive(objects)
+        Shop("b", START + HOUR, restored(objects, tmp_path)).sell_and_archive(objects)
+    for path in tmp_path.rglob("0*.jsonl.gz"):
+        path.unlink()
+    assert restore_replica(objects.url, tmp_path / "data", option) == 1
+    assert cause in capsys.readouterr().err
+
+
+def test_a_finished_restore_outlasts_a_closed_output(tmp_path):
+    """As with `emporium restore ... | head -1`."""
+    folder = StoreFolder(tmp_path / "data")
+
+    class Pipe(io.StringIO):
+        def flush(self):
+            if folder.store_file.exists():
+                raise BrokenPipeError
+
+    with open_target(str(tmp_path / "archive")) as objects:
+        Shop().sell_and_archive(objects)
+    given = build_parser("restore").parse_args(["restore", objects.url, f"--data={folder.root}"])
+    with pytest.raises(BrokenPipeError):
+        given.run(given, Console(Pipe()))
+    assert placed_backup(folder.replica("catalog-0"), "catalog").ledger_length == 2
+
+
+def test_status_and_down_do_not_import_the_archive():
+    """Of the commands in their module, only `up` needs it."""
+    program = "import sys, emporium.cli.store; print(*sys.modules)"
+    modules = subprocess.check_output([sys.executable, "-c", program], text=True).split()
+    assert restore_replica_module.__package__ not in modules

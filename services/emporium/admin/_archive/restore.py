@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 import time
 from bisect import bisect_right
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from itertools import chain
 from pathlib import Path
@@ -111,9 +111,11 @@ def read_archive(
     *,
     until: int = 0,
     history: str = "",
+    check: Callable[[Header, dict[str, Header]], None] = lambda _tip, _tips: None,
 ) -> Restored:
     """The store after its last change at or before `until` (0: at the end). The backup needs a file
-    in the directory `scratch`. Raises LocalError."""
+    in the directory `scratch`. Before the download, `check` gets the end of the chosen history and
+    of all histories. Raises LocalError."""
     progress(f"reading {objects.url}")
     try:
         name, tips = choose(objects, history, until, warn)
@@ -127,6 +129,7 @@ def read_archive(
         levels.checked(store.level)
         if any(store.replicas.get(role) not in GROUP_SIZES for role in GROUPS):
             raise BadObject(f"history {name} has the invalid replica counts {store.replicas}")
+        check(tip, tips)
         rows = chain.from_iterable(_pages(chosen, tip, until, warn, progress))
         write_rows(
             table, rows, lambda _, verified: list(map(keys_of_record, decode_rows(verified)))

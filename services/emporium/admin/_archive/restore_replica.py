@@ -11,14 +11,16 @@ import shutil
 import sys
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Final
 
 from emporium.admin._archive.choice import survey
+from emporium.admin._archive.layout import Header
 from emporium.admin._archive.restore import Restored, add_options, occasionally, read_archive
 from emporium.admin._backup.object_store import open_target
+from emporium.admin._backup.scratch import remove_abandoned, scratch_in
 from emporium.admin._inspect.replay import read_log
-from emporium.admin.backup_job import _remove_abandoned, _scratch
 from emporium.local.errors import LocalError
 from emporium.ops.config.arguments import of_kind
 from emporium.ops.config.setting_kinds import ADDRESSES
@@ -52,25 +54,38 @@ def _is_in_use(data: Path) -> bool:
     return has_old(data) or DataFolder(data).had_journal
 
 
-def _check(found: Restored, given: argparse.Namespace) -> None:
-    """Raise LocalError if the store must not start from this state."""
-    store, rows = found.tip.store, found.backup.catalog.ledger_length
+def _check_headers(given: argparse.Namespace, chosen: Header, tips: dict[str, Header]) -> None:
+    """Raise LocalError if the headers already show that the download is of no use."""
+    store = chosen.store
     if (store.edition, store.price_decimals) != (given.edition, given.price_decimals):
         raise LocalError(
             f"the archive needs edition={store.edition} and priceDecimals={store.price_decimals},"
             f" but the chart has {given.edition} and {given.price_decimals}"
         )
-    tips = found.tips
+    if not given.until or given.until >= chosen.stamp:
+        _check_not_continued(given, chosen, tips, chosen.last)
+
+
+def _check_not_continued(
+    given: argparse.Namespace, chosen: Header, tips: dict[str, Header], rows: int
+) -> None:
+    """Raise LocalError if a later history has continued from the first `rows` rows."""
     if given.archive not in ("", given.source):
         with open_target(given.archive, patient=True) as own:
             tips = tips | survey(own)[0]
     for name, tip in tips.items():
-        if tip.origin.time > found.tip.origin.time and tip.last > tip.origin.inherited == rows:
+        if tip.origin.time > chosen.origin.time and tip.last > tip.origin.inherited == rows:
             raise LocalError(
                 f"this state was restored before, and history {name} has continued from it",
                 "set restore.from to its archive, and remove restore.until and restore.history; to"
                 f" discard its changes, set restore.history={name} with restore.until",
             )
+
+
+def _check_state(given: argparse.Namespace, found: Restored) -> None:
+    """Raise LocalError if the store must not start from this state."""
+    rows = found.backup.catalog.ledger_length
+    _check_not_continued(given, found.tip, found.tips, rows)
     if found.tip.last <= rows and (found.history.ledger.tip() or found.tip).last > found.tip.last:
         raise LocalError(
             "the archive is still growing, so the replicas would restore different states",
@@ -81,22 +96,34 @@ def _check(found: Restored, given: argparse.Namespace) -> None:
 def _restore(given: argparse.Namespace) -> str:
     data: Path = given.data
     data.mkdir(parents=True, exist_ok=True)
-    _remove_abandoned(data)
+    remove_abandoned(data)
     if _is_in_use(data):
         return "Not restoring: this volume already has a store."
     if _rejoins(given):
         return _REJOINS
     with (
         locked(data),
-        _scratch(data) as scratch,
+        scratch_in(data) as scratch,
         open_target(given.source, patient=True) as objects,
     ):
-        found = read_archive(
-            objects, scratch, print, occasionally(print), until=given.until, history=given.history
-        )
-        if _rejoins(given):  # the peers' NetworkPolicies admit a new pod only after a moment
+        # Ask the peers again afterwards: their NetworkPolicies admit a new pod only after a moment.
+        try:
+            found = read_archive(
+                objects,
+                scratch,
+                print,
+                occasionally(print),
+                until=given.until,
+                history=given.history,
+                check=partial(_check_headers, given),
+            )
+        except LocalError:
+            if _rejoins(given):
+                return _REJOINS
+            raise
+        if _rejoins(given):
             return _REJOINS
-        _check(found, given)
+        _check_state(given, found)
         if has_old(data):  # a journal that never joined a group
             shutil.rmtree(set_aside(data))
         table = found.table.replace(data / f"{RESTORED_ROWS}.new")

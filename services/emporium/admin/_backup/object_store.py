@@ -132,8 +132,23 @@ class _Directory:
                     path.parent.rmdir()
 
 
+def s3_client(timeout_s: float, attempts: int) -> Any:
+    """A new client, which the caller closes. Credentials, region and endpoint come from boto3's
+    standard sources. Raises boto3's errors and ValueError."""
+    import boto3  # noqa: PLC0415 - importing it would slow every command
+    from botocore.config import Config  # noqa: PLC0415
+
+    config = Config(
+        connect_timeout=timeout_s,
+        read_timeout=timeout_s,
+        retries={"mode": "standard", "total_max_attempts": attempts},
+        max_pool_connections=CONNECTIONS,
+    )
+    return boto3.Session().client("s3", config=config)
+
+
 class _Bucket:
-    """Credentials, region and endpoint come from boto3's standard sources."""
+    """The client is created with the first request."""
 
     def __init__(self, url: str, *, patient: bool) -> None:
         self.url, self._patient = url, patient
@@ -144,22 +159,12 @@ class _Bucket:
     @contextlib.contextmanager
     def _s3(self, key: str, *expected: str) -> Iterator[Any]:
         """The client. Raises StorageError, or _Expected for one of these error codes."""
-        import boto3  # noqa: PLC0415 - importing it would slow every command
-        from botocore.config import Config  # noqa: PLC0415
         from botocore.exceptions import BotoCoreError, ClientError, NoCredentialsError  # noqa: PLC0415
 
         try:
             with self._connecting:
                 timeout_s, attempts = (20, 4) if self._patient else (10, 1)
-                client = self._client = self._client or boto3.Session().client(
-                    "s3",
-                    config=Config(
-                        connect_timeout=timeout_s,
-                        read_timeout=timeout_s,
-                        retries={"mode": "standard", "total_max_attempts": attempts},
-                        max_pool_connections=CONNECTIONS,
-                    ),
-                )
+                client = self._client = self._client or s3_client(timeout_s, attempts)
             yield client
         except ClientError as error:
             code = str(error.response.get("Error", {}).get("Code"))

@@ -1,0 +1,29 @@
+"""Temporary directories on a data or backup volume, which a killed process leaves behind."""
+
+from __future__ import annotations
+
+import contextlib
+import shutil
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Final
+
+from emporium.ops.errors import DataFolderInUse
+from emporium.storage.data_folder import locked
+
+SCRATCH_PREFIX: Final = ".pulled-"
+
+
+@contextlib.contextmanager
+def scratch_in(folder: Path) -> Iterator[Path]:
+    """A new directory, locked while this process uses it. Raises OSError."""
+    with tempfile.TemporaryDirectory(dir=folder, prefix=SCRATCH_PREFIX) as name, locked(Path(name)):
+        yield Path(name)
+
+
+def remove_abandoned(folder: Path) -> None:
+    """Remove what killed processes have left, which may be most of the volume. Raises OSError."""
+    for old in folder.glob(f"{SCRATCH_PREFIX}*"):
+        with contextlib.suppress(DataFolderInUse), locked(old):  # or another process uses it
+            shutil.rmtree(old, ignore_errors=True)
