@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from emporium.frontend.api import _order_reports, _sales, json_schemas, responses
-from emporium.frontend.api._order_reports import _OrderHistory
+from emporium.frontend.api._order_reports import OrderHistory
 from emporium.frontend.api.openapi_blocks import (
     READER,
     Document,
@@ -53,4 +53,4 @@ def paths() -> Document:
 
 def schemas() -> Document:
     """Their response bodies."""
-    return json_schemas.components(_sales.Sales, responses.Item, _OrderHistory)
+    return json_schemas.components(_sales.Sales, responses.Item, OrderHistory)

@@ -11,12 +11,11 @@ from typing import Annotated, Final
 from flask import Blueprint
 from msgspec import Struct
 
-from emporium.contracts._reports import ListOrdersAt, OrderHistory, OrdersAt, ReadHistory
+from emporium.contracts._reports import ListOrdersAt, OrdersAt
 from emporium.contracts._spreadsheet import as_text
 from emporium.contracts.csv_table import csv_lines
 from emporium.contracts.events import OrderStatus
 from emporium.contracts.limits import LINEARIZABLE
-from emporium.contracts.order_requests import OrderMissing
 from emporium.contracts.prices import format_price
 from emporium.contracts.shop_requests import CursorInvalid
 from emporium.frontend.api import fields, responses
@@ -55,7 +54,7 @@ class StateChange(Struct):
     at: responses.Timestamp
 
 
-class _OrderHistory(Struct):
+class OrderHistory(Struct):
     """The states of an order, oldest first."""
 
     history: list[StateChange]
@@ -100,13 +99,10 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         access.require(limits, access.READ)
         web.parameters()
         wanted = fields.ORDER_NUMBER.parse(number)
-        found = await reader.ask_async("order", ReadHistory(wanted), LEADER_FIRST)
-        if isinstance(found, OrderMissing):
+        if (found := await orders.history(wanted)) is None:
             raise errors.NotFound(f"order {wanted} does not exist")
-        if not isinstance(found, OrderHistory):
-            raise errors.NotServing("unexpected response from the order replica")
         history = [StateChange(state, timestamp(stamp)) for state, stamp in found.states]
-        return json_reply(_OrderHistory(history), 200, NO_STORE)
+        return json_reply(OrderHistory(history), 200, NO_STORE)
 
     return routes
 

@@ -130,20 +130,21 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
                 raise errors.NotServing("unexpected response from the order replica")
             return found
 
-        async with single_permit():
-            first, whole = await _first_items(reader)  # first, so that the permit is a list's
+        async with single_permit(reader.list_gate):
+            first, whole = ({}, False) if named else await _first_items(reader)
             names = named.split(",") if named else list(first)
+            report = None
             if not named and not whole:
-                names = list(dict.fromkeys([*(notable := (await report_on(())).notable), *names]))
-                del names[max(MIN_ITEMS, len(notable)) :]
+                report = await report_on(first)  # it also sums the notable items
+                names = list(dict.fromkeys([*report.notable, *names]))
+                del names[max(MIN_ITEMS, len(report.notable)) :]
             is_exact = feature_level.known_enabled(dependencies.cluster, ReadFigures.min_level)
             views = await (
                 _figures(reader, names) if is_exact else _with_used(reader, names, first)
             )
-            report = await report_on(views)
-        return json_reply(
-            _document(report, views.values(), all_items=whole and not named), 200, NO_STORE
-        )
+            if report is None or views.keys() - report.items.keys():  # it may lack a used item
+                report = await report_on(views)
+        return json_reply(_document(report, views.values(), all_items=whole), 200, NO_STORE)
 
     return routes
 

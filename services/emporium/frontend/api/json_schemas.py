@@ -22,7 +22,7 @@ def components(*types: Any) -> dict[str, Schema]:
     """The schemas of structs and titled types, by name. Other structs in them are inlined."""
     roots, structs = msgspec.json.schema_components(types, ref_template="{name}")
     named = [structs.pop(root["$ref"]) if "$ref" in root else root for root in roots]
-    return {schema["title"].removeprefix("_"): _definition(schema, structs) for schema in named}
+    return {schema["title"]: _definition(schema, structs) for schema in named}
 
 
 def schema_of(annotation: Any) -> Schema:
@@ -34,7 +34,7 @@ def _use(schema: Schema, inlined: Mapping[str, Schema]) -> Schema:
     name = schema.get("$ref") or schema.get("title", "")
     if name in inlined:
         return _definition(inlined[name], inlined)
-    return {"$ref": _PREFIX + name.removeprefix("_")} if name else _definition(schema, inlined)
+    return {"$ref": _PREFIX + name} if name else _definition(schema, inlined)
 
 
 def _definition(generated: Schema, inlined: Mapping[str, Schema]) -> Schema:

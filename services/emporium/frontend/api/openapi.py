@@ -359,9 +359,7 @@ def _schemas(sides: Sequence[str]) -> Document:
         | openapi_events.schemas()
         | _openapi_reports.schemas()
     )
-    for name in found.keys() & {
-        each.removeprefix("_") for each in vars(fields)
-    }:  # the request bodies
+    for name in found.keys() & vars(fields).keys():  # the request bodies
         _allow_nulls(found[name])
         _describe_defaults(found[name])
     return found

@@ -11,7 +11,7 @@ from math import inf
 from typing import Final
 
 from emporium.contracts._plain_purchases import as_order
-from emporium.contracts._reports import ListNewest
+from emporium.contracts._reports import ListNewest, OrderHistory, ReadHistory
 from emporium.contracts.catalog_requests import Order, Sale
 from emporium.contracts.limits import LAST_NUMBER, LINEARIZABLE, LOCAL
 from emporium.contracts.order_requests import OrderFound, OrderMissing, ReadOrder
@@ -69,6 +69,13 @@ class OrderReader:
             return await self._reread(sale, level, deadline - self.cluster.now_ms())
         except (errors.ServiceError, errors.FeatureNotEnabled):
             return sale
+
+    async def history(self, number: int) -> OrderHistory | None:
+        """The states of an order, if it exists. Needs feature level 5."""
+        found = await self.reader.ask_async("order", ReadHistory(number), LEADER_FIRST)
+        if not isinstance(found, OrderHistory | OrderMissing):
+            raise errors.NotServing("unexpected response from the order replica")
+        return found if isinstance(found, OrderHistory) else None
 
     async def page(self, after: int, limit: int, level: str, customer: str = "") -> Page:
         """Up to `limit` orders with numbers above `after`. Large orders shorten the page."""
