@@ -1,10 +1,15 @@
-# Emporium's commands. `make` alone prints them. Works with GNU make 3.81 and later, on Linux and
-# macOS. Most need nothing but Python 3.11 or newer; the others say what is missing.
+# Emporium's commands. `make` alone prints them. They need GNU make 3.81 or later, and are tested
+# on Linux. Most need nothing else but Python 3.11 or newer; the others say what is missing.
+
+ifeq ($(OS),Windows_NT)
+$(error Emporium does not run on Windows; use WSL 2 or the dev container)
+endif
 
 VENV := .venv
 BIN := $(VENV)/bin
 RUN := $(BIN)/python
 READY := $(VENV)/installed
+LOCAL_READY := $(VENV)/installed-local
 # The tests of a file stay on one worker, so that they can share a running store.
 PARALLEL = -n $(WORKERS) --dist loadfile --no-loadscope-reorder
 PYTEST = $(RUN) -m pytest $(PARALLEL)
@@ -44,26 +49,26 @@ help: ## Print this list
 	  /^[a-z][a-z0-9-]*:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: $(READY) ## Kill the leader of a store under load, and verify the orders
+demo: $(LOCAL_READY) ## Kill the leader of a store under load, and verify the orders
 	@$(RUN) -m emporium demo $(ARGS)
 
 .PHONY: up
-up: $(READY) ## Run a local store in the foreground (ARGS="--faults ...")
+up: $(LOCAL_READY) ## Run a local store in the foreground (ARGS="--faults ...")
 	@$(RUN) -m emporium up $(ARGS)
 
 ##@ Inject faults
 
 .PHONY: scenarios
-scenarios: $(READY) ## Run the scenarios against real processes (NAMES="05 09"; default all)
+scenarios: $(LOCAL_READY) ## Run the scenarios against real processes (NAMES="05 09"; default all)
 	@$(RUN) -m emporium scenarios $(NAMES) $(ARGS)
 
 .PHONY: kill-loop
-kill-loop: $(READY) ## Kill random replicas N times under load (N=50 SEED=1 SAFETY_ONLY=1)
+kill-loop: $(LOCAL_READY) ## Kill random replicas N times under load (N=50 SEED=1 SAFETY_ONLY=1)
 	@$(RUN) -m emporium kill-loop --n $(N) $(if $(SEED),--seed $(SEED)) \
 	  $(if $(SAFETY_ONLY),--without-waiting) $(ARGS)
 
 .PHONY: order-kills
-order-kills: $(READY) ## Kill order replicas under clients that do not retry (KILLS=20)
+order-kills: $(LOCAL_READY) ## Kill order replicas under clients that do not retry (KILLS=20)
 	@$(RUN) -m emporium sweep --edition stocks --mode order=leader --cache frontend --p 0.5 \
 	  --iterations 10 --kills $(KILLS) --no-plots --output output/order-kills $(ARGS)
 
@@ -111,7 +116,7 @@ sweep: $(READY) ## Measure latency by purchase probability (EDITIONS="stocks toy
 ##@ Develop
 
 .PHONY: venv
-venv: $(READY) ## Create .venv from the lock file (other targets do this on demand)
+venv: $(READY) ## Install all development tools in .venv (other targets do this on demand)
 
 .PHONY: check
 check: $(READY) ## Check lint, formatting, types, dead code, imports, links and references
@@ -246,10 +251,11 @@ coverage: $(READY) ## Report the coverage of the in-process tests
 
 .PHONY: lock
 lock: lock-lowest ## Update the lock files in requirements/ (needs uv)
-	@for name in runtime client dev aws-stand-in checkov fuzz page profile rivals; do \
+	@for name in runtime client dev local aws-stand-in checkov fuzz page profile rivals; do \
 	  echo "locking requirements/$$name.txt"; \
 	  uv pip compile --quiet --universal --generate-hashes --python-version 3.11 --upgrade \
 	    --no-emit-index-url --no-emit-find-links --custom-compile-command "make lock" \
+	    $$([ $$name != local ] || echo pyproject.toml) \
 	    requirements/$$name.in -o requirements/$$name.txt || exit 1; \
 	done
 
@@ -270,9 +276,9 @@ clean: ## Remove .venv, output and caches (never a store's data)
 
 include images/images.mk charts/chart.mk k8s-tests/cluster/cluster.mk k8s-tests/e2e.mk terraform/aws.mk
 
-# The environment: plain venv and pip, every package checked against its hash. The stamp is
-# written last, so that an interrupted set-up starts again.
+$(LOCAL_READY): requirements/local.txt
 $(READY): requirements/dev.txt
+$(LOCAL_READY) $(READY):
 	@python=""; \
 	for candidate in $(CANDIDATES); do \
 	  if "$$candidate" -c "$(GOOD_ENOUGH)" >/dev/null 2>&1; then python="$$candidate"; break; fi; \
@@ -283,13 +289,4 @@ $(READY): requirements/dev.txt
 	  echo "make:   make PYTHON=/path/to/python3 ..." >&2; \
 	  exit 1; \
 	fi; \
-	echo "Setting up $(VENV) with $$("$$python" --version) (once; about a minute) ..."; \
-	"$$python" -m venv --clear $(VENV)
-	@echo "Installing the locked requirements ..."
-	@$(RUN) -m pip --disable-pip-version-check install --quiet --require-hashes \
-	  -r requirements/dev.txt
-	@echo "Installing emporium from this directory ..."
-	@$(RUN) -m pip --disable-pip-version-check install --quiet --no-deps --no-build-isolation \
-	  --no-index --editable .
-	@touch $(READY)
-	@echo "$(VENV) is ready."
+	"$$python" -I services/emporium_tools/environment.py $@

@@ -1,4 +1,5 @@
-# Runs .ci/run. For a version tag, also publishes the chart and the signed images, with SBOM and
+# Runs .ci/run on Linux, and `make demo` and `make up` on macOS.
+# For a version tag, also publishes the chart and the signed images, with SBOM and
 # provenance attestations, to ghcr.io/OWNER/REPOSITORY, and the Python packages as a GitHub release.
 name: CI
 on:
@@ -36,6 +37,25 @@ jobs:
         env: {PYTHON: python3.11} # the oldest supported version; the images run 3.14
       - run: make chart-check-full terraform-check-full test-long
         if: startsWith(github.ref, 'refs/tags/v')
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
+        with: {python-version: "3.13"}
+      - run: make demo
+      - name: Buy from a store that make up started
+        run: |
+          make up &
+          up=$!
+          until .venv/bin/emporium buy 4 --key first-order-on-macos; do
+            kill -0 "$up" # fails the step if the store has exited
+            sleep 1
+          done
+          .venv/bin/emporium down
+          wait "$up"
+          .venv/bin/emporium verify
   publish:
     if: startsWith(github.ref, 'refs/tags/v')
     needs: test

@@ -11,5 +11,6 @@ its standard library.
     install.py      provides external tools, from conda_forge.py or go_build.py
     built.py        the same, with a deadline
     terraform.py    provides Terraform and its providers to tests
+    environment.py  creates and updates .venv
     references.py   generates the tables of docs/reference/
 """

@@ -2,6 +2,7 @@
 
 import json
 import re
+import tomllib
 
 import pytest
 
@@ -10,7 +11,7 @@ from tests.support.repository import ROOT, refuse, shown
 
 
 @pytest.mark.parametrize(
-    "name", ["runtime", "client", "dev", "aws-stand-in", "checkov", "fuzz", "page"]
+    "name", ["runtime", "client", "dev", "local", "aws-stand-in", "checkov", "fuzz", "page"]
 )
 def test_requirements_are_locked_by_hash(name: str) -> None:
     """Every line pins a version with its hashes, and no line names a host to get it from."""
@@ -53,6 +54,18 @@ def test_locked_sets_agree() -> None:
         (f"{package}: {sorted(found)}" for package, found in pins.items() if len(found) > 1),
         "Lock again with `make lock`:",
     )
+
+
+def test_the_local_lock_is_the_packages_part_of_the_development_lock() -> None:
+    """Otherwise `make test` would replace libraries under a store from `make up`."""
+    local, dev = (
+        dict(re.findall(r"(?m)^(\S+)==(\S+)", (ROOT / "requirements" / name).read_text("utf-8")))
+        for name in ("local.txt", "dev.txt")
+    )
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
+    needed = {re.split(r"[^\w-]", each)[0] for each in project["dependencies"]}
+    differing = dict(local.items() - dev.items())
+    refuse({*differing, *needed - local.keys()}, "Lock again with `make lock`:")
 
 
 def test_every_make_target_explains_itself() -> None:

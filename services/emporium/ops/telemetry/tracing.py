@@ -120,8 +120,8 @@ def configure(role: str, replica: int, environ: Mapping[str, str]) -> None:
     except ImportError as error:
         raise SettingsError(
             f"a trace collector is configured ({' or '.join(ENDPOINTS)}), but OpenTelemetry is not"
-            " installed; in a checkout, run pipx install --force '.[traces]' or pip install"
-            " '.[traces]'"
+            " installed; in a checkout, run make venv (for .venv), pipx install --force"
+            " '.[traces]' or pip install '.[traces]'"
         ) from error
     own = {
         "service.name": role,
