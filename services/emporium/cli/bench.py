@@ -46,6 +46,7 @@ from emporium.lab.bench.sold_store import write_sold_store
 from emporium.lab.bench.throughput import Figure
 from emporium.lab.bench.tuned_results import Comparison
 from emporium.lab.report import _rush_plot, tuned_tables, writer
+from emporium.lab.report._matplotlib import require_matplotlib
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.ops.config.arguments import whole_number, whole_numbers
@@ -141,6 +142,8 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
         raise CommandLineError(
             f"unknown benchmark: {', '.join(unknown)}", f"choose from {', '.join(known)}"
         )
+    if arguments.plots:
+        require_matplotlib()
     parts = arguments.parts or PARTS
     effort = throughput.QUICK if arguments.quick else throughput.FULL
     times = arguments.times or (failover.QUICK_TIMES if arguments.quick else failover.TIMES)

@@ -18,6 +18,7 @@ from emporium.lab.bench import cost_by_tier, systems_under_test
 from emporium.lab.bench.cost_by_tier import Evaluation
 from emporium.lab.report import evaluation as evaluation_report
 from emporium.lab.report import evaluation_plots, writer
+from emporium.lab.report._matplotlib import require_matplotlib
 from emporium.local.errors import LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.ops.config.arguments import whole_number, whole_numbers
@@ -84,6 +85,8 @@ def run_evaluate(arguments: argparse.Namespace, console: Console) -> int:
     """Measure, print the tables, write the document and its plots. Raises LocalError."""
     bench = _read(arguments.bench) if arguments.bench else None
     sections = _sections(arguments.experiments) if arguments.experiments else []
+    if not arguments.no_plots:
+        require_matplotlib()
     console.line(f"Machine: {systems_under_test.machine_line()}")
     with stop_signals_interrupt():
         found = cost_by_tier.evaluate(arguments.clients, arguments.requests, console.line)

@@ -20,6 +20,7 @@ from emporium.lab.bench.parameter_sweep import KILLS, NONE, RANDOM, ParameterSwe
 from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError
 from emporium.lab.report import parameter_sweep as parameter_sweep_report
 from emporium.lab.report import writer
+from emporium.lab.report._matplotlib import require_matplotlib
 from emporium.lab.workload.customer_arguments import (
     LARGEST_SEED,
     MOST_CLIENTS,
@@ -131,6 +132,8 @@ def register(commands: Commands) -> None:
 
 def run_parameter_sweep(arguments: argparse.Namespace, console: Console) -> int:
     """Measure, write the files, print the answers. Raises LocalError."""
+    if not arguments.no_plots:
+        require_matplotlib()
     try:
         with stop_signals_interrupt():
             result = parameter_sweep.measure(_requested(arguments), console.line)

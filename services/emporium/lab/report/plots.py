@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-from emporium.local.errors import LocalError
+from emporium.lab.report._matplotlib import require_matplotlib
 
 STYLE = {
     "svg.hashsalt": "emporium",
@@ -23,13 +23,7 @@ METADATA = {".svg": {"Date": None, "Creator": None}, ".png": {"Software": None}}
 def save(plots: Mapping[str, Callable[[Any], Any]], folder: Path) -> list[Path]:
     """Write plots into `folder`. By file name (.svg, .png): a function that makes the figure with
     pyplot. Raises LocalError without matplotlib."""
-    try:
-        matplotlib = importlib.import_module("matplotlib")
-    except ImportError:
-        raise LocalError(
-            "plots require matplotlib",
-            "install matplotlib, or pass --no-plots (for `bench`, omit --plots)",
-        ) from None
+    matplotlib = require_matplotlib()
     matplotlib.use("Agg")
     pyplot = importlib.import_module("matplotlib.pyplot")
     folder.mkdir(parents=True, exist_ok=True)

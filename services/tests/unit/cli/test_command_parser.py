@@ -78,6 +78,16 @@ def test_windows_gets_the_client_and_one_line_from_the_command():
     assert "WSL 2" in line
 
 
+@pytest.mark.parametrize("line", ["evaluate", "sweep", "bench overload --plots output"])
+def test_missing_matplotlib_is_reported_before_measuring(monkeypatch, capsys, line):
+    """`make demo` does not install it."""
+    monkeypatch.setitem(sys.modules, "matplotlib", None)
+    module = f"emporium.cli.{MODULE_OF[line.split()[0]]}"
+    monkeypatch.setattr(f"{module}.stop_signals_interrupt", lambda: pytest.fail("it measures"))
+    assert main(line.split()) == 1
+    assert "make venv" in capsys.readouterr().err
+
+
 def gaps_in_help(parser):
     """The subcommands and arguments without help, and optional values without a stated default."""
     for action in parser._actions:
