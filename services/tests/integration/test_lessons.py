@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import sys
 from functools import partial
@@ -22,18 +21,10 @@ LESSON: Final = re.compile(r"(?m)^## (?=[1-9]\. )")
 
 
 def lessons() -> tuple[str, list[str]]:
-    """The command that starts the store, and the text of each lesson."""
+    """The commands that replace the store, and the text of each lesson."""
     before, *found = LESSON.split((ROOT / "docs/teaching/lessons.md").read_text("utf-8"))
-    (up,) = re.findall(r"(?m)^emporium up .*$", before)
-    return up, [text.partition("\n## ")[0] for text in found]
-
-
-def is_well(terminal: Terminal) -> bool:
-    """Whether all replicas are voters and caught up, and catalog-0 leads."""
-    cluster = json.loads(terminal.run("curl -s http://127.0.0.1:8000/v1/cluster"))
-    groups = [each for each in cluster["replicas"] if each["role"] != "cache"]
-    leader = cluster["leaders"]["catalog"] or {}
-    return leader.get("id") == 0 and all(e.get("voter") and e["caught_up"] for e in groups)
+    (setup,) = re.findall(r"(?s)activate\n(.*?)```", before)
+    return setup, [text.partition("\n## ")[0] for text in found]
 
 
 def shows(terminal: Terminal, commands: str, seen: str) -> bool:
@@ -52,11 +43,13 @@ def terminal(tmp_path):
 
 def test_each_lesson_shows_what_it_says(terminal: Terminal) -> None:
     """What isn't there yet may come: a command with an expected output can be repeated."""
-    up, texts = lessons()
+    setup, texts = lessons()
     assert texts
+    terminal.up("emporium up --faults")  # as in the dev container
+    *preparation, up = setup.splitlines()
+    terminal.run("\n".join(preparation))
     terminal.up(up)
     for lesson in texts:
-        eventually(partial(is_well, terminal), "the store is well", SEEN_S, 0.2)
         for commands, seen in steps(lesson):
             shown = partial(shows, terminal, commands, seen)
             eventually(shown, f"{commands} shows {seen}", SEEN_S, 0.2)
