@@ -116,6 +116,7 @@ def test_evaluate_writes_its_document(console: Console, tmp_path: Path, monkeypa
 
 
 @pytest.mark.usefixtures("_small", "_in_process")
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_bench_measures_costs_overload_and_viewers(
     console: Console, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

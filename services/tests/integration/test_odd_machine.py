@@ -108,6 +108,7 @@ def test_a_folder_that_cant_be_made_is_an_error(reachable: Path) -> None:
 
 
 @needs_root
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_a_privileged_port_is_an_error(reachable: Path) -> None:
     """The error says that the port is privileged, not that it is taken."""
     config = reachable / "config"

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import contextlib
-import resource
 import selectors
 import signal
 import socket
 import struct
 import subprocess
 import threading
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Self
 
@@ -23,6 +21,7 @@ from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.readiness import status_of, wait_until_serves
+from emporium.ops import descriptors
 from tests.support.up_process import Up, config_text
 from tests.support.waiting import eventually
 
@@ -35,15 +34,6 @@ WORDS = {
     2: b"GET /readyz HTTP/1.1\r\n",
 }
 SERVES_S = 60.0
-
-
-@pytest.fixture
-def many_files() -> Iterator[None]:
-    """This process has all of the strangers' sockets."""
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    yield
-    resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
 
 
 class Crowd:
@@ -114,11 +104,9 @@ class Crowd:
 
 
 @pytest.mark.slow
-def test_a_store_with_few_descriptors_sells_among_strangers(
-    tmp_path: Path, many_files: None
-) -> None:
+def test_a_store_with_few_descriptors_sells_among_strangers(tmp_path: Path) -> None:
     """No process ends, probes are answered, a killed frontend and a killed replica come back."""
-    del many_files
+    descriptors.raise_limit()  # this process has all of the strangers' sockets
     config = tmp_path / "config"
     config.write_text(config_text(COUNTS))
     folder = StoreFolder(tmp_path / "data")

@@ -6,6 +6,7 @@ import contextlib
 import os
 import resource
 import socket
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -24,6 +25,7 @@ RECEIVE_BYTES = 2_048
 @contextlib.contextmanager
 def strangers(port: int, count: int, words: bytes) -> Iterator[list[socket.socket]]:
     """Connections that say this much and then nothing."""
+    descriptors.raise_limit()  # macOS starts with 256
     made: list[socket.socket] = []
     try:
         for _ in range(count):
@@ -73,6 +75,7 @@ def test_who_takes_no_answer_keeps_nobody_out(tmp_path: Path, words: bytes) -> N
         assert role.process.poll() is None
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_without_any_descriptor_a_process_rests_and_goes_on(tmp_path: Path) -> None:
     """All are taken by what the process itself has opened: nobody is accepted until some are
     given back, and the process is still there."""
@@ -91,6 +94,7 @@ def test_without_any_descriptor_a_process_rests_and_goes_on(tmp_path: Path) -> N
         assert role.get("/pid") == str(pid)
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_the_soft_limit_is_raised(tmp_path: Path) -> None:
     """As far as the hard one allows and as is useful."""
     with served(
