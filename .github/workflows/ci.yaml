@@ -9,7 +9,7 @@ permissions: {contents: read}
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v7
         with: {fetch-depth: 0}
@@ -35,7 +35,9 @@ jobs:
         with: {terraform_wrapper: false}
       - run: .ci/run
         env: {PYTHON: python3.11} # the oldest supported version; the images run 3.14
-      - run: make chart-check-full terraform-check-full test-long
+      - run: >-
+          make chart-check-full terraform-check-full test-long test-planted test-lowest
+          test-page e2e fuzz MINUTES=1
         if: startsWith(github.ref, 'refs/tags/v')
   macos:
     runs-on: macos-latest
