@@ -155,7 +155,8 @@ def _build(program: Program, folder: Path) -> None:
         command.append("-gcflags=all=-N -l -dwarf=false")
     command += ["-ldflags", link_flags(program), "-o", folder / program.name, program.package]
     began = time.monotonic()
-    run(command, BUILD_S, cwd=program.folder, env={**os.environ, "CGO_ENABLED": "0"})
+    environ = {"GOGC": "400", **os.environ, "CGO_ENABLED": "0"}  # GOGC trades memory for speed
+    run(command, BUILD_S, cwd=program.folder, env=environ)
     print(f"Built {program.name} in {time.monotonic() - began:.0f} s.", file=sys.stderr)
 
 
