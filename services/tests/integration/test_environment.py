@@ -10,7 +10,7 @@ import pytest
 
 from tests.support.repository import ROOT
 
-pytestmark = pytest.mark.acceptance
+pytestmark = pytest.mark.slow
 
 PROJECT = '[build-system]\nrequires = []\nbuild-backend = "backend"\nbackend-path = ["."]'
 BACKEND = """import shutil
