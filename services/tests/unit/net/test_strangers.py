@@ -121,6 +121,7 @@ def test_a_peer_with_too_many_streams_pushes_out_its_own(monkeypatch: pytest.Mon
         eventually(lambda: ended(opened[0], b""), "the end of the oldest")
         second = stack.enter_context(dialling(port, own=Peer("order", 1)))
         eventually(lambda: second.send("catalog", 0, RENEW), "the second stream")
+        eventually(lambda: RENEW in listener.records, "the server reads the second stream")
         eventually(lambda: len(listener.server.streams()) == shares.streams, "the bound")
         peers = {str(stream.peer) for stream in listener.server.streams()}
         assert peers >= {"order-0", "order-1"}
