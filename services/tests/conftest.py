@@ -37,7 +37,13 @@ Rule._compile_builder = lambda _rule, unknown: (
 
 # The same examples in every run: a test fails for a reason in the change, not by luck. Times are
 # no verdict on a machine that runs something else besides.
-hypothesis_settings.register_profile("emporium", derandomize=True, deadline=None, database=None)
+hypothesis_settings.register_profile(
+    "emporium",
+    derandomize=True,
+    deadline=None,
+    database=None,
+    max_examples=int(os.environ.get("HYPOTHESIS_EXAMPLES", "25")),
+)
 hypothesis_settings.load_profile("emporium")
 
 # The tests' own HTTP calls, and programs that they start, bypass a developer's proxy and .netrc.

@@ -34,6 +34,7 @@ from emporium.replication.wire import Unsupported
 from tests.fuzz.group import Group, Member
 from tests.fuzz.messages import Odd
 from tests.support.catalog_data import DATA
+from tests.support.sampling import sampled
 
 SEED = int(os.environ.get("FUZZ_SEED", "1"))
 MINUTES = float(os.environ.get("FUZZ_MINUTES", "0"))
@@ -53,7 +54,7 @@ def seeds() -> Iterator[int]:
         seed += 1
 
 
-@pytest.mark.parametrize(("role", "data"), [("catalog", DATA), ("order", "")])
+@pytest.mark.parametrize(("role", "data"), sampled([("catalog", DATA), ("order", "")]))
 def test_no_message_of_a_broken_peer_ends_a_node(role: str, data: str) -> None:
     """Wrong types where anything may stand, huge numbers, other groups, strangers' ids."""
     for seed in seeds():

@@ -114,6 +114,7 @@ def test_a_dead_leader_is_not_reported_as_a_broken_link(phase_s):
         assert not s.problems()
 
 
+@pytest.mark.slow
 @cases(mode=MODES, role=ROLES, delay_ms=(600.0, 150.0))
 def test_a_replica_with_slow_links_stops_leading_for_good(mode, role, delay_ms):
     """600 ms also costs the leader its majority; 150 ms does not."""

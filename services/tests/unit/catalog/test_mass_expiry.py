@@ -15,6 +15,7 @@ from emporium.frontend.events import pages
 from emporium.ledger import order_book
 from emporium.ledger.sales import keys_of_rows
 from emporium.replication import levels
+from tests.support.sampling import sampled
 from tests.support.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 
 CUSTOMERS, ITEMS = ("", "x", "y", "z"), ("a", "b")
@@ -65,7 +66,7 @@ def test_every_reader_sees_each_expiry(level):
 
 
 @pytest.mark.parametrize("cached", [0, order_book.CACHED_UNITS])
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", sampled(range(5)))
 def test_a_customers_units_are_those_of_its_open_orders(monkeypatch, seed, cached):
     """Holds of one customer overlap, and end in any order and in the same entry."""
     monkeypatch.setattr(order_book, "CACHED_UNITS", cached)

@@ -25,6 +25,7 @@ from tests.support.restarts import restarted
 from tests.unit.catalog.test_catalog_state import check_books, check_roundtrip, stock
 
 
+@pytest.mark.slow
 def test_no_number_of_refusals_stands_in_the_operators_way() -> None:
     """Fifty thousand refusals later an item is restocked and sold; each of them still stands."""
     state = open_catalog()

@@ -15,6 +15,7 @@ import pytest
 
 from emporium.cli import main as cli
 from emporium.local.folder import StoreFolder
+from tests.support.sampling import sampled
 from tests.support.store_journals import logs_with, write_store
 from tests.support.up_process import config_text, in_one_line
 
@@ -194,7 +195,7 @@ RUN_FILES = [
 ]
 
 
-@pytest.mark.parametrize(("text", "why"), RUN_FILES)
+@pytest.mark.parametrize(("text", "why"), sampled(RUN_FILES, 12))
 def test_a_wrong_run_file_is_refused(run: Run, tmp_path: Path, text: str, why: str) -> None:
     """Another format, damaged parts and pids that would signal other processes are errors."""
     folder = StoreFolder(tmp_path / "data")

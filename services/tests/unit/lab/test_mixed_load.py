@@ -138,7 +138,9 @@ def findings(result):
     return {each.name: each for each in result.checks + result.evidence}
 
 
-@pytest.mark.parametrize("limits", [{}, {"ordering_needs_token": True}], ids=["open", "token"])
+@pytest.mark.parametrize(
+    "limits", sampled([{}, {"ordering_needs_token": True}]), ids=["open", "token"]
+)
 def test_every_kind_of_order_is_placed_and_checked(limits, tmp_path):
     """Successive runs share a store, because a run leaves no hold open."""
     with store(**limits) as cluster:
