@@ -1,5 +1,7 @@
 """Rules about imports and purity that import-linter and ruff cannot express."""
 
+import ast
+import inspect
 import re
 import sys
 
@@ -7,6 +9,7 @@ import pytest
 
 from emporium.compat.aliases import MODULES
 from emporium.compat.renames import NAMES
+from emporium.replication.wire import Record
 from tests.support import repository
 from tests.support.repository import modules, package_modules, refuse, shown
 
@@ -94,3 +97,24 @@ def test_the_core_needs_only_msgspec():
     """Any other library could hide I/O from the import rules."""
     used = {found.top for module in package_modules("replication") for found in module.imports()}
     assert used - sys.stdlib_module_names == {"emporium", "msgspec"}
+
+
+def test_no_module_imports_a_private_name():
+    """Record classes are exempt: their names are stored, so they keep their underscores."""
+
+    def is_private(module, name):
+        value = getattr(__import__(module, fromlist=[name]), name)
+        is_record = inspect.isclass(value) and issubclass(value, Record)
+        return not (inspect.ismodule(value) or is_record)
+
+    refuse(
+        (
+            f"{shown(module.path, node.lineno)}: {each.name}"
+            for module in package_modules()
+            for node in ast.walk(module.tree)
+            if isinstance(node, ast.ImportFrom) and node.module.startswith("emporium")
+            for each in node.names
+            if each.name.startswith("_") and is_private(node.module, each.name)
+        ),
+        "Another module uses these names, so remove their underscores:",
+    )

@@ -26,16 +26,16 @@ def test_new_public_names_belong_to_the_api():
     """Any other name would have to keep working after the next release."""
     if names := compare.undeclared():
         advice = (
-            "These public names are new and not part of the Python API. Start each with an"
-            " underscore, or define it in a module whose name does. If it is a parameter, give it"
-            " a default. If it is meant for users, declare it in services/tests/surface/api.txt"
-            " and docs/reference/compatibility.md, and run `make surface`:"
+            "These names are new in public modules. A new module's name starts with an underscore,"
+            " and so does a name that no other module uses. A new parameter needs a default. If"
+            " a name is meant for users, declare it in services/tests/surface/api.txt and"
+            " docs/reference/compatibility.md, and run `make surface`:"
         )
         pytest.fail(f"{advice}\n{snapshot.render(names)}", pytrace=False)
 
 
 def test_the_released_names_do_not_change():
-    """A new name needs an underscore or a declaration, not an entry in this file."""
+    """Only a release adds to this file."""
     released = snapshot.render(snapshot.read(snapshot.RELEASED)).encode()
     assert hashlib.sha256(released).hexdigest()[:16] == "be10641d94043a17", "restore released.txt"
 
@@ -53,7 +53,7 @@ def test_the_declared_api_exists_and_is_documented():
     section = manual.partition("\n## Python API\n")[2].partition("\n## ")[0]
     declared = compare.declared()
     modules = {module.removesuffix(".__main__") for _, module, _ in declared}
-    assert set(re.findall(r"`(emporium(?:\.[a-z]\w*)*)`", section)) == modules
+    assert set(re.findall(r"`(emporium(?:\._?[a-z]\w*)*)`", section)) == modules
     assert all(name == "*" or python_names.exists(module, name) for _, module, name in declared)
 
 

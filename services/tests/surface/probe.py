@@ -27,7 +27,7 @@ HOST = "127.0.0.1"
 ROLES = ("catalog", "order", "cache", "frontend")
 KEY = "k" * 16
 PROGRAMS = """admin.backup_job client.customer_job client.fault_injection client.hands client.job
-    client.smoke client.voters admin.upgrade""".split()
+    client.smoke client.voters admin.upgrade admin._archiver admin._restore_replica""".split()
 TRADE = {"name": "1", "quantity": 1, "type": "buy"}
 WRITES = {
     "POST /v1/orders": {"item": "1", "quantity": 1, "side": "buy"},
