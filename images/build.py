@@ -32,7 +32,7 @@ from emporium_tools.errors import ToolError  # noqa: E402
 ARCHIVE: Final = ROOT / "output" / "images" / "emporium.tar"
 MAX_IMAGE_BYTES: Final = 145_000_000
 """The limit of an unpacked service image on the project's own base, 10 MB of it for OpenTelemetry,
-17 MB for uvloop, httptools and uvicorn, and 3 MB for python-calamine; the client's may be larger.
+17 MB for uvloop and httptools, and 3 MB for python-calamine; the client's may be larger.
 """
 CLONE_S: Final = 300
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 import tomllib
 from itertools import chain
 
@@ -10,7 +11,7 @@ import pytest
 from packaging.requirements import Requirement
 from packaging.version import Version
 
-from tests.support.repository import ROOT
+from tests.support.repository import ROOT, package_modules
 
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
 DECLARED = list(chain(PROJECT["dependencies"], *PROJECT["optional-dependencies"].values()))
@@ -29,3 +30,16 @@ def test_locks_follow_the_declared_range(requirement):
     bounds = [Version(each.version) for each in requirement.specifier if each.operator == ">="]
     assert bounds == [pins("lowest").get(requirement.name)], "run `make lock-lowest`"
     assert (pins("client") | pins("dev"))[requirement.name] in requirement.specifier
+
+
+def test_every_imported_library_is_declared():
+    """Except uvicorn, which the worker uses only if it is installed."""
+    names = {
+        "opentelemetry": "opentelemetry-api",
+        "websocket": "websocket-client",
+        "yaml": "pyyaml",
+    }
+    used = {found.top for module in package_modules() for found in module.imports()}
+    used -= {*sys.stdlib_module_names, "_typeshed", "emporium", "uvicorn"}
+    declared = {Requirement(each).name for each in DECLARED}
+    assert not {names.get(each, each.replace("_", "-")) for each in used} - declared

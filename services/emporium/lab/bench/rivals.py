@@ -54,9 +54,9 @@ def programs() -> Path:
             f"the comparison requires {' and '.join(missing)}",
             f"on Debian and Ubuntu: apt-get install {' '.join(missing)}",
         )
-    if not all(map(importlib.util.find_spec, ("asyncpg", "psycopg2", "redis"))):
+    if not all(map(importlib.util.find_spec, ("asyncpg", "psycopg2", "redis", "uvicorn"))):
         raise LocalError(
-            "the comparison requires asyncpg, psycopg2 and redis",
+            "the comparison requires asyncpg, psycopg2, redis and uvicorn",
             "run `make bench-rivals`, which installs them",
         )
     return initdb.parent
