@@ -1,4 +1,4 @@
-"""Emporium: an online store whose own services are replicated, with proof.
+"""Emporium: an inventory and order service whose own services are replicated.
 
 `emporium.Client` is a client of a running store, in docs/selling/python-client.md.
 """

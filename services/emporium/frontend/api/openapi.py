@@ -99,7 +99,7 @@ def _own_document(edition: Edition) -> Document:
         "info": {
             "title": "Emporium",
             "version": VERSION,
-            "summary": f"An online store with replicated services (edition {edition.name})",
+            "summary": f"A replicated inventory and order service (edition {edition.name})",
             "description": _ELSE_TEXT,
             "license": {"name": "Apache-2.0", "identifier": "Apache-2.0"},
         },
