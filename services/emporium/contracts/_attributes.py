@@ -59,7 +59,7 @@ class OrderAttributes(Attributes, frozen=True):
     """What a client attaches to a cart, or the store to an order."""
 
     customer: Annotated[Label, About("the customer's id", level=3)] = ""
-    replaces: Annotated[Number, About("the number of the order to replace", level=5)] = 0
+    replaces: Annotated[Number, About("the order that this one replaces", level=5)] = 0
     replaces_request_id: Annotated[
         Label, About("the idempotency key of the replaced order", level=5, shown=False)
     ] = ""

@@ -9,7 +9,7 @@ import pytest
 
 from emporium.compat.aliases import MODULES
 from emporium.compat.renames import NAMES
-from emporium.replication.wire import Record
+from emporium.replication.wire import Part, Record
 from tests.support import repository
 from tests.support.repository import modules, package_modules, refuse, shown
 
@@ -104,7 +104,7 @@ def test_no_module_imports_a_private_name():
 
     def is_private(module, name):
         value = getattr(__import__(module, fromlist=[name]), name)
-        is_record = inspect.isclass(value) and issubclass(value, Record)
+        is_record = inspect.isclass(value) and issubclass(value, Part | Record)
         return not (inspect.ismodule(value) or is_record)
 
     refuse(

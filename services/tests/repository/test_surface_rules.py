@@ -97,7 +97,7 @@ def test_a_new_public_name_is_rejected(sample, added, name):
 @pytest.mark.parametrize("use", ["from sample.old import new", "from sample import old\nold.new()"])
 def test_a_name_that_another_module_uses_needs_no_underscore(sample, use):
     """A module with its own function of that name does not count."""
-    sample.write(old=OLD + "def new(): ...", _other="def new(): ...")
+    sample.write(old=OLD + "def new(): ...", _other="from sample import old\ndef new(): ...")
     assert sample.undeclared() == entries("sample.old: new")
     sample.write(_other=use)
     assert not sample.undeclared()

@@ -3,9 +3,9 @@
 `declared` holds the innermost entries of api.txt: a module with a name, `*` or `__main__`.
 """
 
+import ast
 import dataclasses
 import inspect
-import re
 from pathlib import Path
 
 from tests.surface import python_names
@@ -33,9 +33,7 @@ def undeclared(package, known, declared):
     old = {(modules[module], *names) for _, module, *names in known}
     api = collect(declared)
     exported = [(name, lookup(module, name)) for module, name in _exports(declared)]
-    words = {
-        path: set(re.findall(r"\w+", path.read_text("utf-8"))) for path in package.rglob("*.py")
-    }
+    shared = {use for path in package.rglob("*.py") for use in _uses(path)}
 
     def is_allowed(entry, kind):
         _, module, *names = entry
@@ -50,12 +48,22 @@ def undeclared(package, known, declared):
             return True
         (name,), value = names, lookup(module, *names)
         is_exported = any(name == other and each is value for other, each in exported)
-        own, use = Path(lookup(module).__file__), {name, module.rpartition(".")[2]}
-        is_shared = any(use <= found for file, found in words.items() if file != own)
-        return name != PROGRAM and (is_exported or is_shared)
+        return name != PROGRAM and (is_exported or f"{module}.{name}" in shared)
 
     found = python_names.definitions(package)
     return roots({entry for entry, kind in found if not is_allowed(entry, kind)})
+
+
+def _uses(path):
+    """The full names that a file imports, or reads from an imported module."""
+    nodes = list(ast.walk(ast.parse(path.read_text("utf-8"))))
+    imports = [node for node in nodes if isinstance(node, ast.ImportFrom)]
+    names = {n.asname or n.name: f"{node.module}.{n.name}" for node in imports for n in node.names}
+    yield from names.values()
+    for node in nodes:
+        match node:
+            case ast.Attribute(value=ast.Name(id=owner), attr=name) if owner in names:
+                yield f"{names[owner]}.{name}"
 
 
 def _exports(declared):
