@@ -24,7 +24,6 @@ from emporium.storage.row_copy import PART_ROWS
 from tests.support.up_process import run_apart
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.slow
 SALES = 8 * FEWEST  # a quick machine fetches twice as many in less time than a look at it takes
 SERVES_S = 60.0
 NAME = "catalog-1"
@@ -85,6 +84,7 @@ def comes_back(cluster: LocalCluster) -> None:
     assert all(found.passed for found in compare_running(cluster.launcher))
 
 
+@pytest.mark.slow
 def test_a_replica_copies_the_rows_that_it_has_lost(cluster: LocalCluster) -> None:
     """It gets the old ones by a copy, the new ones as always: also after it was killed in the
     middle of the copy."""
@@ -95,6 +95,7 @@ def test_a_replica_copies_the_rows_that_it_has_lost(cluster: LocalCluster) -> No
     comes_back(cluster)
 
 
+@pytest.mark.acceptance
 def test_a_replica_that_starts_before_the_others_copies_the_rows(cluster: LocalCluster) -> None:
     """It finds no source at first, and can't know whether the group is new."""
     cluster.kill_all(OTHERS)

@@ -99,11 +99,10 @@ def buy(send):
     return send("POST", "/v1/orders", "after-the-migration", body).json()["number"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fixture", "kind"),
     [
-        ("c35b047-restored", "store"),
+        pytest.param("c35b047-restored", "store", marks=pytest.mark.acceptance),
         pytest.param("c35b047-plain", "placed", marks=pytest.mark.slow),
         pytest.param("b93e8d8-plain", "store", marks=pytest.mark.slow),
         pytest.param("b93e8d8-plain", "placed", marks=pytest.mark.long),

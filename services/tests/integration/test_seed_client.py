@@ -27,7 +27,7 @@ COUNTS = {"frontend": 1, "cache": 1, "catalog": 3, "order": 1}
 TIMEOUT_S = 30.0
 TOPICS = ("distributed%20systems", "graduate%20school")
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.acceptance
 
 
 class SeedClient:

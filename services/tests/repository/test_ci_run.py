@@ -137,9 +137,9 @@ def test_the_run_continues_after_failures(checkout):
 
 
 def test_nothing_runs_without_the_virtual_environment(checkout):
-    """This includes the background steps, except one that does not use it."""
+    """This includes the background steps. The exceptions do not use it."""
     status, output = checkout.run(FAIL="venv")
-    assert (status, sorted(checkout.calls())) == (1, ["cluster-build", "venv"])
+    assert (status, sorted(checkout.calls())) == (1, ["cluster-build", "demo", "venv"])
     assert resume_arguments(output) == ["--from", "venv"]
 
 

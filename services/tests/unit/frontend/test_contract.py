@@ -60,7 +60,6 @@ BODIES |= {"changeItems": {"items": [{"item": "1", "stock": 1}]}}
 BODIES |= {"confirmOrder": {}, "cancelOrder": {}}
 TRADES = ("placeOrderByName", "placeOrderWithSlash", "placeOrderByPath")
 BODIES |= {name: {"name": "1", "quantity": 1} for name in TRADES}
-every_edition = pytest.mark.parametrize("edition", OURS)
 
 
 @cache
