@@ -70,7 +70,8 @@ def test_the_longest_stalled_client_makes_room(server, ending):
     """Clients that have read their responses, and new clients, are not affected."""
     done = Reader(server)
     assert done.read()
-    first, *_, last = [Reader(server, ending) for _ in range(15)]
+    # A delayed ACK can count as progress once, so fill the budget more than twice.
+    first, *_, last = [Reader(server, ending) for _ in range(30)]
     with pytest.raises(ConnectionResetError):
         first.read()
     assert last.read()
