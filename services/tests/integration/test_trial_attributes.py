@@ -27,7 +27,7 @@ def trial(tmp_path_factory):
         text = text.replace(f"\n\n\n{following}", f"{lines}\n\n{following}", 1)
     declaration.write_text(text)
     settings = copy / "emporium/ops/config/setting_records.py"  # `up` has no option for snapshots
-    settings.write_text(re.sub(r'(snapshot_entries: .*?)"\d+"', r'\1"4"', settings.read_text()))
+    settings.write_text(re.sub(r'(snapshot_entries: [^"]*)"\d+"', r'\1"4"', settings.read_text()))
 
     def run(function, directory):
         done = subprocess.run(

@@ -144,7 +144,8 @@ class DispatchedClient(FlaskClient):
         if environ["REQUEST_METHOD"] != "POST" or not routes.line_for(dict(environ)):
             return super().run_wsgi_app(environ, buffered)
         target = f"{environ['RAW_URI'].partition('?')[0]}?{environ['QUERY_STRING']}"
-        head = f"POST {target} HTTP/1.1\r\n{EnvironHeaders(environ)}".encode("latin-1")
+        fields = Headers(list(EnvironHeaders(environ)))  # Werkzeug 3.1.0 cannot format the latter
+        head = f"POST {target} HTTP/1.1\r\n{fields}".encode("latin-1")
         with Server(self.application, routes.limits.max_body_bytes) as server:
             client = Client(server, environ["REMOTE_ADDR"])
             client.send(head + environ["wsgi.input"].read())
