@@ -80,7 +80,7 @@ def test_one_sign_in_serves_every_tab(browser: Browser, store: RunningStore) -> 
         away.goto(store.address)
         away.wait_for_selector(".tiles dd")
         away.goto(f"{store.address}v1/access")
-        assert other.locator("#holder").inner_text() == "read"
+        says(other, "#holder", "read")
         press(other, "Sign out")
         page.wait_for_selector(GATE, state="attached")
         away.go_back()
