@@ -73,6 +73,8 @@ def _make(folder: Path, sources: Path | None) -> None:
     command += [f"--hook-dir={HOOKS}", f"--include={','.join(PACKAGES)}"]
     command += [f"--dpkgopt={line}" for line in LEFT_OUT]
     command += ['--aptopt=APT::Install-Recommends "false"', f"--customize-hook={EMPTIED}"]
+    # The hook deletes mmdebstrap's apt configuration, so a later apt would clean the host instead.
+    command += ["--skip=cleanup/apt"]
     command += [SUITE, raw, *([sources] if sources else [])]
     run(command, MMDEBSTRAP_S, env={**os.environ, "SOURCE_DATE_EPOCH": "0"})
     with tarfile.open(raw) as given:
