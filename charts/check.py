@@ -47,7 +47,7 @@ SUFFIX: Final = "-values.yaml"
 RELEASE: Final = ("bookstore", "--namespace", "bookstore")
 HELMS: Final = ("helm", "helm4")
 TOOL_S: Final = 3600
-CHECK_S: Final = 300
+CHECK_S: Final = 1800  # only ends a hang; in CI, the checks share the CPU with a cluster
 SHOWN_LINES: Final = 60
 # Kinds that Kubernetes' own description of its API doesn't hold.
 FOREIGN_KINDS: Final = ("Certificate", "HTTPRoute", "Issuer", "PrometheusRule", "ServiceMonitor")
