@@ -81,6 +81,7 @@ def test_one_sign_in_serves_every_tab(browser: Browser, store: RunningStore) -> 
         away.wait_for_selector(".tiles dd")
         away.goto(f"{store.address}v1/access")
         says(other, "#holder", "read")
+        assert other.locator("#holder").inner_text() == "read"
         press(other, "Sign out")
         page.wait_for_selector(GATE, state="attached")
         away.go_back()
