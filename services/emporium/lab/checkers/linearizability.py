@@ -23,6 +23,7 @@ the initial stock only when every remaining operation was called after their ans
 
 from __future__ import annotations
 
+import bisect
 import dataclasses
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -129,11 +130,15 @@ class _Search:
         operation = self._observations[observation]
         return stock == operation.stock if operation.kind == READ else stock < operation.quantity
 
+    def _deadline(self, restock: int) -> int:
+        returned = self._restocks[restock].returned
+        return NEVER if returned is None else returned
+
     def _call(self, kind: str, index: int) -> None:
         if kind == "write":
             self._called_writes.add(index)
         elif kind == "restock":
-            self._called_restocks.append(index)
+            bisect.insort(self._called_restocks, index, key=self._deadline)
         else:
             opened = set()
             for state in self._states:
@@ -174,10 +179,11 @@ class _Search:
             change = delta(self._writes[state.sales])
             if stock + change >= 0:
                 steps.append(self._settle(state, sales=state.sales + 1))
+        tried = set()  # equal restocks are interchangeable, so the earliest deadline goes first
         for restock in self._called_restocks:
-            bit = 1 << restock
-            possible = stock + self._restocks[restock].quantity >= 0
-            if possible and not state.restocks & bit:
+            bit, quantity = 1 << restock, self._restocks[restock].quantity
+            if stock + quantity >= 0 and not state.restocks & bit and quantity not in tried:
+                tried.add(quantity)
                 steps.append(self._settle(state, restocks=state.restocks | bit))
         pieces = self._automatic.pieces(stock) if self._automatic else 0
         if pieces:

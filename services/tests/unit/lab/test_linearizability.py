@@ -92,8 +92,9 @@ def random_history(
         if kind == READ:
             history.append(replace(base, stock=stock))
         elif kind == RESTOCK:
-            stock += quantity
-            history.append(base)
+            change = chance.choice([quantity, -min(quantity, stock)])
+            stock += change
+            history.append(replace(base, quantity=change))
         elif kind == BUY and stock < quantity:
             history.append(replace(base, outcome=REFUSED))
         else:
@@ -280,3 +281,11 @@ def test_items_are_checked_alone() -> None:
     other = replace(read(9, 0, 10), item="2")
     violations = check([read(3, 0, 10), other], {ITEM: 3, "2": 8})
     assert [violation.item for violation in violations] == ["2"]
+
+
+def test_equal_adjustments_do_not_multiply_the_search() -> None:
+    """Any number of the unanswered deductions may have happened, but no more than were sent."""
+    history = [Operation("o", RESTOCK, ITEM, n, None, OK, quantity=-1) for n in range(60)]
+    assert not check([*history, read(70, 100, 101)], {ITEM: 100}, budget=1000)
+    (violation,) = check([*history, read(39, 100, 101)], {ITEM: 100}, budget=1000)
+    assert violation.part
