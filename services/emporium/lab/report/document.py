@@ -58,9 +58,10 @@ class DataTable:
 
 @dataclass(frozen=True, slots=True)
 class Preformatted:
-    """Text that keeps its line breaks, omitted when empty."""
+    """Text that keeps its line breaks, omitted when empty. With a `summary`, HTML collapses it."""
 
     text: str
+    summary: str = ""
 
 
 @dataclass(frozen=True, slots=True)

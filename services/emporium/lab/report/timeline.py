@@ -85,7 +85,8 @@ def _gaps(gaps: Iterable[Sequence[int]], x: Any, bottom: int) -> list[str]:
 def _place(name: str) -> tuple[int, int]:
     """Where a process stands among the lanes."""
     role, _, number = name.rpartition("-")
-    return ROLES.index(role) if role in ROLES else len(ROLES), int(number)
+    place = ROLES.index(role) if role in ROLES else len(ROLES)
+    return place, int(number) if number.isdecimal() else 0
 
 
 def _box(kind: str, x: float, y: float, width: float, height: float) -> str:

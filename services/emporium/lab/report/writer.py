@@ -250,6 +250,8 @@ def _html_blocks(blocks: Iterable[Block], level: int) -> Iterable[str]:
                 yield element("ul", *map(_html_check, findings))
             case DataTable():
                 yield element("table", *_html_rows(block))
+            case Preformatted(source, summary) if summary:
+                yield element("details", element("summary", summary), element("pre", source))
             case Preformatted(source) | Included(source):
                 yield element("pre", source)
             case Plot(description, path):

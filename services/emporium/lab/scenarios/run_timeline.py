@@ -37,6 +37,15 @@ BUYER: Final = "buyer"
 """The clients of the load, without whose purchases there is a gap."""
 
 
+def purchase_bars(times_ms: Sequence[int], span_ms: int) -> dict[str, Any]:
+    """A timeline's `bar_ms`, and the number of `purchases` in each bar."""
+    bar_ms = next((ms for ms in BARS_MS if span_ms / ms <= MOST_BARS), BARS_MS[-1])
+    bars = [0] * (span_ms // bar_ms + 1)
+    for at in times_ms:
+        bars[min(max(at // bar_ms, 0), len(bars) - 1)] += 1
+    return {"bar_ms": bar_ms, "purchases": bars}
+
+
 class RunTimeline:
     """Collects the events of one run. Times are ms since 1970."""
 
@@ -103,18 +112,13 @@ class RunTimeline:
             for each in operations
             if each.acknowledged and each.returned is not None
         )
-        bar_ms = next((ms for ms in BARS_MS if (ended - began) / ms <= MOST_BARS), BARS_MS[-1])
-        bars = [0] * ((ended - began) // bar_ms + 1)
-        for at, _ in answers:
-            bars[min(max(at // bar_ms, 0), len(bars) - 1)] += 1
         bought = [at for at, process in answers if process.startswith(BUYER)]
         return {
             "began": began,
             "ms": ended - began,
             "processes": self._processes(),
             "events": [{**event, "at": event["at"] - began} for event in self._shown()],
-            "bar_ms": bar_ms,
-            "purchases": bars,
+            **purchase_bars([at for at, _ in answers], ended - began),
             "gaps": [list(gap) for gap in downtime.measure(bought, GAP_MS).intervals],
         }
 
