@@ -31,7 +31,10 @@ GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
         "replicas": ("kill", "start", "pause", "resume"),
         "faults": ("cut", "delay", "slow-disk", "heal"),
     },
-    "Test fault tolerance": {"proof": ("demo", "scenarios", "kill-loop")},
+    "Test fault tolerance": {
+        "proof": ("demo", "scenarios", "kill-loop"),
+        "_check_lab": ("check-lab",),
+    },
     "Generate load and measure performance": {
         "load": ("load",),
         "customers": ("client",),

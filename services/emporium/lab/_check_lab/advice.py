@@ -1,0 +1,84 @@
+"""The usual cause of each violation, and the lesson that explains it."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+
+class Advice(NamedTuple):
+    """A cause, and a heading in the manual."""
+
+    cause: str
+    lesson: str
+
+
+_LESSON: Final = "docs/teaching/fix-a-store.md#"
+_ATOMIC: Final = f"{_LESSON}4-atomic-updates"
+_NUMBERING: Final = Advice(
+    "Choosing an order's number and storing the order are not one locked step, or the number is"
+    " used as a position in a list.",
+    _ATOMIC,
+)
+ADVICE: Final = {
+    "wrong_response": Advice(
+        "A missing comparison or an uncaught exception, or the frontend ignores a backend's error."
+        " If the response does mean an error, add a phrase from it to api.rejected.",
+        f"{_LESSON}1-error-responses",
+    ),
+    "stale_stock": Advice(
+        "The catalog sends no invalidation, or the frontend removes the wrong cache entry.",
+        f"{_LESSON}2-cache-invalidation",
+    ),
+    "stale_fill": Advice(
+        "A lookup reads the catalog before a purchase, and fills the cache after its invalidation.",
+        f"{_LESSON}3-late-cache-fills",
+    ),
+    "oversold": Advice("Comparing and reducing the stock are not one locked step.", _ATOMIC),
+    "wrong_stock": Advice(
+        "Concurrent updates overwrite each other, a purchase is deducted twice or despite its"
+        " rejection, or another client is using the store.",
+        _ATOMIC,
+    ),
+    "wrong_rejection": Advice(
+        "The comparison with the stock is wrong, or a conflict is reported as a lack of stock.",
+        _ATOMIC,
+    ),
+    "reused_number": _NUMBERING,
+    "lost_order": _NUMBERING,
+    "changed_order": _NUMBERING,
+    "unavailable": Advice(
+        "The frontend chooses no new leader for this kind of request, forgets replicas that were"
+        " down, or the leader does not handle an unreachable follower.",
+        f"{_LESSON}5-failover",
+    ),
+    # After a fault, its kind says more about the cause than the symptom does.
+    "crash": Advice(
+        "The followers do not receive or store each update, or do not advance their order number.",
+        f"{_LESSON}6-replication",
+    ),
+    "recovery": Advice(
+        "A restarted replica does not reload its data, fetch what it missed, or advance its order"
+        " number. If it only needs longer, raise recovery_seconds.",
+        f"{_LESSON}7-catching-up",
+    ),
+    "load": Advice(
+        "The frontend repeats a purchase that had already taken effect, or the leader responds"
+        " before it replicates.",
+        f"{_LESSON}beyond-the-lab",
+    ),
+    "pause": Advice(
+        "Requests between services have no timeout, or a resumed leader executes old requests.",
+        f"{_LESSON}beyond-the-lab",
+    ),
+    "restart": Advice(
+        "Data is not written to disk before the response, or is overwritten at startup.",
+        f"{_LESSON}beyond-the-lab",
+    ),
+}
+"""By rule, or by the name of a check with faults."""
+
+
+def advice_for(check: str, rule: str) -> Advice:
+    """The advice for a rule that was violated in a check."""
+    failover = rule == "unavailable" and check in ("crash", "load")
+    return ADVICE[check if check in ADVICE and not failover else rule]

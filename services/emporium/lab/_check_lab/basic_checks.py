@@ -1,0 +1,179 @@
+"""The checks without faults. Each returns what it verified, or raises a `Problem`."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Iterator
+from typing import Final
+
+from emporium.client.orders import READ, SELL
+from emporium.lab._check_lab.client import Call, Item
+from emporium.lab._check_lab.problems import Failure, NotChecked, unusable
+from emporium.lab._check_lab.responses import ERROR, UNCLEAR, integer
+from emporium.lab._check_lab.shopper import Shopper, concurrently
+from emporium.lab.checkers.history import OK, REFUSED
+from emporium.ops.terminal import plural
+
+READERS: Final = 3
+BUYERS: Final = 8
+RESERVE: Final = 40
+"""The units that further races leave for later checks."""
+SELL_OUT_S: Final = 90
+
+
+def _rounds(most: int, seconds: float) -> Iterator[int]:
+    """Count up to `most`. A slow store gets fewer rounds, but at least one."""
+    deadline = time.monotonic() + seconds
+    for number in range(most):
+        yield number
+        if time.monotonic() > deadline:
+            return
+
+
+def api(shopper: Shopper) -> str:
+    """Impossible requests are rejected, and an order can be read back."""
+    lab, client = shopper.lab, shopper.client
+    absent = 987_654 if str(lab.items[0]).isdigit() else "NoSuchItem"
+    unknown = str(absent) if isinstance(lab.items[0], str) else absent
+    probes = {
+        "a lookup of an unknown item": client.lookup(unknown),
+        "a purchase of an unknown item": client.trade(unknown, 1),
+    }
+    if "{quantity}" in lab.api.placeholders:
+        item = shopper.pick()
+        call = client.trade(item, max(shopper.accounts[item].highest, lab.restock_to) + 1)
+        probes["a purchase of more than the stock"] = call
+        if call.ok:
+            shopper.accounts[item].trades.append(call)
+            shopper.accounts[item].trusted = False
+    if lab.api.order:
+        newest = max(integer(number) or 0 for number in shopper.orders)
+        probes["a lookup of an unknown order"] = client.order(str(newest + 1_000_000))
+    doubtful = [c for c in probes.values() if c.meaning.outcome == UNCLEAR or c.reply.gave_up]
+    wrong = {
+        what: call
+        for what, call in probes.items()
+        if call not in doubtful and not _is_rejection(call, lab.edition)
+    }
+    if wrong:
+        message = f"The store did not return a proper error for {', nor for '.join(wrong)}."
+        raise Failure("wrong_response", message, *wrong.values())
+    shopper.verify_orders()
+    if doubtful:
+        raise unusable(doubtful[0])
+    return f"{len(probes)} impossible requests rejected"
+
+
+def _is_rejection(call: Call, edition: str) -> bool:
+    if edition == "bookstore":  # this lab has no error format
+        return call.kind == READ and call.meaning.quantity < 0 if call.ok else call.reply.status > 0
+    return call.meaning.outcome in (REFUSED, ERROR)
+
+
+def _trusted_item(shopper: Shopper, units: int) -> Item:
+    item = shopper.pick(units)
+    if not shopper.accounts[item].trusted:
+        raise NotChecked("This check needs correct lookups. Fix the earlier checks first.")
+    return item
+
+
+def cache(shopper: Shopper) -> str:
+    """Lookups show each purchase, without and then with concurrent readers."""
+    alone = crowded = 0
+    try:
+        for _ in _rounds(min(shopper.scale, 4), 3):
+            item = _trusted_item(shopper, 1)
+            shopper.verify_stock(item, "stale_stock")  # also fills the cache
+            shopper.buy(1, item)
+            alone += shopper.verify_stock(item, "stale_stock")
+            if "{type}" in shopper.lab.api.placeholders and shopper.accounts[item].lowest:
+                if not (sale := shopper.trade(item, 1, SELL)).ok:
+                    raise unusable(sale)
+                shopper.verify_stock(item, "stale_stock")
+    except Failure:
+        if not shopper.accounts[item].trusted:  # all items share the cache
+            for account in shopper.accounts.values():
+                account.trusted = False
+        raise
+    for _ in _rounds(min(2 * shopper.scale - 1, 20), 6):
+        crowded += _buy_among_readers(shopper, _trusted_item(shopper, 2))
+    if not (alone and crowded):
+        raise NotChecked("Restocking or failed lookups interfered with every round.")
+    return f"{plural(alone, 'round')} alone, {crowded} with {READERS} readers"
+
+
+def _buy_among_readers(shopper: Shopper, item: Item) -> bool:
+    """The first purchase makes the readers miss the cache, and the second races their fills."""
+    lookups: list[Call] = []
+    with concurrently(lambda: lookups.append(shopper.client.lookup(item)), READERS):
+        shopper.buy(2, item)
+    served = [each for each in lookups if each.ok]
+    if len(served) < len(lookups):
+        shopper.notes.append("Some concurrent lookups failed.")
+    return shopper.verify_stock(item, "stale_fill", served) and bool(served)
+
+
+def race(shopper: Shopper) -> str:
+    """Concurrent buyers get no more than the stock, and each gets an order of their own.
+
+    Where everyone orders more than half of the stock, only one may win. That gives 100 units six
+    races before a restock can interfere."""
+    _trusted_item(shopper, 1)
+    stocked = [each for each in shopper.trusted() if shopper.accounts[each].lowest > shopper.spare]
+    item = min(stocked, key=lambda each: shopper.accounts[each].lowest)
+    account, contested = shopper.accounts[item], 0
+    shopper.verify_stock(item)
+    initial = account.start
+    calls: list[Call] = []
+    for number in _rounds(initial, SELL_OUT_S):
+        stock = account.start - shopper.spare
+        # Single units come first: many of them succeed, so they also compete for order numbers.
+        quantity = 1 if number <= 1 else min(account.start // 2 + 1, shopper.lab.api.largest_order)
+        winners = stock // quantity
+        if winners < 1 or (contested and shopper.units() - quantity < RESERVE):
+            break
+        calls = _rush(shopper, item, quantity, BUYERS - (winners == BUYERS))
+        rejected = [each for each in calls if each.meaning.outcome == REFUSED]
+        too_few = rejected and sum(each.ok for each in calls) < winners
+        problem = shopper.wrong_rejection(rejected[0]) if too_few else None
+        verified = shopper.verify_stock(item)
+        if problem:
+            raise problem
+        if any(each.meaning.outcome not in (OK, REFUSED, ERROR) for each in calls):
+            shopper.notes.append("Some concurrent purchases have an unknown outcome.")
+        elif verified and winners < len(calls) and any(each.ok for each in calls):
+            contested += 1
+        if account.start - shopper.spare >= stock:  # restocked, or nobody could buy
+            break
+    shopper.verify_orders()
+    _sell_back(shopper, item, initial)
+    if contested:
+        return f"{plural(contested, 'race')} of {BUYERS} buyers for the last units"
+    if failed := [each for each in calls if each.meaning.outcome not in (OK, REFUSED)]:
+        raise unusable(failed[0])
+    raise NotChecked(f"No race for the last units of {item} completed. Give it less stock.")
+
+
+def _rush(shopper: Shopper, item: Item, quantity: int, buyers: int) -> list[Call]:
+    calls, gate = list[Call](), threading.Barrier(buyers)
+
+    def buy() -> None:
+        gate.wait()
+        calls.append(shopper.trade(item, quantity))
+
+    try:
+        with concurrently(buy, buyers, times=1):
+            return calls
+    except Failure:
+        shopper.accounts[item].trusted = False  # its stock stays unverified
+        raise
+
+
+def _sell_back(shopper: Shopper, item: Item, stock: int) -> None:
+    """Leave stock for the next run. Some stores buy back no more than they have."""
+    account, api = shopper.accounts[item], shopper.lab.api
+    while "{type}" in api.placeholders and 0 < (left := account.lowest) < stock:
+        if not shopper.trade(item, min(left, stock - left, api.largest_order), SELL).ok:
+            break
+    shopper.verify_stock(item)

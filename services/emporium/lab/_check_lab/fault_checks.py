@@ -1,0 +1,193 @@
+"""The checks that kill, pause and restart processes."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import Final
+
+from emporium.lab._check_lab.client import Call
+from emporium.lab._check_lab.problems import Failure, NotChecked
+from emporium.lab._check_lab.processes import Processes
+from emporium.lab._check_lab.shopper import Shopper, concurrently
+from emporium.lab.checkers.history import now_ns
+from emporium.ops.terminal import plural
+
+BUYERS: Final = 4
+
+
+class FaultChecks:
+    """Each check returns what it verified, or raises a `Problem`. Except in `restart`, at most one
+    process is down at a time."""
+
+    def __init__(
+        self, shopper: Shopper, processes: Processes, progress: Callable[[str], None]
+    ) -> None:
+        self.recovery_failure: Failure | None = None  # found during the Crash check
+        self._shopper, self._processes, self._progress = shopper, processes, progress
+        self._lab = shopper.lab
+        self._replicas = [name for group in self._lab.groups() for name in group]
+        self._outages: list[range] = []  # the times at which a restarted replica was down
+        self._fresh: list[Call] = []  # bought just before the latest fault
+        self._kills = 0
+        self._stock_at_risk = False
+
+    def crash(self) -> str:
+        """Kill each replica in turn. From the second kill on, a restarted replica may take over,
+        and its faults are the subject of the Recovery check."""
+        for group in self._lab.groups():
+            for name in group:
+                self._fresh = []
+                try:
+                    self._prepare()
+                    self._kill_and_serve(name)
+                except Failure as failure:
+                    if self.recovery_failure:
+                        raise NotChecked("The replicas diverged. Fix Recovery first.") from None
+                    first_kill = name == group[0] and name in self._processes.down
+                    if first_kill or not self._is_due_to_restart(failure):
+                        raise
+                    self.recovery_failure = failure
+                    self._shopper.orders.clear()
+                    self._finish_turn(name)
+                self._restart(name)
+        return f"{len(self._replicas)} replicas killed in turn"
+
+    def _is_due_to_restart(self, failure: Failure) -> bool:
+        """True if all replicas are up, if the order was placed during an outage, or if new orders
+        are intact, which shows that replication and failover work."""
+        if not self._processes.down or any(failure.calls[0].sent in each for each in self._outages):
+            return True
+        if failure.rule == "unavailable":
+            return False
+        try:
+            self._shopper.verify_orders(self._fresh)
+        except Failure:
+            return False
+        return True
+
+    def _finish_turn(self, name: str) -> None:
+        try:
+            if name in self._processes.down:
+                self._serve(read_first=False)
+            else:
+                self._kill_and_serve(name)
+        except Failure:
+            raise NotChecked("The replicas diverged. Fix Recovery first.") from None
+
+    def recovery(self) -> str:
+        """Kill in turn again after `crash`, so that replicas that missed orders take over."""
+        victims = [name for group in self._lab.groups() for name in group[:-1]]
+        for name in victims:
+            self._prepare()
+            self._kill_and_serve(name)
+            self._restart(name)
+        self._verify_at_rest()
+        return f"{plural(len(victims), 'more kill')} after every replica had restarted"
+
+    def load(self) -> str:
+        """Kill each replica while purchases are in flight."""
+        for name in self._replicas:
+            self._prepare()
+            with self._purchases_in_flight():
+                self._inject(self._processes.kill, name)
+            self._serve(read_first=True)
+            self._restart(name)
+        self._verify_at_rest()
+        return f"{len(self._replicas)} replicas killed under {BUYERS} buyers"
+
+    @contextmanager
+    def _purchases_in_flight(self) -> Iterator[None]:
+        item, answered = self._shopper.pick(2 * BUYERS), threading.Semaphore(0)
+
+        def buy() -> None:
+            try:
+                self._shopper.trade(item, 1)
+            finally:
+                answered.release()
+
+        with concurrently(buy, BUYERS, times=2):
+            for _ in range(self._shopper.chance.randint(1, BUYERS - 1)):
+                answered.acquire()
+            yield
+
+    def pause(self) -> str:
+        """Stop each replica without closing its connections, and let it continue."""
+        for name in self._replicas:
+            self._prepare()
+            self._inject(self._processes.pause, name)
+            self._serve(read_first=False)
+            self._processes.resume(name)
+        self._verify_at_rest()
+        return f"{len(self._replicas)} replicas paused in turn"
+
+    def restart(self) -> str:
+        """Kill all processes and start them again."""
+        names = [each.name for each in self._lab.process]
+        self._prepare()
+        for name in reversed(names):
+            self._inject(self._processes.kill, name)
+        for name in names:
+            self._restart(name)
+        self._verify_at_rest()
+        self._serve(read_first=False)
+        return f"{plural(len(names), 'process', 'processes')} killed together"
+
+    def _wait_for_recovery(self) -> None:
+        left_s = self._lab.recovery_seconds - (now_ns() - self._processes.events[-1].at) / 1e9
+        if left_s > 0:
+            self._progress("giving the replicas time to catch up")
+            time.sleep(left_s)
+        self._processes.require_running()
+
+    def _prepare(self) -> None:
+        """Buy while all replicas are up, and allow for asynchronous replication."""
+        shopper = self._shopper
+        self._wait_for_recovery()
+        try:
+            self._fresh = shopper.buy(min(shopper.scale - 1, 2))
+            if not shopper.faulty:
+                if self._lab.api.order and not shopper.orders:
+                    shopper.buy()
+                self._verify()
+        except Failure as failure:
+            if shopper.faulty:
+                raise
+            raise NotChecked(f"The store fails without faults: {failure}", *failure.calls) from None
+        time.sleep(self._lab.stale_seconds)
+
+    def _inject(self, fault: Callable[[str], None], name: str) -> None:
+        self._shopper.faulty = True
+        self._stock_at_risk |= any(p.name == name and p.role != "order" for p in self._lab.process)
+        fault(name)
+
+    def _kill_and_serve(self, name: str) -> None:
+        self._inject(self._processes.kill, name)
+        self._kills += 1
+        self._serve(read_first=self._kills % 2 == 0)  # either request must trigger a failover
+
+    def _serve(self, *, read_first: bool) -> None:
+        if read_first:
+            self._shopper.verify_orders()
+        placed = self._shopper.buy(min(self._shopper.scale, 3))
+        self._verify(placed if read_first else None)
+
+    def _restart(self, name: str) -> None:
+        self._outages.append(range(self._processes.down[name], now_ns()))
+        self._processes.start(name)
+
+    def _verify_at_rest(self) -> None:
+        self._wait_for_recovery()
+        self._verify()
+
+    def _verify(self, orders: list[Call] | None = None) -> None:
+        shopper, items = self._shopper, self._shopper.trusted()
+        if not items and (self._stock_at_risk or not self._lab.api.order):
+            raise NotChecked("This check needs correct lookups. Fix the earlier checks first.")
+        if len(items) < len(shopper.accounts):
+            shopper.notes.append("Stock that was wrong earlier was not compared again.")
+        shopper.verify_orders(orders)
+        for item in items:
+            shopper.verify_stock(item, may_rise=not self._stock_at_risk)

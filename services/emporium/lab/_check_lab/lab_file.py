@@ -1,0 +1,191 @@
+"""Reads and validates lab.toml. `template.toml` describes each setting."""
+
+from __future__ import annotations
+
+import json
+import re
+import tomllib
+from pathlib import Path
+from string import Template
+from typing import Annotated, Any, Final
+
+import msgspec
+from msgspec import Meta, Struct
+
+from emporium.contracts.roles import ROLES
+from emporium.editions import find_edition
+from emporium.editions.text_files import FileError, read_text
+from emporium.lab._check_lab.transport import address_of
+
+Seconds = Annotated[float, Meta(ge=0, le=3600)]
+Positive = Annotated[int, Meta(ge=1)]
+Word = Annotated[str, Meta(min_length=1)]
+
+PLACEHOLDER: Final = re.compile(r"\{\w*\}")
+_FIELDS: Final = {"name": "{item}", "quantity": "{quantity}"}
+_ORDERS: Final = {"buy": "POST /orders", "order": "GET /orders/{number}"}
+STANDARD: Final[dict[str, dict[str, Any]]] = {
+    "toys": {"lookup": "GET /products/{item}", **_ORDERS, "fields": _FIELDS},
+    "stocks": {"lookup": "GET /stocks/{item}", **_ORDERS, "fields": _FIELDS | {"type": "{type}"}},
+    "bookstore": {
+        "lookup": "GET /lookup/{item}",
+        "buy": "GET /buy/{item}",
+        "order": "",
+        "fields": {},
+    },
+}
+"""The requests of each edition."""
+
+
+class Api(Struct, frozen=True):
+    """The format of the store's requests and responses."""
+
+    lookup: Word
+    buy: Word
+    order: str
+    fields: dict[str, str | int | float | bool]
+    body: str = "json"
+    types: tuple[Word | int, Word | int] = ("buy", "sell")
+    max_quantity: Positive = 1_000_000
+    first_order: int = 0
+    stock_field: str = ""
+    number_field: str = ""
+    item_field: str = ""
+    quantity_field: str = ""
+    accepted: tuple[Word, ...] = ()
+    rejected: tuple[Word, ...] = ()
+
+    @property
+    def placeholders(self) -> list[str]:
+        """The placeholders in a purchase."""
+        return PLACEHOLDER.findall(" ".join([self.buy, *map(str, self.fields.values())]))
+
+    @property
+    def largest_order(self) -> int:
+        """The most units that one purchase can buy."""
+        return self.max_quantity if "{quantity}" in self.placeholders else 1
+
+
+class ProcessSpec(Struct, frozen=True):
+    """One `[[process]]`."""
+
+    name: Word
+    role: str
+    command: Word
+    port: Annotated[int, Meta(ge=1, le=65535)]
+    cwd: str = "."
+    env: dict[Word, str | int | float] = {}
+
+
+class Lab(Struct, frozen=True):
+    """The whole file."""
+
+    edition: str
+    url: str
+    items: Annotated[tuple[Word | int, ...], Meta(min_length=1)]
+    api: Api
+    process: tuple[ProcessSpec, ...] = ()
+    setup: str = ""
+    startup_seconds: Seconds = 30
+    timeout_seconds: Annotated[float, Meta(gt=0, le=3600)] = 15
+    failover_seconds: Seconds = 10
+    recovery_seconds: Seconds = 5
+    stale_seconds: Seconds = 0.5
+    restock_below: Positive = 1
+    restock_to: Positive = 100
+    restock_seconds: Seconds = 12
+
+    def groups(self) -> list[list[str]]:
+        """The names in each replicated role, with the labs' leader, the highest ID, first.
+        Frontends are left out, because all requests go to one of them."""
+        groups = [
+            sorted((each.name for each in self.process if each.role == role), key=_numbers)[::-1]
+            for role in ("order", "catalog", "cache")
+        ]
+        return [group for group in groups if len(group) > 1]
+
+
+def _numbers(name: str) -> list[int]:
+    return [int(each) for each in re.findall("[0-9]+", name)]
+
+
+def read(path: Path) -> Lab:
+    """The file's settings. Raises FileError."""
+    text, _ = read_text(path)
+    try:
+        table = tomllib.loads(text)
+        _known_keys(table, Lab, "a setting")
+        _known_keys(table.get("api"), Api, "a setting below [api]")
+        for each in table["process"] if isinstance(table.get("process"), list) else ():
+            _known_keys(each, ProcessSpec, "a setting below [[process]]")
+        _one_of("edition", table.get("edition", ""), *STANDARD)
+        if isinstance(api := table.get("api", {}), dict):
+            table["api"] = STANDARD[table["edition"]] | api
+        lab = msgspec.convert(table, Lab)
+        _validate(lab, path.parent)
+        _validate_api(lab.api)
+    except (ValueError, msgspec.ValidationError) as error:
+        raise FileError(f"{path}: {str(error).replace('`$.', '`')}") from None
+    return lab
+
+
+def _one_of(what: str, value: object, *allowed: str) -> None:
+    if value not in allowed:
+        raise ValueError(f"{what} is {value!r}; allowed: {', '.join(allowed)}")
+
+
+def _known_keys(table: object, kind: type[Struct], what: str) -> None:
+    for key in table if isinstance(table, dict) else ():
+        if kind is not Lab and key in Lab.__struct_fields__:
+            raise ValueError(f"move {key} to the top, above [api] and [[process]]")
+        if kind is not Api and key in Api.__struct_fields__:
+            raise ValueError(f"move {key} below a line [api], at the end of the file")
+        _one_of(what, key, *kind.__struct_fields__)
+
+
+def _validate(lab: Lab, directory: Path) -> None:
+    _, port = address_of(lab.url)
+    for what, values in (
+        ("item", [str(each).casefold() for each in lab.items]),
+        ("process name", [each.name for each in lab.process]),
+        ("port", [str(each.port) for each in lab.process]),
+    ):
+        if repeated := [each for each in values if values.count(each) > 1]:
+            raise ValueError(f"{what} {repeated[0]} is listed more than once")
+    if lab.restock_below > lab.restock_to:
+        raise ValueError(f"restock_below is {lab.restock_below}; it must not exceed restock_to")
+    for each in lab.process:
+        _one_of(f"the role of {each.name}", each.role, *ROLES)
+        if not lab.setup and not (directory / each.cwd).is_dir():
+            raise ValueError(f"the cwd of {each.name} is not a directory: {directory / each.cwd}")
+    # Otherwise the requests could go to another store than the faults, which would always pass.
+    if lab.process and port not in [each.port for each in lab.process if each.role == "frontend"]:
+        raise ValueError(f'url has port {port}, but no process with role "frontend" has that port')
+
+
+def _validate_api(api: Api) -> None:
+    _one_of("api.body", api.body, "json", "form")
+    for name, route, used, allowed in (
+        ("lookup", api.lookup, PLACEHOLDER.findall(api.lookup), ["{item}"]),
+        ("buy", api.buy, api.placeholders, ["{item}", "{quantity}", "{type}"]),
+        ("order", api.order, PLACEHOLDER.findall(api.order), ["{number}"]),
+    ):
+        if route and not re.fullmatch("[A-Z]+ /[!-~]*", route):
+            example = STANDARD["toys"][name]
+            raise ValueError(f"api.{name} is {route!r}; use a method and a path, as in {example!r}")
+        for each in used:
+            _one_of(f"a placeholder of api.{name}", each, *allowed)
+        if route and allowed[0] not in used:
+            raise ValueError(f"api.{name} is {route!r}; the request must contain {allowed[0]}")
+
+
+def template(edition: str) -> str:
+    """A commented file for `--init`."""
+    standard = STANDARD[edition]
+    fields = ", ".join(f'{name} = "{value}"' for name, value in standard["fields"].items())
+    items = json.dumps([each.item for each in find_edition(edition).items[:3]])
+    defaults = {
+        each.name: each.default for kind in (Lab, Api) for each in msgspec.structs.fields(kind)
+    }
+    text = Template(Path(__file__).with_name("template.toml").read_text("utf-8"))
+    return text.substitute(defaults | standard, edition=edition, items=items, fields=fields)

@@ -1,0 +1,62 @@
+"""The two ways in which a check ends without passing."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from emporium.client.orders import BUY, READ, SELL
+from emporium.lab._check_lab.client import Call
+from emporium.lab._check_lab.responses import ORDER, UNCLEAR
+
+_REQUEST_SETTINGS: Final = {
+    READ: "items and api.lookup",
+    BUY: "api.buy, api.body, api.fields and api.first_order",
+    SELL: "api.types",
+    ORDER: 'api.order ("" if orders cannot be looked up)',
+}
+_NUMBER_SETTINGS: Final = "api.number_field (api.accepted if there are no order numbers)"
+_RESPONSE_SETTINGS: Final = {
+    READ: "api.stock_field",
+    BUY: _NUMBER_SETTINGS,
+    SELL: _NUMBER_SETTINGS,
+    ORDER: "api.item_field and api.quantity_field",
+}
+
+
+class Problem(Exception):
+    """A message, and the requests that show it."""
+
+    def __init__(self, message: str, *calls: Call) -> None:
+        super().__init__(message)
+        self.calls = calls
+
+
+class NotChecked(Problem):
+    """The check cannot reach a verdict."""
+
+
+class Failure(Problem):
+    """The store violated a rule, which is a key of `advice.ADVICE`."""
+
+    def __init__(self, rule: str, message: str, *calls: Call) -> None:
+        super().__init__(message, *calls)
+        self.rule = rule
+
+
+def unusable(call: Call) -> NotChecked:
+    """Name the settings that could make a request work."""
+    request = _REQUEST_SETTINGS[call.kind]
+    if call.meaning.outcome == UNCLEAR:
+        message = (
+            f"A response was not understood. For a success, set {_RESPONSE_SETTINGS[call.kind]}."
+            f" For an error, add a phrase to api.rejected. If the request is wrong, set {request}."
+        )
+    elif call.reply.gave_up:
+        message = (
+            "A response did not end. Look for a deadlock, such as a full thread pool that waits"
+            " for an invalidation. If the store is only slow, raise timeout_seconds."
+        )
+    else:
+        also = "" if call.reply.status else "url, "
+        message = f"A request did not succeed. Check the store's output, and {also}{request}."
+    return NotChecked(message, call)

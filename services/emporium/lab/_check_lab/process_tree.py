@@ -1,0 +1,101 @@
+"""A shell command and all processes that it starts."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import threading
+import time
+import uuid
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+import psutil
+
+from emporium.local import processes
+
+MAX_OUTPUT: Final = 128 * 1024
+MARKER: Final = "CHECK_LAB_PROCESS"
+"""An inherited variable, which identifies a daemon that has left its parent and its group."""
+
+
+class ProcessTree:
+    """Runs until `kill`. Its output is appended to a buffer, of which the end is kept."""
+
+    def __init__(self, command: str, cwd: Path, env: Mapping[str, str], output: bytearray) -> None:
+        """Raises OSError."""
+        self._marker = uuid.uuid4().hex
+        # The shell is reaped only in `kill`, so no other process can get its group's ID.
+        self._shell = subprocess.Popen(
+            ["/bin/sh", "-c", command],
+            cwd=cwd,
+            env={**os.environ, "PYTHONUNBUFFERED": "1", **env, MARKER: self._marker},
+            stdin=subprocess.PIPE,  # some servers exit at the end of their input
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            start_new_session=True,
+        )
+        self._key = processes.key_of(self._shell.pid)
+        self._watchdog = subprocess.Popen(  # in case a grader's time limit kills us
+            ["/bin/sh", "-c", f"read line; kill -s KILL -- -{self._shell.pid}"],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+        )
+        self._reader = threading.Thread(target=self._collect, args=(output,), daemon=True)
+        self._reader.start()
+
+    def _collect(self, output: bytearray) -> None:
+        with suppress(OSError, ValueError):  # the pipe was closed
+            while self._shell.stdout and (data := os.read(self._shell.stdout.fileno(), MAX_OUTPUT)):
+                output += data
+                del output[:-MAX_OUTPUT]
+
+    def shell_runs(self) -> bool:
+        """Whether the command itself has not ended."""
+        return processes.runs(self._key)
+
+    def members(self) -> set[psutil.Process]:
+        """The living processes."""
+        group, found = processes.group_members(self._key), set()
+        for each in psutil.process_iter():
+            with suppress(psutil.Error, OSError):
+                if each.pid in group or each.environ().get(MARKER) == self._marker:
+                    found.add(each)
+                    found |= {c for c in each.children(recursive=True) if c.status() != "zombie"}
+        return found
+
+    def ports(self) -> set[int]:
+        """The listening TCP ports. A test connection could crash a handwritten server, and would
+        not show who owns the port."""
+        found: set[int] = set()
+        for each in self.members():
+            with suppress(psutil.Error, OSError):
+                sockets = each.net_connections("tcp")
+                found |= {one.laddr.port for one in sockets if one.status == psutil.CONN_LISTEN}
+        return found
+
+    def send(self, number: signal.Signals) -> bool:
+        """Signal each process once. False if there is none."""
+        members = self.members()
+        processes.signal_group(self._key, number)
+        for each in members:
+            with suppress(psutil.Error, OSError):
+                if os.getpgid(each.pid) != self._key.pid:
+                    each.send_signal(number)
+        return bool(members)
+
+    def kill(self) -> int:
+        """End all processes. Returns the command's exit status."""
+        os.killpg(self._key.pid, signal.SIGSTOP)  # takes effect before the slow search for members
+        deadline = time.monotonic() + 10
+        while self.send(signal.SIGKILL) and time.monotonic() < deadline:
+            time.sleep(processes.POLL_S)
+        with self._shell, self._watchdog:
+            self._watchdog.kill()
+            self._reader.join(1)
+        return self._shell.returncode

@@ -1,0 +1,157 @@
+"""Starts, signals and stops the processes of a lab file."""
+
+from __future__ import annotations
+
+import signal
+import time
+from collections import defaultdict
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+from typing import Final, NamedTuple
+
+import psutil
+
+from emporium.lab._check_lab.lab_file import Lab
+from emporium.lab._check_lab.problems import NotChecked
+from emporium.lab._check_lab.process_tree import ProcessTree
+from emporium.lab._check_lab.transport import address_of
+from emporium.lab.checkers.history import now_ns
+from emporium.lab.cluster.port import DeadlinePassedError, wait_until
+from emporium.local import ports
+from emporium.local.interrupts import shielded
+
+SETUP: Final = "the setup command"
+TIME_WAIT_S: Final = 65
+SHUTDOWN_S: Final = 2
+
+
+class Event(NamedTuple):
+    """A process was started, killed, paused or resumed."""
+
+    at: int
+    process: str
+    what: str
+
+
+def _within(seconds: float, condition: Callable[[], object]) -> bool:
+    with suppress(DeadlinePassedError):
+        wait_until(condition, seconds, "", 0.1)
+        return True
+    return False
+
+
+def _is_lingering(port: int) -> bool:
+    """Whether only closed connections occupy a port."""
+    with suppress(psutil.Error):
+        sockets = psutil.net_connections("tcp")
+        states = {each.status for each in sockets if each.laddr and each.laddr.port == port}
+        return bool(states) and psutil.CONN_LISTEN not in states
+    return False
+
+
+class Processes:
+    """Methods raise NotChecked if a process does not run as the file says."""
+
+    def __init__(self, lab: Lab, directory: Path, progress: Callable[[str], None]) -> None:
+        self.events: list[Event] = []
+        self.down: dict[str, int] = {}  # when each dead process was killed
+        self.output: dict[str, bytearray] = defaultdict(bytearray)
+        self._lab, self._directory, self._progress = lab, directory, progress
+        self._specs = {each.name: each for each in lab.process}
+        self._ports = {each.name: {each.port} for each in lab.process}
+        self._trees: dict[str, ProcessTree] = {}
+
+    def start_all(self) -> None:
+        """Run `setup` and start the processes, unless the store is already running."""
+        for name in self._specs:
+            self._wait_for_ports(name)
+        if self._lab.setup:
+            self._progress(f"running {SETUP}")
+            tree = self._spawn(SETUP, self._lab.setup, ".", {})
+            if not _within(self._lab.startup_seconds, lambda: not tree.shell_runs()):
+                raise self._problem(SETUP, "did not finish within startup_seconds")
+            if status := self._end(SETUP):
+                raise self._problem(SETUP, f"exited with status {status}")
+        for name in self._specs:
+            self.start(name)
+
+    def _wait_for_ports(self, name: str) -> None:
+        host, deadline = address_of(self._lab.url)[0], time.monotonic() + TIME_WAIT_S
+        for port in self._ports[name]:
+            while (
+                not ports.is_free(host, port)
+                and _is_lingering(port)
+                and time.monotonic() < deadline
+            ):
+                self._progress(f"waiting up to a minute for port {port}; SO_REUSEADDR avoids this")
+                time.sleep(1)
+            if reason := ports.refusal(host, port):
+                raise NotChecked(f"Port {port} of {name} {reason}.")
+
+    def _spawn(self, name: str, command: str, cwd: str, env: dict[str, str]) -> ProcessTree:
+        self.output[name] += f"$ {command}\n".encode()
+        try:
+            with shielded():
+                tree = ProcessTree(command, self._directory / cwd, env, self.output[name])
+                self._trees[name] = tree
+        except (OSError, ValueError) as error:
+            raise NotChecked(f"Cannot start {name}: {error}") from None
+        return tree
+
+    def start(self, name: str) -> None:
+        """Start a process, and wait until it listens."""
+        spec, seconds = self._specs[name], self._lab.startup_seconds
+        self._wait_for_ports(name)
+        tree = self._spawn(name, spec.command, spec.cwd, {k: str(v) for k, v in spec.env.items()})
+        if not _within(seconds, lambda: spec.port in tree.ports() or not tree.members()):
+            others = ", ".join(map(str, sorted(tree.ports()))) or "none"
+            late = f"did not listen on port {spec.port} within startup_seconds ({seconds:g})"
+            raise self._problem(name, f"{late}. Its ports: {others}")
+        self.require_running()
+        self.down.pop(name, None)
+        self._record(name, "started")
+
+    def require_running(self) -> None:
+        """Verify that no process has ended by itself, and learn the ports of each."""
+        for name, tree in self._trees.items():
+            if not tree.shell_runs() and not tree.members():
+                raise self._problem(name, f"exited with status {self._end(name)}")
+            self._ports[name] = {self._specs[name].port, *tree.ports()}
+
+    def _problem(self, name: str, what: str) -> NotChecked:
+        lines = self.output[name][-1000:].decode(errors="replace").splitlines()[-8:]
+        return NotChecked("\n  ".join([f"{name} {what}. Its output ends with:", *lines]))
+
+    def kill(self, name: str) -> None:
+        """Crash a process."""
+        self.down[name] = now_ns()
+        self._record(name, "killed")
+        self._end(name)
+
+    def pause(self, name: str) -> None:
+        """Stop a process until `resume`."""
+        self._trees[name].send(signal.SIGSTOP)
+        self._record(name, "paused")
+
+    def resume(self, name: str) -> None:
+        """Let a paused process continue."""
+        self._trees[name].send(signal.SIGCONT)
+        self._record(name, "resumed")
+
+    def _record(self, name: str, what: str) -> None:
+        self.events.append(Event(now_ns(), name, what))
+        self._progress(f"{what} {name}")
+
+    def _end(self, name: str) -> int:
+        with shielded():
+            return self._trees.pop(name).kill()
+
+    def close(self) -> None:
+        """Give each process a moment to save its data, and kill what remains."""
+        with shielded():
+            for tree in self._trees.values():
+                tree.send(signal.SIGTERM)
+            _within(SHUTDOWN_S, lambda: not any(tree.members() for tree in self._trees.values()))
+            for name in list(self._trees):
+                self._end(name)

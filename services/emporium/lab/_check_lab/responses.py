@@ -1,0 +1,144 @@
+"""Finds the meaning of a response, in any of the formats that students use."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import deque
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import Any, Final
+
+from emporium.client.orders import BUY, READ, SELL
+from emporium.lab._check_lab.lab_file import Api
+from emporium.lab._check_lab.transport import Reply
+from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN
+
+ORDER: Final = "order"
+"""The kind of request that looks up an order."""
+ERROR: Final = "error"
+"""The outcome of an error object with code 500. Some stores reject that way and others fail that
+way, so it is a valid rejection, but a purchase may have taken effect."""
+UNCLEAR: Final = "unclear"
+"""The outcome of a response that was not understood."""
+
+_STOCK: Final = ("quantity", "stock", "qty", "count")
+_NUMBER: Final = ("order_number", "transaction_number", "order_no", "order_id", "number")
+_ITEM: Final = ("name", "stock_name", "product_name", "toy_name", "item", "item_number")
+_ACCEPTED: Final = re.compile(
+    r"success|succeed|bought|^\W*(result\W+)?(true|ok)\W*$", re.IGNORECASE
+)
+_REJECTED: Final = re.compile(
+    r"fail|unsuccess|out.of.stock|sold.out|insufficient|invalid|no such|^\W*(false|null)\W*$"
+    r"|(not|n't) (be )?(found|enough|exist|available|in stock|bought|succe)",
+    re.IGNORECASE,
+)
+_LABELLED: Final = re.compile(r"(\b\w{1,40}(?: \w{1,40})?)['\"]? ?[:=] *['\"]?([^\n,;'\"<{}]+)")
+
+
+@dataclass(frozen=True, slots=True)
+class Meaning:
+    """An outcome, and what a successful response contains."""
+
+    outcome: str
+    number: str = ""  # of a purchase; empty if the store has no order numbers
+    quantity: int = 0  # the stock of an item, or the units of an order
+    item: str = ""  # of an order
+    side: str = ""  # of an order, if it says so
+
+
+def _key(name: str) -> str:
+    return re.sub(r"[\W_]", "", name.rpartition(".")[2]).casefold()
+
+
+def integer(value: object) -> int | None:
+    """The value of a number or a numeral without a fraction."""
+    found = re.fullmatch(r"(-?[0-9]{1,30})(\.0*)?", str(value).strip())
+    return int(found[1]) if found else None
+
+
+class _Body:
+    """The fields of JSON at any depth, outermost first, or the `name: value` pairs of text."""
+
+    def __init__(self, text: str) -> None:
+        self.value: Any = text
+        with suppress(ValueError, RecursionError):
+            while isinstance(self.value, str):  # a frontend may encode its backend's JSON again
+                self.value = json.loads(self.value)
+        self._fields: dict[str, Any] = {}
+        queue = deque(
+            [dict(_LABELLED.findall(self.value)) if isinstance(self.value, str) else self.value]
+        )
+        while queue:
+            value = queue.popleft()
+            if isinstance(value, dict):
+                for name, inner in value.items():
+                    self._fields.setdefault(_key(name), inner)
+                queue.extend(value.values())
+            elif isinstance(value, list) and len(value) == 1:  # a longer list is ambiguous
+                queue.extend(value)
+
+    def field(self, setting: str, usual: Iterable[str] = ()) -> Any:
+        """The field that a setting names, or else the first with a usual name; or None."""
+        found = (self._fields.get(_key(name)) for name in ([setting] if setting else usual))
+        return next((each for each in found if each is not None), None)
+
+
+def interpret(api: Api, kind: str, reply: Reply) -> Meaning:
+    """The meaning of the response to a request of this kind."""
+    body = _Body(reply.text)
+    error = body.field("error")
+    if isinstance(error, dict) and not any(error.values()):  # a serialized empty struct
+        error = None
+    status = max(reply.status, min(integer(body.field("code")) or 0, 500) if error else 0)
+    rejected = _has(reply.text, api.rejected)
+    if status == HTTPStatus.INTERNAL_SERVER_ERROR and reply.status and (error or rejected):
+        return Meaning(ERROR)
+    if not reply.status or status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+        return Meaning(UNKNOWN)
+    if status in (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS):
+        return Meaning(UNKNOWN)
+    negative = body.field("", ("success", "status", "result")) is False
+    if status >= HTTPStatus.BAD_REQUEST or error or rejected or negative:
+        return Meaning(REFUSED)
+    if status >= HTTPStatus.MULTIPLE_CHOICES:
+        return Meaning(UNCLEAR)
+    if found := _content(api, kind, body, reply.text):
+        return found
+    empty = kind in (READ, ORDER) and body.value in ({}, [])
+    return Meaning(REFUSED if empty or _REJECTED.search(reply.text) else UNCLEAR)
+
+
+def _has(text: str, phrases: Iterable[str]) -> bool:
+    return any(each.casefold() in text.casefold() for each in phrases)
+
+
+def _content(api: Api, kind: str, body: _Body, text: str) -> Meaning | None:
+    if kind == READ:
+        stock = integer(body.field(api.stock_field, _STOCK))
+        return None if stock is None else Meaning(OK, quantity=stock)
+    if kind == ORDER:
+        item = body.field(api.item_field, _ITEM)
+        quantity = integer(body.field(api.quantity_field, _STOCK))
+        sides = {str(api.types[0]).casefold(): BUY, str(api.types[1]).casefold(): SELL}
+        side = sides.get(str(body.field("", ("type", "trade_type"))).casefold(), "")
+        if item is None or quantity is None:
+            return None
+        return Meaning(OK, quantity=abs(quantity), item=str(item).strip(), side=side)
+    if not (api.order or api.number_field):
+        if api.accepted:
+            return Meaning(OK) if _has(text, api.accepted) else None
+        if _REJECTED.search(text):
+            return None
+        numbered = integer(body.field("", _NUMBER))
+        if numbered is not None:
+            return Meaning(OK if numbered >= api.first_order else REFUSED)
+        return Meaning(OK) if _ACCEPTED.search(text) else None
+    value = body.field(api.number_field, _NUMBER)
+    if (number := integer(body.value if value is None else value)) is not None:
+        shown = value.strip() if isinstance(value, str) else str(number)  # keeps leading zeros
+        return Meaning(OK, shown) if number >= api.first_order else Meaning(REFUSED)
+    is_id = isinstance(value, str) and re.fullmatch(r"(?=.*\d)[\w-]{1,64}", value)
+    return Meaning(OK, value) if is_id else None

@@ -1,0 +1,248 @@
+"""Buys from the store, and compares what it says later with what it acknowledged."""
+
+from __future__ import annotations
+
+import random
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, nullcontext
+from functools import partial
+from typing import Final, TypeVar
+
+from emporium.admin._inspect.digests import AutomaticRestock
+from emporium.client.orders import BUY
+from emporium.lab._check_lab.client import Call, CourseClient, Item
+from emporium.lab._check_lab.lab_file import Lab
+from emporium.lab._check_lab.problems import Failure, NotChecked, unusable
+from emporium.lab._check_lab.responses import ORDER, UNCLEAR
+from emporium.lab._check_lab.stock import StockAccount
+from emporium.lab.checkers.history import REFUSED
+from emporium.lab.workload.engine import Behavior, LoadEngine
+
+T = TypeVar("T")
+LOOKUPS: Final = 3
+"""Consecutive lookups that must be right, because a frontend may rotate between replicas."""
+UNITS_PER_ROUND: Final = 25
+"""The units that a whole run needs at scale 1."""
+_RESTOCKED: Final = (
+    "The stock of {} rose by itself, so it could not always be compared with the purchases."
+    " Set restock_below and restock_to, or turn restocking off."
+)
+
+
+class _Unserved(Exception):
+    """A request that should succeed did not. The arguments are calls, with that request last."""
+
+
+def _served(*calls: Call) -> Call:
+    if not calls[-1].ok:
+        raise _Unserved(*calls)
+    return calls[-1]
+
+
+@contextmanager
+def concurrently(step: Callable[[], None], clients: int, times: int = 0) -> Iterator[None]:
+    """Run a step in several threads, `times` each or else until the block ends."""
+    errors: list[Exception] = []
+    engine = LoadEngine[None](0, lambda _, error: errors.append(error))
+    behavior = Behavior(lambda *_: nullcontext(step), 0.002, jitter=True, iterations=times)
+    engine.start(behavior, clients)
+    try:
+        yield
+        if not times:
+            engine.stop()
+        engine.wait()
+    except Exception:  # no request may outlive its check, but Ctrl-C does not wait
+        engine.stop()
+        engine.wait()
+        raise
+    finally:
+        engine.stop()
+    if errors:
+        raise errors[0]
+
+
+class Shopper:
+    """The store's only customer. Its methods raise Failure and NotChecked."""
+
+    def __init__(self, lab: Lab, seed: int) -> None:
+        self.lab = lab
+        self.client = CourseClient(lab)
+        self.chance = random.Random(seed)
+        self.accounts: dict[Item, StockAccount] = {}
+        self.orders: dict[str, Call] = {}  # acknowledged purchases, by number
+        self.notes: list[str] = []  # for the result of the current check
+        self.faulty = False  # whether a fault has been injected
+        self.scale = 1  # how often the stock allows a step to be repeated
+        # The stocks lab requires more stock than the quantity, so its last unit may be unsellable.
+        self.spare = int(lab.edition == "stocks")
+        self._working: set[str] = set()  # kinds of requests that have succeeded
+
+    def open(self) -> None:
+        """Wait until lookups and purchases work. Until then, the lab file may be at fault."""
+        restock = AutomaticRestock(self.lab.restock_below, self.lab.restock_to)
+        for item in self.lab.items:
+            self.accounts[item] = StockAccount(self.lookup(item), restock)
+        self.buy()
+        self.scale = max(1, self.units() // UNITS_PER_ROUND)
+
+    def units(self) -> int:
+        """The units that are certainly for sale."""
+        return sum(max(each.lowest - self.spare, 0) for each in self.accounts.values())
+
+    def trusted(self) -> list[Item]:
+        """The items whose stock can be compared with their purchases."""
+        return [item for item, account in self.accounts.items() if account.trusted]
+
+    def pick(self, units: int = 1) -> Item:
+        """A random item with that many units, if possible a trusted item with more."""
+        deadline = time.monotonic() + self.lab.restock_seconds * (self.lab.edition != "stocks")
+        while True:
+            left = {item: each.lowest - self.spare - units for item, each in self.accounts.items()}
+            if stocked := [item for item in left if left[item] >= 0]:
+                self.chance.shuffle(stocked)
+                return max(stocked, key=lambda item: (self.accounts[item].trusted, left[item] > 0))
+            if time.monotonic() > deadline:
+                raise NotChecked(
+                    "There is not enough stock. List more items, or reset the data with `setup`."
+                )
+            time.sleep(0.5)
+            for item in self.trusted():
+                self.verify_stock(item)
+
+    def trade(self, item: Item, quantity: int, side: str = BUY) -> Call:
+        """Send one purchase and record it, whatever its outcome. Threads may call this."""
+        call = self.client.trade(item, quantity, side)
+        if self.faulty or call.meaning.outcome != REFUSED:  # some stores report an outage as 404
+            self.accounts[item].trades.append(call)
+        number = call.meaning.number
+        if number and (earlier := self.orders.setdefault(number, call)) is not call:
+            raise Failure("reused_number", f"Two orders received number {number}.", earlier, call)
+        return call
+
+    def buy(self, count: int = 1, item: Item | None = None) -> list[Call]:
+        """Make consecutive successful purchases. A failed purchase keeps its unknown outcome, and
+        the next is a new purchase. Without an item, they vary so that mixed-up orders show."""
+
+        def purchase() -> Call:
+            stocked = item is not None and self.accounts[item].lowest > self.spare
+            chosen = item if stocked and item is not None else self.pick()
+            plenty = self.accounts[chosen].lowest // UNITS_PER_ROUND if item is None else 1
+            quantity = self.chance.randint(1, max(1, min(plenty, 3, self.lab.api.largest_order)))
+            call = _served(self.trade(chosen, quantity))
+            self._working.add(BUY)
+            return call
+
+        return self._insist(lambda: [purchase() for _ in range(count)])
+
+    def lookup(self, item: Item) -> Call:
+        """A successful lookup."""
+        return self._insist(lambda: _served(self.client.lookup(item)))
+
+    def verify_orders(self, purchases: Sequence[Call] | None = None) -> None:
+        """Read back these orders, or all."""
+
+        def read_all() -> None:
+            for placed in list(self.orders.values()) if purchases is None else purchases:
+                call = _served(placed, self.client.order(placed.meaning.number))
+                self._working.add(ORDER)
+                found = call.meaning
+                stored = (found.item.casefold(), found.quantity, found.side or placed.kind)
+                if stored != (str(placed.item).casefold(), placed.quantity, placed.kind):
+                    message = f"Order {call.item} differs from the purchase."
+                    raise Failure("changed_order", message, placed, call)
+
+        if self.lab.api.order:
+            self._insist(read_all)
+        else:
+            self.notes.append("Orders were not read back, because api.order is empty.")
+
+    def _insist(self, step: Callable[[], T]) -> T:
+        """Repeat a step until all of its requests succeed, or one fails after the failover time."""
+        seconds, pause_s = self.lab.failover_seconds, 0.25
+        deadline = time.monotonic() + seconds
+        while True:
+            try:
+                return step()
+            except _Unserved as unserved:
+                calls: tuple[Call, ...] = unserved.args
+            call = calls[-1]
+            definite = call.meaning.outcome == UNCLEAR or (
+                call.meaning.outcome == REFUSED and call.kind == BUY and BUY in self._working
+            )
+            if call.sent / 1e9 >= deadline or (definite and not self.faulty):
+                raise self._unserved(calls)
+            self.notes.append(
+                f"Some requests failed, for less than failover_seconds ({seconds:g})."
+            )
+            time.sleep(max(0, min(pause_s, deadline - time.monotonic())))
+            pause_s *= 2
+
+    def _unserved(self, calls: Sequence[Call]) -> Failure | NotChecked:
+        call = calls[-1]
+        rejected = call.meaning.outcome == REFUSED and call.kind in self._working
+        if rejected and call.kind == ORDER:
+            message = f"Order {call.item} was acknowledged, but cannot be found."
+            return Failure("lost_order", message, *calls)
+        if self.faulty and call.meaning.outcome != UNCLEAR:
+            message = f"Requests still fail after failover_seconds ({self.lab.failover_seconds:g})."
+            return Failure("unavailable", message, *calls)
+        return (rejected and self.wrong_rejection(call)) or unusable(call)
+
+    def wrong_rejection(self, call: Call) -> Failure | NotChecked | None:
+        """The problem with a rejected purchase, unless the stock may have been too low."""
+        account = self.accounts[call.item]
+        if not account.trusted or account.explains(call):
+            return None
+        if call.quantity > max(each.quantity for each in self.client.calls if each.ok):
+            message = "A purchase was rejected. If orders have a size limit, set api.max_quantity."
+            return NotChecked(message, account.baseline, call)
+        message = f"A purchase of {call.item} was rejected although there was enough stock."
+        return Failure("wrong_rejection", message, account.baseline, *account.trades, call)
+
+    def verify_stock(
+        self,
+        item: Item,
+        stale_rule: str = "wrong_stock",
+        lookups: Sequence[Call] = (),
+        *,
+        may_rise: bool = True,
+    ) -> bool:
+        """Verify the current stock and earlier `lookups`, while no purchase is in flight. False
+        if an unexpected restock prevents that."""
+        account, stale_s = self.accounts[item], self.lab.stale_seconds
+        may_rise |= account.lowest < account.restock.below
+        fail = partial(self._stock_problem, account, stale_rule)
+        current = 0
+        while current < LOOKUPS:
+            call = self.lookup(item)
+            current = current + 1 if account.explains(call) else 0
+            if current:
+                continue
+            if may_rise and call.meaning.quantity > account.highest:
+                self.notes.append(_RESTOCKED.format(item))
+                time.sleep(stale_s)
+                account.restart_from(self.lookup(item))
+                return False
+            if not account.explains(call, stale_s):
+                raise fail(call)
+            self.notes.append(
+                f"Some lookups were stale, for less than stale_seconds ({stale_s:g})."
+            )
+            time.sleep(0.05)
+        for each in lookups:
+            # A higher stock may be from before the baseline, and so be stale for an unknown time.
+            if each.meaning.quantity <= account.highest and not account.explains(each, stale_s):
+                raise fail(each)
+        account.restart_from(call)
+        return True
+
+    def _stock_problem(self, account: StockAccount, rule: str, call: Call) -> Failure | NotChecked:
+        account.trusted = False
+        if self.lab.edition == "bookstore" and call.meaning.quantity > account.lowest:
+            # This lab allows any delivery at any time, and a small one looks like a lost update.
+            before = [self.lookup(call.item).meaning.quantity for _ in range(LOOKUPS)]
+            time.sleep(self.lab.restock_seconds)
+            if (later := self.lookup(call.item)).meaning.quantity > max(before):
+                return NotChecked(_RESTOCKED.format(call.item), call, later)
+        return account.failure(call, rule)

@@ -1,0 +1,89 @@
+"""Decides whether an item's purchases explain its stock, with the linearizability checker.
+
+The labs do not require order numbers to follow the order of deductions, so purchases enter the
+history as unnumbered stock adjustments. An adjustment that never returns may take effect at any
+later time, or not at all. Nor must lookups agree with each other during a purchase, so each
+observation is checked alone.
+"""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass, field
+
+from emporium.admin._inspect.digests import AutomaticRestock
+from emporium.client.orders import READ, RESTOCK
+from emporium.lab._check_lab.client import Call
+from emporium.lab._check_lab.problems import Failure, NotChecked
+from emporium.lab._check_lab.responses import ERROR
+from emporium.lab.checkers import linearizability
+from emporium.lab.checkers.history import OK, REFUSED, Operation
+from emporium.ops.terminal import plural
+
+
+@dataclass(slots=True)
+class StockAccount:
+    """The last verified lookup of an item, and the purchases that may have taken effect since."""
+
+    baseline: Call
+    restock: AutomaticRestock
+    trades: list[Call] = field(default_factory=list)
+    unresolved: list[Call] = field(default_factory=list)  # older, with unknown outcomes
+    trusted: bool = True  # false after a failure, so that one bug fails one check
+
+    @property
+    def start(self) -> int:
+        """The stock before `trades`."""
+        return self.baseline.meaning.quantity
+
+    @property
+    def lowest(self) -> int:
+        """The stock if every purchase has taken effect."""
+        return self.start + sum(each.change for each in self.trades if each.ok or each.change < 0)
+
+    @property
+    def highest(self) -> int:
+        """Only a restock can take the stock above this."""
+        return self.start + sum(max(each.change, 0) for each in self.trades + self.unresolved)
+
+    def restart_from(self, lookup: Call) -> None:
+        """Take a new baseline. A store that reported an error has finished that purchase."""
+        self.unresolved += [each for each in self.trades if each.meaning.outcome not in (OK, ERROR)]
+        self.baseline, self.trades = lookup, []
+
+    def explains(self, seen: Call | None = None, stale_s: float = 0) -> bool:
+        """Whether the purchases are possible, together with a rejection or with a lookup that may
+        be `stale_s` old. Raises NotChecked."""
+        history = [
+            Operation("", RESTOCK, "", t.sent, t.received if t.ok else None, OK, quantity=t.change)
+            for t in self.unresolved + self.trades
+        ]
+        if seen:
+            since = int(max(seen.sent - stale_s * 1e9, 0))
+            outcome = OK if seen.kind == READ else REFUSED
+            called = ("", seen.kind, "", since, seen.received, outcome)
+            history.append(Operation(*called, quantity=seen.quantity, stock=seen.meaning.quantity))
+        found = linearizability.check(history, {"": self.start}, (), 200_000, self.restock)
+        if found and not found[0].part:
+            raise NotChecked("Too many purchases have an unknown outcome to compute the stock.")
+        return not found
+
+    def failure(self, lookup: Call, stale_rule: str) -> Failure:
+        """Why a lookup has no explanation. An earlier stock is reported under `stale_rule`."""
+        done = [each for each in self.trades if each.ok and each.sent < lookup.received]
+        change = sum(each.change for each in done)
+        message = f"The stock of {lookup.item} was {self.start}"
+        if not self.explains():
+            rule, message = "oversold", f"{message}, but the store sold {plural(-change, 'unit')}."
+        else:
+            rule = stale_rule if self.explains(lookup, math.inf) else "wrong_stock"
+            message += (
+                f". After {plural(len(done), 'order')} it should be {self.start + change},"
+                f" but a lookup returned {lookup.meaning.quantity}."
+            )
+        unknown = sum(not each.ok for each in self.unresolved + self.trades)
+        if unknown and rule != "oversold":
+            message += (
+                f" {plural(unknown, 'purchase')} with an unknown outcome cannot explain that."
+            )
+        return Failure(rule, message, self.baseline, *done, lookup)

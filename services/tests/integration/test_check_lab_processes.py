@@ -1,0 +1,178 @@
+"""`emporium check-lab` starts, kills and cleans up real processes."""
+
+import signal
+import socket
+import subprocess
+import sys
+from contextlib import suppress
+
+import psutil
+import pytest
+
+from emporium.editions import designs
+from emporium.local.ports import free_base
+from tests.support.documented_commands import is_seen, repository_terminal, steps
+from tests.support.student_store import (
+    COMMAND,
+    LESSON,
+    check_lab,
+    edit,
+    lesson_store,
+    preset_store,
+    violations,
+    with_verdict,
+)
+from tests.support.waiting import eventually
+
+pytestmark = pytest.mark.local
+
+DEFAULT = ["api", "cache", "race", "crash", "recovery"]
+FOUND_BY = {1: "api", 2: "cache", 3: "cache", 4: "race", 5: "crash", 6: "crash", 7: "recovery"}
+HANGING = """\
+import pathlib, signal, socket, subprocess, sys
+signal.signal(signal.SIGTERM, signal.SIG_IGN)
+subprocess.run("sleep 300 &", shell=True, start_new_session=sys.argv[2] == "daemon")
+print("noise\\n" * 1_000_000, "<b>last words</b>")
+server = socket.create_server(("127.0.0.1", int(sys.argv[1])))
+connection = server.accept()
+pathlib.Path("asked").touch()
+signal.pause()
+"""
+
+
+def running_in(directory):
+    """The processes that work in a directory."""
+    found = []
+    for process in psutil.process_iter():
+        with suppress(psutil.Error):
+            found += [process] * (process.cwd() == str(directory))
+    return found
+
+
+def lone_process(directory, command, settings=""):
+    """Write a lab file with one process. Returns its port."""
+    port = free_base("127.0.0.1", [0])
+    (directory / "hanging.py").write_text(HANGING)
+    (directory / "lab.toml").write_text(
+        f'edition = "toys"\nurl = "http://127.0.0.1:{port}"\nitems = ["Tux"]\n{settings}\n'
+        f'[[process]]\nname = "web"\nrole = "frontend"\ncommand = "{command}"\nport = {port}\n'
+        f"env = {{PORT = {port}}}"
+    )
+    return port
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
+def test_a_stopped_run_leaves_no_process(tmp_path, number):
+    """The server hangs, ignores SIGTERM and has a child. Its output is bounded, and is text."""
+    child = "child" if number == signal.SIGKILL else "daemon"
+    lone_process(tmp_path, f"{sys.executable} hanging.py $PORT {child}", "timeout_seconds = 200")
+    with subprocess.Popen(COMMAND, cwd=tmp_path, stdout=subprocess.DEVNULL) as run:
+        eventually((tmp_path / "asked").exists, "the first request")
+        run.send_signal(number)
+    eventually(lambda: not running_in(tmp_path), "all processes end")
+    if number != signal.SIGKILL:
+        page = (tmp_path / "output/check-lab/report.html").read_text()
+        assert run.returncode == 130
+        assert "&lt;b&gt;last words" in page and len(page) < 500_000
+
+
+@pytest.mark.parametrize(
+    ("command", "settings", "shown"),
+    [
+        ("echo $((6 * 7))nd; exit 3", "", "42nd"),
+        ("sleep 300", "startup_seconds = 0.1", "startup_seconds"),
+        ("sleep 300", 'setup = "echo $((6 * 7))nd; false"', "42nd"),
+    ],
+)
+def test_a_store_that_does_not_start_is_not_checked(tmp_path, command, settings, shown):
+    """The message has the reason."""
+    lone_process(tmp_path, command, settings)
+    status, report = check_lab(tmp_path)
+    assert (status, with_verdict(report, "not checked")) == (2, DEFAULT)
+    assert shown in report["checks"][0]["message"]
+    assert not running_in(tmp_path)
+
+
+def test_another_program_on_a_port_is_left_alone(tmp_path):
+    """It may be the same store, so `setup` must not delete its data."""
+    port = lone_process(tmp_path, "touch started", 'setup = "touch started"')
+    with socket.create_server(("127.0.0.1", port)):
+        assert check_lab(tmp_path)[0] == 2
+    assert not (tmp_path / "started").exists()
+
+
+@pytest.mark.acceptance
+def test_the_corrected_store_passes(tmp_path):
+    """Only the replicated role is killed."""
+    lesson_store(tmp_path)
+    status, report = check_lab(tmp_path)
+    assert (status, with_verdict(report, "passed")) == (0, DEFAULT)
+    killed = {each["process"] for each in report["timeline"]["events"] if each["what"] == "killed"}
+    assert killed == {"order-1", "order-2", "order-3"}
+    assert not running_in(tmp_path)
+
+
+def test_missed_orders_are_blamed_on_recovery(tmp_path):
+    """They go missing during the Crash check, which still completes."""
+    lesson_store(tmp_path, bugs=[7])
+    edit(tmp_path / "lab.toml", "failover_seconds = 2", "failover_seconds = 0")
+    edit(tmp_path / "lab.toml", "recovery_seconds = 1", "recovery_seconds = 0\nstale_seconds = 0")
+    edit(tmp_path / "catalog.py", "sleep(0.3)", "sleep(0)")
+    status, report = check_lab(tmp_path, "--checks", "crash,recovery")
+    assert (status, violations(report)) == (1, {"recovery": "lost_order"})
+    assert with_verdict(report, "passed") == ["crash"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bug", FOUND_BY)
+def test_each_bug_of_the_lesson_fails_its_check(tmp_path, bug):
+    """Alone, and as the first failure while the later bugs remain."""
+    for bugs in ([bug], range(bug, 8)):
+        lesson_store(tmp_path, bugs)
+        status, report = check_lab(tmp_path)
+        first, *others = (each for each in report["checks"] if each["verdict"] == "failed")
+        assert (status, first["name"]) == (1, FOUND_BY[bug])
+        assert f"#{bug}-" in first["lesson"]
+        assert len(bugs) > 1 or not others
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("check", "change", "rule"),
+    [
+        ("restart", ("order.py", 'save(f"order-{ID}", orders)', "pass"), "lost_order"),
+        ("restart", ("catalog.py", 'save("catalog", stock)', "pass"), "wrong_stock"),
+        ("pause", ("lab.toml", "setup =", "timeout_seconds = 5\nsetup ="), "unavailable"),
+        ("load", ("catalog.py", "sleep(0.03)", "sleep(0.2)"), "wrong_stock"),
+    ],
+)
+def test_the_optional_checks_find_more(tmp_path, check, change, rule):
+    """The lesson's store neither detects a pause nor retries safely."""
+    lesson_store(tmp_path)
+    edit(tmp_path / change[0], *change[1:])
+    assert violations(check_lab(tmp_path, "--checks", check)[1]) == {check: rule}
+    assert not running_in(tmp_path)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("preset", designs())
+def test_the_presets_pass(tmp_path, preset):
+    """001 has no replicas, and 000 has too little stock for the optional checks."""
+    preset_store(tmp_path, preset)
+    optional = ["load", "pause", "restart"] * (preset == "003")
+    status, report = check_lab(tmp_path, *["--checks", "all"] * bool(optional))
+    expected = DEFAULT[:3] if preset == "001" else DEFAULT + optional
+    assert (status, with_verdict(report, "passed")) == (0, expected)
+
+
+@pytest.fixture
+def terminal(tmp_path):
+    """A shell in the repository."""
+    yield from repository_terminal(tmp_path)
+
+
+@pytest.mark.slow
+def test_the_lesson_starts_as_written(terminal):
+    """Its commands print the documented table."""
+    ((commands, seen),) = steps(LESSON.read_text())
+    assert is_seen(seen, terminal.run(f"{commands}test $? = 1"))

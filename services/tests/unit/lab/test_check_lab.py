@@ -1,0 +1,329 @@
+"""`emporium check-lab` against running stores: what it finds, and what it must not allege."""
+
+import itertools
+import json
+import socket
+import threading
+import xml.etree.ElementTree as ET
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+from werkzeug import Response
+
+from emporium.cli.main import main
+from emporium.lab._check_lab import advice, lab_file, transport
+from tests.support import repository
+from tests.support.fake_server import json_response, serve
+from tests.support.student_store import ToyStore, violations, with_verdict
+
+WITHOUT_FAULTS = ["api", "cache", "race"]
+REPORTS = Path("output/check-lab")
+MINIMAL = 'edition = "toys"\nurl = "http://127.0.0.1:1"\nitems = ["Tux"]\n'
+PROCESS = '[[process]]\nname = "a"\nrole = "frontend"\ncommand = "touch started"\nport = 1\n'
+
+
+@pytest.fixture(autouse=True)
+def _directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def check(store, *arguments, api="", **settings):
+    """The exit status and the report."""
+    with serve(store) as address:
+        usual = {"edition": "toys", "url": f"http://{address}", "items": list(store.stock)}
+        settings = usual | {"failover_seconds": 0, "stale_seconds": 0} | settings
+        lines = [f"{name} = {json.dumps(value)}" for name, value in settings.items()]
+        Path("lab.toml").write_text("\n".join([*lines, "[api]", api]))
+        status = main(["check-lab", "lab.toml", "--seed", "1", *arguments])
+    return status, json.loads((REPORTS / "report.json").read_text())
+
+
+def store_with(**steps):
+    """A store with some steps replaced."""
+    return type("Changed", (ToyStore,), steps)()
+
+
+def restocking(below, level):
+    """A store that restocks as part of a purchase."""
+
+    def deduct(self, name, quantity):
+        left = self.stock[name] - quantity
+        self.stock[name] = level if left < below else left
+
+    return store_with(deduct=deduct)
+
+
+def test_faults_are_not_checked_without_processes():
+    """They count against the exit status only if they were asked for."""
+    status, report = check(ToyStore())
+    assert (status, with_verdict(report, "passed")) == (0, WITHOUT_FAULTS)
+    assert with_verdict(report, "not checked") == ["crash", "recovery"]
+    assert len(ET.parse(REPORTS / "junit.xml").findall(".//skipped")) == 2  # noqa: S314
+    assert check(ToyStore(), "--checks", "api,pause")[0] == 2
+    assert len(ET.parse(REPORTS / "junit.xml").findall(".//error")) == 1  # noqa: S314
+
+
+@pytest.mark.parametrize(
+    "store",
+    [
+        restocking(1, 100),
+        restocking(1, 5000),
+        restocking(10, 100),
+        store_with(reject=lambda _: json_response({"error": {"code": 404}})),
+        store_with(reject=lambda _: json_response({"error": {"message": "no"}}, 500)),
+        store_with(reject=lambda _: json_response({"order_no": -1, "message": "Trade failed!"})),
+        store_with(accept=lambda _, number: Response(str(number))),
+        store_with(accept=lambda _, n: json_response({"error": None, "orderNumber": str(n)}, 201)),
+        store_with(accept=lambda _, n: json_response(json.dumps({"order_number": n}))),
+    ],
+)
+def test_correct_variations_pass_without_settings(store):
+    """Restocking and response formats are the student's choice."""
+    status, report = check(store)
+    assert (status, with_verdict(report, "passed")) == (0, WITHOUT_FAULTS)
+
+
+@pytest.mark.parametrize(
+    ("steps", "found"),
+    [
+        ({"reject": lambda _: Response("Traceback", 500)}, {"api": "wrong_response"}),
+        ({"reject": lambda _: None}, {"api": "wrong_response"}),
+        (
+            {"order": lambda self, n: ToyStore.order(self, min(n, len(self.orders) - 1))},
+            {"api": "wrong_response"},
+        ),
+        (
+            {"allows": lambda self, name, _: self.stock.get(name, 0) > 0},
+            {"api": "wrong_response", "race": "oversold"},
+        ),
+        (
+            {"allows": lambda self, name, quantity: self.stock.get(name, 0) > quantity},
+            {"race": "wrong_rejection"},
+        ),
+        ({"shown": lambda *_: 100}, {"cache": "stale_stock"}),
+        ({"deduct": lambda s, name, q: ToyStore.deduct(s, name, min(q, 9))}, {"race": "oversold"}),
+        ({"shown": lambda self, name: 2 * self.stock[name] - 100}, {"cache": "wrong_stock"}),
+        (
+            {"accept": lambda self, n: ToyStore.accept(self, n - (n == 3))},
+            {"cache": "reused_number"},
+        ),
+        (
+            {"order": lambda self, n: self.reject() if n == 5 else ToyStore.order(self, n)},
+            {"race": "lost_order"},
+        ),
+        (
+            {"order": lambda *_: json_response({"name": "Tux", "quantity": 77})},
+            {"api": "wrong_response", "race": "changed_order"},
+        ),
+    ],
+)
+def test_a_bug_fails_its_check_with_few_requests_as_proof(steps, found):
+    """No other check is blamed."""
+    status, report = check(store_with(**steps))
+    assert (status, violations(report)) == (1, found)
+    for each in report["checks"]:
+        if each["name"] in found:
+            assert 1 <= len(each["evidence"]) <= 12 and each["cause"] and each["lesson"]
+    assert len(ET.parse(REPORTS / "junit.xml").findall(".//failure")) == len(found)  # noqa: S314
+
+
+def test_a_stale_cache_leaves_the_race_unchecked():
+    """Lookups are the only view of the stock."""
+    assert "race" in with_verdict(check(store_with(shown=lambda *_: 100))[1], "not checked")
+
+
+@pytest.mark.parametrize(("stale_seconds", "status"), [(0, 1), (60, 0)])
+def test_a_late_invalidation_is_allowed_for_the_stated_time(stale_seconds, status):
+    """A pass then has a note."""
+    previous = {}
+
+    def deduct(self, name, quantity):
+        previous[name] = self.stock[name]
+        self.stock[name] -= quantity
+
+    store = store_with(deduct=deduct, shown=lambda self, name: previous.pop(name, self.stock[name]))
+    found, report = check(store, "--checks", "cache", stale_seconds=stale_seconds)
+    assert found == status
+    assert status or report["checks"][0]["notes"]
+
+
+@pytest.mark.parametrize("effect", ["at once", "never", "later"])
+def test_an_unanswered_purchase_has_an_unknown_outcome(effect):
+    """It may take effect at any time. A hidden retry would show as a second deduction."""
+    count, delayed = itertools.count(), []
+
+    def buy(self, name, quantity):
+        number = next(count)
+        if number == 5:
+            delayed.append((name, quantity))
+        if number == {"at once": 5, "later": 15}.get(effect):
+            ToyStore.buy(self, *delayed[0])
+        return None if number == 5 else ToyStore.buy(self, name, quantity)
+
+    status, report = check(store_with(buy=buy), failover_seconds=60)
+    assert (status, with_verdict(report, "passed")) == (0, WITHOUT_FAULTS)
+
+
+def test_stocks_are_sold_too():
+    """That checks the invalidation after a sale, and leaves stock for the next run."""
+    store = ToyStore()
+    assert check(store, edition="stocks")[0] == 0
+    assert min(store.stock.values()) > 50
+    lowest = {}
+
+    def shown(self, name):
+        lowest[name] = min(lowest.get(name, 100), self.stock[name])
+        return lowest[name]
+
+    assert violations(check(store_with(shown=shown), edition="stocks")[1]) == {
+        "cache": "stale_stock"
+    }
+
+
+def test_each_problem_names_the_setting_that_fixes_it():
+    """The store differs in paths, body and fields, and needs its cookie. Nothing is alleged."""
+
+    def route(self, request):
+        if request.path == "/toy":
+            name = request.args["id"]
+            response = json_response({"left": self.stock[name]} if name in self.stock else "nope")
+            response.set_cookie("session", "1")
+            return response
+        if request.path == "/orders/" and request.form and request.cookies:
+            return self.buy(request.form["toy"], int(request.form["n"]))
+        return self.order(int(request.args["n"])) if request.path == "/o" else Response("?", 404)
+
+    store = store_with(route=route, accept=lambda _, number: json_response({"ticket": number}))
+    store.stock["Rubik's cube & 100%/é"] = 100
+    api = ""
+    for setting in (
+        'lookup = "GET /toy?id={item}"',
+        'stock_field = "left"',
+        'buy = "POST /orders/"\nbody = "form"\nfields = {toy = "{item}", n = "{quantity}"}',
+        'number_field = "ticket"',
+        'order = "GET /o?n={number}"',
+        'rejected = ["nope"]',
+    ):
+        status, report = check(store, "--checks", "api", api=api)
+        (result,) = report["checks"]
+        assert (status, result["verdict"]) == (2, "not checked")
+        assert f"api.{setting.split()[0]}" in result["message"] and result["evidence"]
+        api += setting + "\n"
+    assert check(store, api=api)[0] == 0
+
+
+def test_a_limit_per_order_is_a_setting():
+    """Rejecting a large order is no violation."""
+    limited = {"allows": lambda self, name, q: q <= 5 and ToyStore.allows(self, name, q)}
+    status, report = check(store_with(**limited), "--checks", "race")
+    assert status == 2 and "api.max_quantity" in report["checks"][0]["message"]
+    assert check(store_with(**limited), "--checks", "race", api="max_quantity = 5")[0] == 0
+
+
+def test_an_empty_store_is_not_checked():
+    """Nothing can be bought."""
+    store = ToyStore()
+    store.stock = {"Tux": 0}
+    status, report = check(store, restock_seconds=0)
+    assert (status, with_verdict(report, "passed"), violations(report)) == (2, [], {})
+
+
+def test_a_seed_repeats_the_purchases():
+    """Another seed changes them."""
+    stores = [ToyStore() for _ in range(3)]
+    for store, seed in zip(stores, "445", strict=True):
+        check(store, "--checks", "cache", "--seed", seed)
+    assert stores[0].orders[:5] == stores[1].orders[:5] != stores[2].orders[:5]
+
+
+def test_responses_stay_text(capsys):
+    """In the terminal, the page and the XML file."""
+    check(store_with(reject=lambda _: Response(b"<script>\x1b[2J\0\xff]]>", 500)))
+    assert "\x1b" not in capsys.readouterr().out
+    assert "<script>" not in (REPORTS / "report.html").read_text()
+    assert "<script>" in ET.parse(REPORTS / "junit.xml").find(".//failure").text  # noqa: S314
+
+
+@pytest.mark.parametrize(
+    ("first", "endless", "timeout_s", "status"),
+    [
+        (b"", b"", 0.1, 0),
+        (b"HTTP/1.1 200 OK\r\n\r\n", b"x" * 9999, 200, 0),
+        (b"", b"HTTP/1.1 100 Continue\r\n\r\n", 200, 0),
+        (b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n12", None, 200, 0),
+        (b"not HTTP\n", b"", 200, 0),
+        (b'HTTP/1.1 200 OK\n\n{"a": 1}', b"", 200, 200),
+    ],
+    ids=["silent", "endless body", "endless headers", "truncated", "garbage", "no length"],
+)
+def test_every_request_ends(first, endless, timeout_s, status):
+    """Only a complete response counts."""
+
+    def respond():
+        with server.accept()[0] as connection, suppress(OSError):
+            connection.recv(9999)
+            connection.sendall(first)
+            while endless:
+                connection.sendall(endless)
+            if endless is not None:
+                connection.recv(1)
+
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        thread = threading.Thread(target=respond)
+        thread.start()
+        client = transport.Transport(f"http://127.0.0.1:{server.getsockname()[1]}", timeout_s)
+        assert client.send("GET", "/").status == status
+        thread.join()
+
+
+@pytest.mark.parametrize(
+    ("text", "named"),
+    [
+        (MINIMAL.replace("toys", "toy"), "bookstore"),
+        (MINIMAL.replace("http://", ""), "url"),
+        (MINIMAL.replace('"Tux"', ""), "items"),
+        (MINIMAL.replace('"Tux"', '"Tux", "tux"'), "tux"),
+        (MINIMAL + "failover_second = 3", "failover_seconds"),
+        (MINIMAL + "timeout_seconds = nan", "timeout_seconds"),
+        (MINIMAL + "restock_below = 500", "restock_to"),
+        (MINIMAL + "oops\n", "line 4"),
+        (MINIMAL + '[api]\nlookup = "GET /products/{name}"', "{item}"),
+        (MINIMAL + '[api]\nlookup = "GET /products"', "{item}"),
+        (MINIMAL + PROCESS + "failover_seconds = 3", "failover_seconds"),
+        (MINIMAL + PROCESS + 'cwd = "absent"', "absent"),
+        (MINIMAL + PROCESS * 2, "name"),
+        (MINIMAL + PROCESS.replace("= 1", "= 2"), "url"),
+        (MINIMAL + PROCESS.replace("frontend", "orders"), "catalog"),
+    ],
+)
+def test_an_invalid_file_starts_nothing(text, named, capsys):
+    """The report of an earlier run is replaced, so that no grader reads it."""
+    REPORTS.mkdir(parents=True)
+    (REPORTS / "report.json").write_text('{"verdict": "passed"}')
+    Path("lab.toml").write_text(text)
+    assert main(["check-lab", "lab.toml", "--json"]) == 2
+    report = json.loads(capsys.readouterr().out)
+    assert named in report["checks"][0]["message"]
+    assert report == json.loads((REPORTS / "report.json").read_text())
+    assert not Path("started").exists()
+
+
+@pytest.mark.parametrize("edition", ["toys", "stocks", "bookstore"])
+def test_init_writes_a_valid_file_once(edition):
+    """Its commented settings are valid too."""
+    path = Path("lab.toml")
+    assert main(["check-lab", "--init", "--edition", edition]) == 0
+    assert lab_file.read(path).edition == edition
+    lines = path.read_text().splitlines()
+    edited = "\n".join(line.removeprefix("# ") if " = " in line else line for line in lines)
+    path.write_text(edited)
+    assert lab_file.read(path).setup
+    assert main(["check-lab", "--init"]) == 2
+    assert path.read_text() == edited
+
+
+def test_every_lesson_exists():
+    """Failures refer to headings in the manual."""
+    links = " ".join(f"[x]({each.lesson})" for each in advice.ADVICE.values())
+    assert links and not repository.broken_links(repository.ROOT / "README.md", links)
