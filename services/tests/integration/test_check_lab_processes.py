@@ -31,7 +31,7 @@ FOUND_BY = {1: "api", 2: "cache", 3: "cache", 4: "race", 5: "crash", 6: "crash",
 HANGING = """\
 import pathlib, signal, socket, subprocess, sys
 signal.signal(signal.SIGTERM, signal.SIG_IGN)
-subprocess.run("sleep 300 &", shell=True, start_new_session=sys.argv[2] == "daemon")
+subprocess.run("sleep 300 &", shell=True, start_new_session=True)
 print("noise\\n" * 1_000_000, "<b>last words</b>")
 server = socket.create_server(("127.0.0.1", int(sys.argv[1])))
 connection = server.accept()
@@ -63,9 +63,8 @@ def lone_process(directory, command, settings=""):
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 def test_a_stopped_run_leaves_no_process(tmp_path, number):
-    """The server hangs, ignores SIGTERM and has a child. Its output is bounded, and is text."""
-    child = "child" if number == signal.SIGKILL else "daemon"
-    lone_process(tmp_path, f"{sys.executable} hanging.py $PORT {child}", "timeout_seconds = 200")
+    """The server hangs, ignores SIGTERM and has a daemon. Its output is bounded, and is text."""
+    lone_process(tmp_path, f"{sys.executable} hanging.py $PORT", "timeout_seconds = 200")
     with subprocess.Popen(COMMAND, cwd=tmp_path, stdout=subprocess.DEVNULL) as run:
         eventually((tmp_path / "asked").exists, "the first request")
         run.send_signal(number)
@@ -112,12 +111,37 @@ def test_the_corrected_store_passes(tmp_path):
     assert not running_in(tmp_path)
 
 
+def quick_store(path, bugs=()):
+    """The lesson's store without waits."""
+    lesson_store(path, bugs)
+    edit(path / "lab.toml", "failover_seconds = 2", "failover_seconds = 0")
+    edit(path / "lab.toml", "recovery_seconds = 1", "recovery_seconds = 0\nstale_seconds = 0")
+    edit(path / "catalog.py", "sleep(0.3)", "sleep(0)")
+
+
+@pytest.mark.slow
+def test_a_gap_in_replication_is_blamed_on_crash(tmp_path):
+    """The lowest ID leads, so the gap shows only after the followers have restarted."""
+    quick_store(tmp_path)
+    edit(tmp_path / "frontend.py", "REPLICAS.values()", "reversed(REPLICAS.values())")
+    dropped = "orders.update({n: o for n, o in new.items() if ID == 1 or n != '2'})"
+    edit(tmp_path / "order.py", "orders.update(new)", dropped)
+    assert violations(check_lab(tmp_path, "--checks", "crash")[1]) == {"crash": "lost_order"}
+
+
+@pytest.mark.slow
+def test_invisible_orders_leave_recovery_unchecked(tmp_path):
+    """The stock says nothing about order replicas."""
+    quick_store(tmp_path, bugs=[7])
+    with (tmp_path / "lab.toml").open("a") as file:
+        file.write('[api]\norder = ""\naccepted = ["order_number"]')
+    status, report = check_lab(tmp_path, "--checks", "recovery")
+    assert (status, with_verdict(report, "not checked")) == (2, ["recovery"])
+
+
 def test_missed_orders_are_blamed_on_recovery(tmp_path):
     """They go missing during the Crash check, which still completes."""
-    lesson_store(tmp_path, bugs=[7])
-    edit(tmp_path / "lab.toml", "failover_seconds = 2", "failover_seconds = 0")
-    edit(tmp_path / "lab.toml", "recovery_seconds = 1", "recovery_seconds = 0\nstale_seconds = 0")
-    edit(tmp_path / "catalog.py", "sleep(0.3)", "sleep(0)")
+    quick_store(tmp_path, bugs=[7])
     status, report = check_lab(tmp_path, "--checks", "crash,recovery")
     assert (status, violations(report)) == (1, {"recovery": "lost_order"})
     assert with_verdict(report, "passed") == ["crash"]

@@ -22,7 +22,8 @@ _NUMBERING: Final = Advice(
 ADVICE: Final = {
     "wrong_response": Advice(
         "A missing comparison or an uncaught exception, or the frontend ignores a backend's error."
-        " If the response does mean an error, add a phrase from it to api.rejected.",
+        ' The labs expect {"error": {"code": …, "message": …}}. For another format, add a phrase'
+        " from it to api.rejected.",
         f"{_LESSON}1-error-responses",
     ),
     "stale_stock": Advice(
@@ -33,7 +34,11 @@ ADVICE: Final = {
         "A lookup reads the catalog before a purchase, and fills the cache after its invalidation.",
         f"{_LESSON}3-late-cache-fills",
     ),
-    "oversold": Advice("Comparing and reducing the stock are not one locked step.", _ATOMIC),
+    "oversold": Advice(
+        "Comparing and reducing the stock are not one locked step. If the store restocked"
+        " instead, set restock_below and restock_to.",
+        _ATOMIC,
+    ),
     "wrong_stock": Advice(
         "Concurrent updates overwrite each other, a purchase is deducted twice or despite its"
         " rejection, or another client is using the store.",
@@ -53,7 +58,8 @@ ADVICE: Final = {
     ),
     # After a fault, its kind says more about the cause than the symptom does.
     "crash": Advice(
-        "The followers do not receive or store each update, or do not advance their order number.",
+        "The followers do not receive or store each update, drop updates that arrive out of"
+        " order, or do not advance their order number.",
         f"{_LESSON}6-replication",
     ),
     "recovery": Advice(

@@ -11,8 +11,8 @@ from emporium.client.orders import READ, SELL
 from emporium.lab._check_lab.client import Call, Item
 from emporium.lab._check_lab.problems import Failure, NotChecked, unusable
 from emporium.lab._check_lab.responses import ERROR, UNCLEAR, integer
-from emporium.lab._check_lab.shopper import Shopper, concurrently
-from emporium.lab.checkers.history import OK, REFUSED
+from emporium.lab._check_lab.shopper import RESTOCKED, Shopper, concurrently
+from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN
 from emporium.ops.terminal import plural
 
 READERS: Final = 3
@@ -22,10 +22,10 @@ RESERVE: Final = 40
 SELL_OUT_S: Final = 90
 
 
-def _rounds(most: int, seconds: float) -> Iterator[int]:
-    """Count up to `most`. A slow store gets fewer rounds, but at least one."""
+def _rounds(limit: int, seconds: float) -> Iterator[int]:
+    """Count up to `limit`. A slow store gets fewer rounds, but at least one."""
     deadline = time.monotonic() + seconds
-    for number in range(most):
+    for number in range(limit):
         yield number
         if time.monotonic() > deadline:
             return
@@ -50,7 +50,7 @@ def api(shopper: Shopper) -> str:
     if lab.api.order:
         newest = max(integer(number) or 0 for number in shopper.orders)
         probes["a lookup of an unknown order"] = client.order(str(newest + 1_000_000))
-    doubtful = [c for c in probes.values() if c.meaning.outcome == UNCLEAR or c.reply.gave_up]
+    doubtful = [each for each in probes.values() if _is_doubtful(each)]
     wrong = {
         what: call
         for what, call in probes.items()
@@ -63,6 +63,11 @@ def api(shopper: Shopper) -> str:
     if doubtful:
         raise unusable(doubtful[0])
     return f"{len(probes)} impossible requests rejected"
+
+
+def _is_doubtful(call: Call) -> bool:
+    outage = call.meaning.outcome == UNKNOWN and call.reply.status not in (0, 500)
+    return outage or call.reply.gave_up or call.meaning.outcome == UNCLEAR
 
 
 def _is_rejection(call: Call, edition: str) -> bool:
@@ -109,8 +114,8 @@ def _buy_among_readers(shopper: Shopper, item: Item) -> bool:
     with concurrently(lambda: lookups.append(shopper.client.lookup(item)), READERS):
         shopper.buy(2, item)
     served = [each for each in lookups if each.ok]
-    if len(served) < len(lookups):
-        shopper.notes.append("Some concurrent lookups failed.")
+    if failed := [each for each in lookups if not each.ok]:
+        shopper.note_failed(failed[0], "Some concurrent lookups failed")
     return shopper.verify_stock(item, "stale_fill", served) and bool(served)
 
 
@@ -125,7 +130,7 @@ def race(shopper: Shopper) -> str:
     account, contested = shopper.accounts[item], 0
     shopper.verify_stock(item)
     initial = account.start
-    calls: list[Call] = []
+    failed: list[Call] = []
     for number in _rounds(initial, SELL_OUT_S):
         stock = account.start - shopper.spare
         # Single units come first: many of them succeed, so they also compete for order numbers.
@@ -135,14 +140,19 @@ def race(shopper: Shopper) -> str:
             break
         calls = _rush(shopper, item, quantity, BUYERS - (winners == BUYERS))
         rejected = [each for each in calls if each.meaning.outcome == REFUSED]
-        too_few = rejected and sum(each.ok for each in calls) < winners
-        problem = shopper.wrong_rejection(rejected[0]) if too_few else None
-        verified = shopper.verify_stock(item)
+        too_few = sum(each.ok for each in calls) < winners
+        problem = shopper.wrong_rejection(rejected[0]) if rejected and too_few else None
+        try:
+            verified = shopper.verify_stock(item)
+        except Failure:
+            _rule_out_restocking(shopper, item)
+            raise
         if problem:
             raise problem
-        if any(each.meaning.outcome not in (OK, REFUSED, ERROR) for each in calls):
-            shopper.notes.append("Some concurrent purchases have an unknown outcome.")
-        elif verified and winners < len(calls) and any(each.ok for each in calls):
+        known = (OK, REFUSED) if too_few else (OK, REFUSED, ERROR)
+        if failed := [each for each in calls if each.meaning.outcome not in known]:
+            shopper.note_failed(failed[0], "Some concurrent purchases failed")
+        elif verified and winners < len(calls) and not too_few:
             contested += 1
         if account.start - shopper.spare >= stock:  # restocked, or nobody could buy
             break
@@ -150,9 +160,26 @@ def race(shopper: Shopper) -> str:
     _sell_back(shopper, item, initial)
     if contested:
         return f"{plural(contested, 'race')} of {BUYERS} buyers for the last units"
-    if failed := [each for each in calls if each.meaning.outcome not in (OK, REFUSED)]:
+    if failed:
         raise unusable(failed[0])
-    raise NotChecked(f"No race for the last units of {item} completed. Give it less stock.")
+    raise NotChecked(f"{item} was restocked before any race, or has too much stock to sell out.")
+
+
+def _rule_out_restocking(shopper: Shopper, item: Item) -> None:
+    """A restock looks like overselling if other buyers take the new units. So ask for too much
+    and then sell out alone. Raises NotChecked if the stock rises against the file's rule."""
+    lab, before = shopper.lab, shopper.lookup(item)
+    for number in _rounds(1000 * shopper.restocks, 20):
+        if (stock := before.meaning.quantity) < 0:
+            return
+        wanted = (stock // 4 if number else stock) + 1
+        call = shopper.trade(item, min(wanted, lab.api.largest_order))
+        left, after = stock + call.change * call.ok, shopper.lookup(item)
+        if left < lab.restock_below and after.meaning.quantity in (left, lab.restock_to):
+            return
+        if after.meaning.quantity > stock:
+            raise NotChecked(RESTOCKED.format(item), before, call, after)
+        before = after
 
 
 def _rush(shopper: Shopper, item: Item, quantity: int, buyers: int) -> list[Call]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Final
 
 from emporium.lab._check_lab.client import Call
@@ -56,17 +56,21 @@ class FaultChecks:
         return f"{len(self._replicas)} replicas killed in turn"
 
     def _is_due_to_restart(self, failure: Failure) -> bool:
-        """True if all replicas are up, if the order was placed during an outage, or if new orders
-        are intact, which shows that replication and failover work."""
-        if not self._processes.down or any(failure.calls[0].sent in each for each in self._outages):
+        """A bad restart loses the oldest order or those of an outage, but keeps new orders. Bad
+        replication loses new orders, or leaves gaps elsewhere."""
+        orders = list(self._shopper.orders.values())
+        missed = [each for each in orders if any(each.sent in span for span in self._outages)]
+        if not self._processes.down or failure.calls[0] in missed:
             return True
-        if failure.rule == "unavailable":
+        if failure.rule == "unavailable" or not self._intact(self._fresh):
             return False
-        try:
-            self._shopper.verify_orders(self._fresh)
-        except Failure:
-            return False
-        return True
+        return failure.rule != "lost_order" or not self._intact(orders[:1] + missed)
+
+    def _intact(self, orders: list[Call]) -> bool:
+        with suppress(Failure):
+            self._shopper.verify_orders(orders)
+            return True
+        return False
 
     def _finish_turn(self, name: str) -> None:
         try:

@@ -61,6 +61,12 @@ class Api(Struct, frozen=True):
         return PLACEHOLDER.findall(" ".join([self.buy, *map(str, self.fields.values())]))
 
     @property
+    def numbered(self) -> bool:
+        """Whether a purchase returns an order number. That is optional in the bookstore."""
+        usual = "{quantity}" in self.placeholders and not self.accepted
+        return bool(self.order or self.number_field or usual)
+
+    @property
     def largest_order(self) -> int:
         """The most units that one purchase can buy."""
         return self.max_quantity if "{quantity}" in self.placeholders else 1

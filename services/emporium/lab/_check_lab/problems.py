@@ -7,6 +7,7 @@ from typing import Final
 from emporium.client.orders import BUY, READ, SELL
 from emporium.lab._check_lab.client import Call
 from emporium.lab._check_lab.responses import ORDER, UNCLEAR
+from emporium.lab.checkers.history import UNKNOWN
 
 _REQUEST_SETTINGS: Final = {
     READ: "items and api.lookup",
@@ -59,4 +60,6 @@ def unusable(call: Call) -> NotChecked:
     else:
         also = "" if call.reply.status else "url, "
         message = f"A request did not succeed. Check the store's output, and {also}{request}."
+        if call.reply.status and call.meaning.outcome == UNKNOWN:
+            message += " If this is how the store says no, add a phrase to api.rejected."
     return NotChecked(message, call)

@@ -20,6 +20,8 @@ from emporium.local import processes
 MAX_OUTPUT: Final = 128 * 1024
 MARKER: Final = "CHECK_LAB_PROCESS"
 """An inherited variable, which identifies a daemon that has left its parent and its group."""
+_WATCHDOG: Final = """read line; kill -s KILL -- "-$1"
+kill -s KILL $(grep -ls "$2" /proc/[0-9]*/environ | cut -d/ -f3)"""
 
 
 class ProcessTree:
@@ -40,7 +42,7 @@ class ProcessTree:
         )
         self._key = processes.key_of(self._shell.pid)
         self._watchdog = subprocess.Popen(  # in case a grader's time limit kills us
-            ["/bin/sh", "-c", f"read line; kill -s KILL -- -{self._shell.pid}"],
+            ["/bin/sh", "-c", _WATCHDOG, "watchdog", str(self._shell.pid), self._marker],
             stdin=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
@@ -91,7 +93,8 @@ class ProcessTree:
 
     def kill(self) -> int:
         """End all processes. Returns the command's exit status."""
-        os.killpg(self._key.pid, signal.SIGSTOP)  # takes effect before the slow search for members
+        with suppress(OSError):  # takes effect before the slow search for members
+            os.killpg(self._key.pid, signal.SIGSTOP)
         deadline = time.monotonic() + 10
         while self.send(signal.SIGKILL) and time.monotonic() < deadline:
             time.sleep(processes.POLL_S)

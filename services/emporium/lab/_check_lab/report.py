@@ -123,7 +123,9 @@ def _explanation(check: Plain) -> str:
             response = f"{each['status'] or ''} {each['response']}".strip()
             lines.append(f"{each['until'] / 1000:9.3f} s    → {response}")
     cause = wrapped(f"Usual cause: {check['cause']}")
-    advice = f"{cause}\nLesson: {check['lesson']}" if check["cause"] else ""
+    advice = (
+        f"{cause}\nLesson, in Emporium's repository: {check['lesson']}" if check["cause"] else ""
+    )
     return "\n\n".join(filter(None, [wrapped(check["message"]), "\n".join(lines), advice]))
 
 

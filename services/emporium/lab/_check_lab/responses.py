@@ -27,11 +27,9 @@ UNCLEAR: Final = "unclear"
 _STOCK: Final = ("quantity", "stock", "qty", "count")
 _NUMBER: Final = ("order_number", "transaction_number", "order_no", "order_id", "number")
 _ITEM: Final = ("name", "stock_name", "product_name", "toy_name", "item", "item_number")
-_ACCEPTED: Final = re.compile(
-    r"success|succeed|bought|^\W*(result\W+)?(true|ok)\W*$", re.IGNORECASE
-)
+_ACCEPTED: Final = re.compile(r"success|succeed|bought|^ok$", re.IGNORECASE)
 _REJECTED: Final = re.compile(
-    r"fail|unsuccess|out.of.stock|sold.out|insufficient|invalid|no such|^\W*(false|null)\W*$"
+    r"fail|unsuccess|out.of.stock|sold.out|insufficient|invalid|no such"
     r"|(not|n't) (be )?(found|enough|exist|available|in stock|bought|succe)",
     re.IGNORECASE,
 )
@@ -45,7 +43,7 @@ class Meaning:
     outcome: str
     number: str = ""  # of a purchase; empty if the store has no order numbers
     quantity: int = 0  # the stock of an item, or the units of an order
-    item: str = ""  # of an order
+    names: tuple[str, ...] = ()  # in an order, of which one is its item; lowercase
     side: str = ""  # of an order, if it says so
 
 
@@ -85,6 +83,23 @@ class _Body:
         found = (self._fields.get(_key(name)) for name in ([setting] if setting else usual))
         return next((each for each in found if each is not None), None)
 
+    def says(self, phrases: re.Pattern[str]) -> bool:
+        """Whether a text value matches. Names of fields do not count."""
+        values = [self.value, *self._fields.values()]
+        return any(phrases.search(each) for each in values if isinstance(each, str))
+
+    def flag(self) -> bool | None:
+        """The value of a Boolean such as `success`, if there is one."""
+        for name, value in {"": self.value, **self._fields}.items():
+            word = str(value).strip().casefold()
+            if _ACCEPTED.search(name) and not _REJECTED.search(name):
+                word = {"1": "true", "0": "false", "yes": "true", "no": "false"}.get(word, word)
+            elif name not in ("", "status", "result"):
+                continue
+            if word in ("true", "false"):
+                return word == "true"
+        return None
+
 
 def interpret(api: Api, kind: str, reply: Reply) -> Meaning:
     """The meaning of the response to a request of this kind."""
@@ -94,21 +109,19 @@ def interpret(api: Api, kind: str, reply: Reply) -> Meaning:
         error = None
     status = max(reply.status, min(integer(body.field("code")) or 0, 500) if error else 0)
     rejected = _has(reply.text, api.rejected)
-    if status == HTTPStatus.INTERNAL_SERVER_ERROR and reply.status and (error or rejected):
-        return Meaning(ERROR)
-    if not reply.status or status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+    if reply.status in (0, HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS):
         return Meaning(UNKNOWN)
-    if status in (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS):
-        return Meaning(UNKNOWN)
-    negative = body.field("", ("success", "status", "result")) is False
-    if status >= HTTPStatus.BAD_REQUEST or error or rejected or negative:
+    if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+        reported = error and status == HTTPStatus.INTERNAL_SERVER_ERROR
+        return Meaning(ERROR if reported or rejected else UNKNOWN)
+    if status >= HTTPStatus.BAD_REQUEST or error or rejected or body.flag() is False:
         return Meaning(REFUSED)
     if status >= HTTPStatus.MULTIPLE_CHOICES:
         return Meaning(UNCLEAR)
     if found := _content(api, kind, body, reply.text):
         return found
-    empty = kind in (READ, ORDER) and body.value in ({}, [])
-    return Meaning(REFUSED if empty or _REJECTED.search(reply.text) else UNCLEAR)
+    empty = kind in (READ, ORDER) and body.value in ({}, [], None)
+    return Meaning(REFUSED if empty or body.says(_REJECTED) else UNCLEAR)
 
 
 def _has(text: str, phrases: Iterable[str]) -> bool:
@@ -120,22 +133,23 @@ def _content(api: Api, kind: str, body: _Body, text: str) -> Meaning | None:
         stock = integer(body.field(api.stock_field, _STOCK))
         return None if stock is None else Meaning(OK, quantity=stock)
     if kind == ORDER:
-        item = body.field(api.item_field, _ITEM)
+        found = (body.field(api.item_field or each) for each in _ITEM)
+        names = tuple(str(each).strip().casefold() for each in found if each is not None)
         quantity = integer(body.field(api.quantity_field, _STOCK))
         sides = {str(api.types[0]).casefold(): BUY, str(api.types[1]).casefold(): SELL}
         side = sides.get(str(body.field("", ("type", "trade_type"))).casefold(), "")
-        if item is None or quantity is None:
+        if not names or quantity is None:
             return None
-        return Meaning(OK, quantity=abs(quantity), item=str(item).strip(), side=side)
-    if not (api.order or api.number_field):
+        return Meaning(OK, quantity=abs(quantity), names=names, side=side)
+    if not api.numbered:
         if api.accepted:
             return Meaning(OK) if _has(text, api.accepted) else None
-        if _REJECTED.search(text):
+        if body.says(_REJECTED):
             return None
         numbered = integer(body.field("", _NUMBER))
         if numbered is not None:
             return Meaning(OK if numbered >= api.first_order else REFUSED)
-        return Meaning(OK) if _ACCEPTED.search(text) else None
+        return Meaning(OK) if body.flag() or body.says(_ACCEPTED) else None
     value = body.field(api.number_field, _NUMBER)
     if (number := integer(body.value if value is None else value)) is not None:
         shown = value.strip() if isinstance(value, str) else str(number)  # keeps leading zeros

@@ -104,18 +104,20 @@ class Run:
         for name in names:
             if name in BASIC:
                 result = self._check(name, partial(BASIC[name], shopper), shopper)
-            elif not (shopper.lab.process if name == "restart" else shopper.lab.groups()):
-                lacks = "no replicated role" if shopper.lab.process else "no [[process]]"
-                result = Result(NotChecked(f"The file has {lacks}."), required=bool(self.selected))
-            elif name == "recovery" and faults.recovery_failure:
-                result = Result(faults.recovery_failure)
+            elif name in self.results:
+                result = self.results[name]
+            elif reason := _inapplicable(name, shopper.lab):
+                self.results[name] = Result(NotChecked(reason), required=name in self.selected)
+                continue
             elif damaged_by:
                 result = Result(NotChecked(f"{title(damaged_by)} must pass first."))
             else:
                 result = self._check(name, partial(WITH_FAULTS[name], faults), shopper)
-            if name in WITH_FAULTS and result.verdict != PASSED and shopper.lab.groups():
+            if name in WITH_FAULTS and result.verdict != PASSED:
                 damaged_by = name if result.verdict == FAILED else damaged_by or name
             self.results[name] = result
+            if faults.recovery_failure:
+                self.results["recovery"] = Result(faults.recovery_failure)
             try:
                 processes.require_running()
             except NotChecked as exited:
@@ -127,7 +129,23 @@ class Run:
         self.progress(f"{title(name)} …")
         began, shopper.notes = time.monotonic(), []
         try:
-            return Result(check(), time.monotonic() - began, [*dict.fromkeys(shopper.notes)])
+            outcome: str | Problem = check()
         except Problem as problem:
             shopper.orders.clear()  # later checks are not blamed for these
-            return Result(problem, time.monotonic() - began)
+            outcome = problem
+        failed = isinstance(outcome, Failure)
+        return Result(
+            outcome, time.monotonic() - began, () if failed else [*dict.fromkeys(shopper.notes)]
+        )
+
+
+def _inapplicable(check: str, lab: lab_file.Lab) -> str:
+    """Why a check with faults does not apply to this store, if so."""
+    if not lab.process:
+        return "The file has no [[process]]."
+    if check != "restart" and not lab.groups():
+        return "The file has no replicated role."
+    catalogs = sum(each.role == "catalog" for each in lab.process)
+    if check == "recovery" and not lab.api.numbered and catalogs <= 1:
+        return "Without order numbers or catalog replicas, no response shows a replica's data."
+    return ""

@@ -6,6 +6,7 @@ import random
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext
+from dataclasses import replace
 from functools import partial
 from typing import Final, TypeVar
 
@@ -14,9 +15,9 @@ from emporium.client.orders import BUY
 from emporium.lab._check_lab.client import Call, CourseClient, Item
 from emporium.lab._check_lab.lab_file import Lab
 from emporium.lab._check_lab.problems import Failure, NotChecked, unusable
-from emporium.lab._check_lab.responses import ORDER, UNCLEAR
+from emporium.lab._check_lab.responses import ORDER, UNCLEAR, Meaning
 from emporium.lab._check_lab.stock import StockAccount
-from emporium.lab.checkers.history import REFUSED
+from emporium.lab.checkers.history import OK, REFUSED
 from emporium.lab.workload.engine import Behavior, LoadEngine
 
 T = TypeVar("T")
@@ -24,7 +25,7 @@ LOOKUPS: Final = 3
 """Consecutive lookups that must be right, because a frontend may rotate between replicas."""
 UNITS_PER_ROUND: Final = 25
 """The units that a whole run needs at scale 1."""
-_RESTOCKED: Final = (
+RESTOCKED: Final = (
     "The stock of {} rose by itself, so it could not always be compared with the purchases."
     " Set restock_below and restock_to, or turn restocking off."
 )
@@ -76,6 +77,7 @@ class Shopper:
         self.scale = 1  # how often the stock allows a step to be repeated
         # The stocks lab requires more stock than the quantity, so its last unit may be unsellable.
         self.spare = int(lab.edition == "stocks")
+        self.restocks = lab.edition != "stocks"
         self._working: set[str] = set()  # kinds of requests that have succeeded
 
     def open(self) -> None:
@@ -96,7 +98,7 @@ class Shopper:
 
     def pick(self, units: int = 1) -> Item:
         """A random item with that many units, if possible a trusted item with more."""
-        deadline = time.monotonic() + self.lab.restock_seconds * (self.lab.edition != "stocks")
+        deadline = time.monotonic() + self.lab.restock_seconds * self.restocks
         while True:
             left = {item: each.lowest - self.spare - units for item, each in self.accounts.items()}
             if stocked := [item for item in left if left[item] >= 0]:
@@ -136,8 +138,16 @@ class Shopper:
         return self._insist(lambda: [purchase() for _ in range(count)])
 
     def lookup(self, item: Item) -> Call:
-        """A successful lookup."""
-        return self._insist(lambda: _served(self.client.lookup(item)))
+        """A successful lookup. Some stores answer with an error when the stock is 0."""
+
+        def read() -> Call:
+            call = self.client.lookup(item)
+            sold_out = item in self.accounts and self.accounts[item].lowest <= 0
+            if sold_out and call.meaning.outcome == REFUSED:
+                return replace(call, meaning=Meaning(OK))
+            return _served(call)
+
+        return self._insist(read)
 
     def verify_orders(self, purchases: Sequence[Call] | None = None) -> None:
         """Read back these orders, or all."""
@@ -145,10 +155,13 @@ class Shopper:
         def read_all() -> None:
             for placed in list(self.orders.values()) if purchases is None else purchases:
                 call = _served(placed, self.client.order(placed.meaning.number))
-                self._working.add(ORDER)
                 found = call.meaning
-                stored = (found.item.casefold(), found.quantity, found.side or placed.kind)
-                if stored != (str(placed.item).casefold(), placed.quantity, placed.kind):
+                is_item = any(str(each).casefold() in found.names for each in self.accounts)
+                if not is_item and ORDER not in self._working:  # the field may be a title
+                    raise unusable(replace(call, meaning=Meaning(UNCLEAR)))
+                self._working.add(ORDER)
+                same = found.quantity == placed.quantity and found.side in ("", placed.kind)
+                if not same or str(placed.item).casefold() not in found.names:
                     message = f"Order {call.item} differs from the purchase."
                     raise Failure("changed_order", message, placed, call)
 
@@ -159,24 +172,31 @@ class Shopper:
 
     def _insist(self, step: Callable[[], T]) -> T:
         """Repeat a step until all of its requests succeed, or one fails after the failover time."""
-        seconds, pause_s = self.lab.failover_seconds, 0.25
-        deadline = time.monotonic() + seconds
+        deadline, pause_s = time.monotonic() + self.lab.failover_seconds, 0.25
+        call: Call | None = None
         while True:
             try:
-                return step()
+                result = step()
             except _Unserved as unserved:
                 calls: tuple[Call, ...] = unserved.args
+            else:
+                if call:
+                    self.note_failed(call, "Requests failed for less than failover_seconds")
+                return result
             call = calls[-1]
             definite = call.meaning.outcome == UNCLEAR or (
                 call.meaning.outcome == REFUSED and call.kind == BUY and BUY in self._working
             )
             if call.sent / 1e9 >= deadline or (definite and not self.faulty):
                 raise self._unserved(calls)
-            self.notes.append(
-                f"Some requests failed, for less than failover_seconds ({seconds:g})."
-            )
             time.sleep(max(0, min(pause_s, deadline - time.monotonic())))
             pause_s *= 2
+
+    def note_failed(self, call: Call, what: str) -> None:
+        """Report failed requests that are no violation, with one example."""
+        if not any(each.startswith(what) for each in self.notes):
+            response = f"{call.reply.status or ''} {call.reply.text[:80]}".strip()
+            self.notes.append(f"{what}, such as {call.request} → {response}")
 
     def _unserved(self, calls: Sequence[Call]) -> Failure | NotChecked:
         call = calls[-1]
@@ -211,7 +231,7 @@ class Shopper:
         """Verify the current stock and earlier `lookups`, while no purchase is in flight. False
         if an unexpected restock prevents that."""
         account, stale_s = self.accounts[item], self.lab.stale_seconds
-        may_rise |= account.lowest < account.restock.below
+        may_rise = (may_rise and self.restocks) or account.lowest < account.restock.below
         fail = partial(self._stock_problem, account, stale_rule)
         current = 0
         while current < LOOKUPS:
@@ -220,7 +240,7 @@ class Shopper:
             if current:
                 continue
             if may_rise and call.meaning.quantity > account.highest:
-                self.notes.append(_RESTOCKED.format(item))
+                self.notes.append(RESTOCKED.format(item))
                 time.sleep(stale_s)
                 account.restart_from(self.lookup(item))
                 return False
@@ -244,5 +264,5 @@ class Shopper:
             before = [self.lookup(call.item).meaning.quantity for _ in range(LOOKUPS)]
             time.sleep(self.lab.restock_seconds)
             if (later := self.lookup(call.item)).meaning.quantity > max(before):
-                return NotChecked(_RESTOCKED.format(call.item), call, later)
+                return NotChecked(RESTOCKED.format(call.item), call, later)
         return account.failure(call, rule)

@@ -47,8 +47,13 @@ class StockAccount:
         return self.start + sum(max(each.change, 0) for each in self.trades + self.unresolved)
 
     def restart_from(self, lookup: Call) -> None:
-        """Take a new baseline. A store that reported an error has finished that purchase."""
-        self.unresolved += [each for each in self.trades if each.meaning.outcome not in (OK, ERROR)]
+        """Take a new baseline. An error for more units than are left was a rejection."""
+        self.unresolved += [
+            each
+            for each in self.trades
+            if not each.ok
+            and (each.meaning.outcome != ERROR or each.quantity <= lookup.meaning.quantity)
+        ]
         self.baseline, self.trades = lookup, []
 
     def explains(self, seen: Call | None = None, stale_s: float = 0) -> bool:

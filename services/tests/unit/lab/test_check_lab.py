@@ -69,7 +69,7 @@ def test_faults_are_not_checked_without_processes():
     [
         restocking(1, 100),
         restocking(1, 5000),
-        restocking(10, 100),
+        store_with(lookup=lambda s, n: ToyStore.lookup(s, n) if s.stock.get(n) else s.reject()),
         store_with(reject=lambda _: json_response({"error": {"code": 404}})),
         store_with(reject=lambda _: json_response({"error": {"message": "no"}}, 500)),
         store_with(reject=lambda _: json_response({"order_no": -1, "message": "Trade failed!"})),
@@ -327,3 +327,85 @@ def test_every_lesson_exists():
     """Failures refer to headings in the manual."""
     links = " ".join(f"[x]({each.lesson})" for each in advice.ADVICE.values())
     assert links and not repository.broken_links(repository.ROOT / "README.md", links)
+
+
+def restock_on_rejection(self, name, quantity):
+    """Replaces `allows`."""
+    if not (enough := self.stock[name] >= quantity):
+        self.stock[name] = 100
+    return enough
+
+
+@pytest.mark.parametrize(
+    "store", [restocking(50, 100), restocking(1, 5), store_with(allows=restock_on_rejection)]
+)
+def test_an_undeclared_restock_is_not_overselling(store):
+    """The other buyers hide it by buying the new units."""
+    for stock in (23, 83, 100):
+        store.stock = dict.fromkeys(store.stock, stock)
+        status, report = check(store, "--checks", "race")
+        assert status != 1
+    assert "restock_below" in str(report["checks"])
+
+
+class Bookstore(ToyStore):
+    """Sells single copies without order numbers."""
+
+    def __init__(self, accepted="bought", rejected="failed"):
+        super().__init__()
+        self.stock, self.replies = {"1": 20, "2": 20}, (rejected, accepted)
+
+    def route(self, request):
+        _, verb, name = request.path.split("/")
+        if verb == "lookup":
+            return self.lookup(name)
+        return json_response(self.replies[self.buy(name, 1).status_code == 200])
+
+
+@pytest.mark.parametrize(
+    "replies",
+    [
+        ({"result": "Success"}, {"result": "Failed"}),
+        ({"bought": True, "failed": False}, {"bought": False, "failed": True}),
+        ({"success": 1}, {"success": 0}),
+        ({"buy_success": "True"}, {"buy_success": "False"}),
+        ("Bought book", "Purchase unsuccessful"),
+    ],
+)
+def test_a_bookstore_needs_no_order_numbers(replies):
+    """The name of a field does not make a success."""
+    status, report = check(Bookstore(*replies), edition="bookstore", restock_seconds=0)
+    assert (status, with_verdict(report, "passed")) == (0, WITHOUT_FAULTS)
+
+
+def test_numbers_are_compared_without_an_order_lookup():
+    """They are still in the responses."""
+    store = store_with(accept=lambda self, _: ToyStore.accept(self, 7))
+    assert violations(check(store, api='order = ""')[1])["race"] == "reused_number"
+
+
+def test_server_errors_in_a_race_are_reported_and_may_take_effect_later():
+    """A frontend may report its backend's timeout as status 500."""
+    count = itertools.count()
+
+    def buy(self, name, quantity):
+        if (number := next(count)) == 3:
+            return json_response({"error": {"code": 500}}, 500)
+        self.stock[name] -= number == 12
+        return ToyStore.buy(self, name, quantity)
+
+    status, report = check(store_with(buy=buy), "--checks", "race")
+    assert status == 0 and report["checks"][0]["notes"]
+
+
+@pytest.mark.parametrize(("api", "status"), [("", 2), ('rejected = ["none left"]', 0)])
+def test_status_503_is_a_rejection_only_if_declared(api, status):
+    """It may also be a passing outage."""
+    store = store_with(reject=lambda _: json_response({"error": "none left"}, 503))
+    assert check(store, "--checks", "api", api=api)[0] == status
+
+
+def test_stocks_do_not_restock():
+    """A rising stock is a violation there."""
+    store = store_with(deduct=lambda self, name, q: ToyStore.deduct(self, name, -abs(q)))
+    assert violations(check(store, edition="stocks")[1]) == {"cache": "wrong_stock"}
