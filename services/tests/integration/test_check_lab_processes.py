@@ -24,7 +24,7 @@ from tests.support.student_store import (
 )
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.local
+pytestmark = [pytest.mark.local, pytest.mark.timeout(900)]
 
 DEFAULT = ["api", "cache", "race", "crash", "recovery"]
 FOUND_BY = {1: "api", 2: "cache", 3: "cache", 4: "race", 5: "crash", 6: "crash", 7: "recovery"}

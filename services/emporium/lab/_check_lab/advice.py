@@ -16,7 +16,7 @@ _LESSON: Final = "docs/teaching/fix-a-store.md#"
 _ATOMIC: Final = f"{_LESSON}4-atomic-updates"
 _NUMBERING: Final = Advice(
     "Choosing an order's number and storing the order are not one locked step, or the number is"
-    " used as a position in a list.",
+    " used as a position in a list, or a field is not stored.",
     _ATOMIC,
 )
 ADVICE: Final = {
@@ -27,7 +27,8 @@ ADVICE: Final = {
         f"{_LESSON}1-error-responses",
     ),
     "stale_stock": Advice(
-        "The catalog sends no invalidation, or the frontend removes the wrong cache entry.",
+        "The catalog sends no invalidation, or the frontend removes the wrong cache entry."
+        " If invalidation is only late, raise stale_seconds.",
         f"{_LESSON}2-cache-invalidation",
     ),
     "stale_fill": Advice(
@@ -53,18 +54,20 @@ ADVICE: Final = {
     "changed_order": _NUMBERING,
     "unavailable": Advice(
         "The frontend chooses no new leader for this kind of request, forgets replicas that were"
-        " down, or the leader does not handle an unreachable follower.",
+        " down, or the leader does not handle an unreachable follower. If the store only needs"
+        " longer, raise failover_seconds and recovery_seconds.",
         f"{_LESSON}5-failover",
     ),
     # After a fault, its kind says more about the cause than the symptom does.
     "crash": Advice(
         "The followers do not receive or store each update, drop updates that arrive out of"
-        " order, or do not advance their order number.",
+        " order, or do not advance their order number. If they only lag, raise stale_seconds.",
         f"{_LESSON}6-replication",
     ),
     "recovery": Advice(
         "A restarted replica does not reload its data, fetch what it missed, or advance its order"
-        " number. If it only needs longer, raise recovery_seconds.",
+        " number. If it only needs longer, raise recovery_seconds. Wrong stock can also mean that"
+        " purchases reach only one catalog.",
         f"{_LESSON}7-catching-up",
     ),
     "load": Advice(
@@ -86,5 +89,5 @@ ADVICE: Final = {
 
 def advice_for(check: str, rule: str) -> Advice:
     """The advice for a rule that was violated in a check."""
-    failover = rule == "unavailable" and check in ("crash", "load")
+    failover = rule == "unavailable" and check in ("crash", "recovery", "load")
     return ADVICE[check if check in ADVICE and not failover else rule]

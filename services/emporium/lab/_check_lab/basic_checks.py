@@ -145,8 +145,12 @@ def race(shopper: Shopper) -> str:
         try:
             verified = shopper.verify_stock(item)
         except Failure:
-            _rule_out_restocking(shopper, item)
-            raise
+            if not _restocks_otherwise(shopper, item):
+                raise
+            shopper.notes.append(RESTOCKED.format(item))
+            account.restart_from(shopper.lookup(item))
+            account.trusted = True
+            break
         if problem:
             raise problem
         known = (OK, REFUSED) if too_few else (OK, REFUSED, ERROR)
@@ -165,21 +169,22 @@ def race(shopper: Shopper) -> str:
     raise NotChecked(f"{item} was restocked before any race, or has too much stock to sell out.")
 
 
-def _rule_out_restocking(shopper: Shopper, item: Item) -> None:
+def _restocks_otherwise(shopper: Shopper, item: Item) -> bool:
     """A restock looks like overselling if other buyers take the new units. So ask for too much
-    and then sell out alone. Raises NotChecked if the stock rises against the file's rule."""
+    and then sell out alone. True if the stock rises against the file's rule."""
     lab, before = shopper.lab, shopper.lookup(item)
     for number in _rounds(1000 * shopper.restocks, 20):
         if (stock := before.meaning.quantity) < 0:
-            return
+            break
         wanted = (stock // 4 if number else stock) + 1
         call = shopper.trade(item, min(wanted, lab.api.largest_order))
         left, after = stock + call.change * call.ok, shopper.lookup(item)
         if left < lab.restock_below and after.meaning.quantity in (left, lab.restock_to):
-            return
+            break
         if after.meaning.quantity > stock:
-            raise NotChecked(RESTOCKED.format(item), before, call, after)
+            return True
         before = after
+    return False
 
 
 def _rush(shopper: Shopper, item: Item, quantity: int, buyers: int) -> list[Call]:

@@ -16,6 +16,7 @@ from emporium.lab.checkers.history import now_ns
 from emporium.ops.terminal import plural
 
 BUYERS: Final = 4
+_DIVERGED: Final = "The replicas diverged. Fix Recovery first."
 
 
 class FaultChecks:
@@ -41,15 +42,17 @@ class FaultChecks:
             for name in group:
                 self._fresh = []
                 try:
-                    self._prepare()
+                    self._prepare(must_buy=self._lab.shows_data_of(name))
                     self._kill_and_serve(name)
                 except Failure as failure:
                     if self.recovery_failure:
-                        raise NotChecked("The replicas diverged. Fix Recovery first.") from None
+                        raise NotChecked(_DIVERGED) from None
                     first_kill = name == group[0] and name in self._processes.down
                     if first_kill or not self._is_due_to_restart(failure):
                         raise
                     self.recovery_failure = failure
+                    if failure.rule in ("wrong_stock", "oversold"):  # may be replication too
+                        raise NotChecked(_DIVERGED) from None
                     self._shopper.orders.clear()
                     self._finish_turn(name)
                 self._restart(name)
@@ -79,13 +82,15 @@ class FaultChecks:
             else:
                 self._kill_and_serve(name)
         except Failure:
-            raise NotChecked("The replicas diverged. Fix Recovery first.") from None
+            raise NotChecked(_DIVERGED) from None
 
     def recovery(self) -> str:
         """Kill in turn again after `crash`, so that replicas that missed orders take over."""
-        victims = [name for group in self._lab.groups() for name in group[:-1]]
+        groups = [group for group in self._lab.groups() if self._lab.shows_data_of(group[0])]
+        # After 3, 2 and 1, killing 2 and 3 hits a leader whether the highest or lowest ID leads.
+        victims = [name for group in groups for name in reversed(group[:-1])]
         for name in victims:
-            self._prepare()
+            self._prepare(must_buy=False)
             self._kill_and_serve(name)
             self._restart(name)
         self._verify_at_rest()
@@ -146,15 +151,13 @@ class FaultChecks:
             time.sleep(left_s)
         self._processes.require_running()
 
-    def _prepare(self) -> None:
+    def _prepare(self, *, must_buy: bool = True) -> None:
         """Buy while all replicas are up, and allow for asynchronous replication."""
         shopper = self._shopper
         self._wait_for_recovery()
         try:
-            self._fresh = shopper.buy(min(shopper.scale - 1, 2))
+            self._fresh = shopper.buy(max(min(shopper.scale - 1, 2), must_buy))
             if not shopper.faulty:
-                if self._lab.api.order and not shopper.orders:
-                    shopper.buy()
                 self._verify()
         except Failure as failure:
             if shopper.faulty:
@@ -164,7 +167,7 @@ class FaultChecks:
 
     def _inject(self, fault: Callable[[str], None], name: str) -> None:
         self._shopper.faulty = True
-        self._stock_at_risk |= any(p.name == name and p.role != "order" for p in self._lab.process)
+        self._stock_at_risk |= self._lab.has_stock(name)
         fault(name)
 
     def _kill_and_serve(self, name: str) -> None:

@@ -101,6 +101,14 @@ class Lab(Struct, frozen=True):
     restock_to: Positive = 100
     restock_seconds: Seconds = 12
 
+    def shows_data_of(self, name: str) -> bool:
+        """Whether responses depend on what this process has stored."""
+        return self.api.numbered or self.has_stock(name)
+
+    def has_stock(self, name: str) -> bool:
+        """Whether this process may store or cache the stock."""
+        return any(each.name == name and each.role != "order" for each in self.process)
+
     def groups(self) -> list[list[str]]:
         """The names in each replicated role, with the labs' leader, the highest ID, first.
         Frontends are left out, because all requests go to one of them."""
@@ -120,10 +128,10 @@ def read(path: Path) -> Lab:
     text, _ = read_text(path)
     try:
         table = tomllib.loads(text)
-        _known_keys(table, Lab, "a setting")
-        _known_keys(table.get("api"), Api, "a setting below [api]")
+        _known_keys(table, Lab, "at the top")
+        _known_keys(table.get("api"), Api, "below [api]")
         for each in table["process"] if isinstance(table.get("process"), list) else ():
-            _known_keys(each, ProcessSpec, "a setting below [[process]]")
+            _known_keys(each, ProcessSpec, "below [[process]]")
         _one_of("edition", table.get("edition", ""), *STANDARD)
         if isinstance(api := table.get("api", {}), dict):
             table["api"] = STANDARD[table["edition"]] | api
@@ -140,13 +148,14 @@ def _one_of(what: str, value: object, *allowed: str) -> None:
         raise ValueError(f"{what} is {value!r}; allowed: {', '.join(allowed)}")
 
 
-def _known_keys(table: object, kind: type[Struct], what: str) -> None:
+def _known_keys(table: object, kind: type[Struct], where: str) -> None:
     for key in table if isinstance(table, dict) else ():
         if kind is not Lab and key in Lab.__struct_fields__:
             raise ValueError(f"move {key} to the top, above [api] and [[process]]")
         if kind is not Api and key in Api.__struct_fields__:
             raise ValueError(f"move {key} below a line [api], at the end of the file")
-        _one_of(what, key, *kind.__struct_fields__)
+        if key not in (known := kind.__struct_fields__):
+            raise ValueError(f"unknown setting {key!r} {where}; allowed: {', '.join(known)}")
 
 
 def _validate(lab: Lab, directory: Path) -> None:

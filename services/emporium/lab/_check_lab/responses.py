@@ -24,7 +24,7 @@ way, so it is a valid rejection, but a purchase may have taken effect."""
 UNCLEAR: Final = "unclear"
 """The outcome of a response that was not understood."""
 
-_STOCK: Final = ("quantity", "stock", "qty", "count")
+_STOCK: Final = ("quantity", "stock", "qty", "count", "in_stock")
 _NUMBER: Final = ("order_number", "transaction_number", "order_no", "order_id", "number")
 _ITEM: Final = ("name", "stock_name", "product_name", "toy_name", "item", "item_number")
 _ACCEPTED: Final = re.compile(r"success|succeed|bought|^ok$", re.IGNORECASE)
@@ -33,7 +33,9 @@ _REJECTED: Final = re.compile(
     r"|(not|n't) (be )?(found|enough|exist|available|in stock|bought|succe)",
     re.IGNORECASE,
 )
-_LABELLED: Final = re.compile(r"(\b\w{1,40}(?: \w{1,40})?)['\"]? ?[:=] *['\"]?([^\n,;'\"<{}]+)")
+_LABELLED: Final = re.compile(
+    r"(\b\w{1,40}(?: \w{1,40})?)['\"]? ?[:=] *['\"]?((?:[^\n,;'\"<{}]|,(?=\d{3}))+)"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,8 +55,8 @@ def _key(name: str) -> str:
 
 def integer(value: object) -> int | None:
     """The value of a number or a numeral without a fraction."""
-    found = re.fullmatch(r"(-?[0-9]{1,30})(\.0*)?", str(value).strip())
-    return int(found[1]) if found else None
+    found = re.fullmatch(r"(-?[0-9]{1,30}(,[0-9]{3}){0,9})(\.0*)?", str(value).strip())
+    return int(found[1].replace(",", "")) if found else None
 
 
 class _Body:
@@ -83,10 +85,12 @@ class _Body:
         found = (self._fields.get(_key(name)) for name in ([setting] if setting else usual))
         return next((each for each in found if each is not None), None)
 
-    def says(self, phrases: re.Pattern[str]) -> bool:
-        """Whether a text value matches. Names of fields do not count."""
-        values = [self.value, *self._fields.values()]
-        return any(phrases.search(each) for each in values if isinstance(each, str))
+    def phrases(self) -> set[str]:
+        """The outcomes that its text values suggest. Names of fields do not count."""
+        values = [self.value] if isinstance(self.value, str) else self._fields.values()
+        texts = [each for each in values if isinstance(each, str)]
+        accepted = {OK for each in texts if _ACCEPTED.search(_REJECTED.sub("", each))}
+        return accepted | {REFUSED for each in texts if _REJECTED.search(each)}
 
     def flag(self) -> bool | None:
         """The value of a Boolean such as `success`, if there is one."""
@@ -121,7 +125,7 @@ def interpret(api: Api, kind: str, reply: Reply) -> Meaning:
     if found := _content(api, kind, body, reply.text):
         return found
     empty = kind in (READ, ORDER) and body.value in ({}, [], None)
-    return Meaning(REFUSED if empty or body.says(_REJECTED) else UNCLEAR)
+    return Meaning(REFUSED if empty or body.phrases() == {REFUSED} else UNCLEAR)
 
 
 def _has(text: str, phrases: Iterable[str]) -> bool:
@@ -144,12 +148,12 @@ def _content(api: Api, kind: str, body: _Body, text: str) -> Meaning | None:
     if not api.numbered:
         if api.accepted:
             return Meaning(OK) if _has(text, api.accepted) else None
-        if body.says(_REJECTED):
+        if REFUSED in body.phrases():
             return None
         numbered = integer(body.field("", _NUMBER))
         if numbered is not None:
             return Meaning(OK if numbered >= api.first_order else REFUSED)
-        return Meaning(OK) if body.flag() or body.says(_ACCEPTED) else None
+        return Meaning(OK) if body.flag() or OK in body.phrases() else None
     value = body.field(api.number_field, _NUMBER)
     if (number := integer(body.value if value is None else value)) is not None:
         shown = value.strip() if isinstance(value, str) else str(number)  # keeps leading zeros

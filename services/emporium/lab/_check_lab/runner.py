@@ -145,7 +145,6 @@ def _inapplicable(check: str, lab: lab_file.Lab) -> str:
         return "The file has no [[process]]."
     if check != "restart" and not lab.groups():
         return "The file has no replicated role."
-    catalogs = sum(each.role == "catalog" for each in lab.process)
-    if check == "recovery" and not lab.api.numbered and catalogs <= 1:
+    if check == "recovery" and not any(lab.shows_data_of(group[0]) for group in lab.groups()):
         return "Without order numbers or catalog replicas, no response shows a replica's data."
     return ""

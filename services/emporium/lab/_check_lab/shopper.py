@@ -162,7 +162,7 @@ class Shopper:
                 self._working.add(ORDER)
                 same = found.quantity == placed.quantity and found.side in ("", placed.kind)
                 if not same or str(placed.item).casefold() not in found.names:
-                    message = f"Order {call.item} differs from the purchase."
+                    message = f"Order {call.item} has another item, quantity or type than was sent."
                     raise Failure("changed_order", message, placed, call)
 
         if self.lab.api.order:
@@ -201,7 +201,8 @@ class Shopper:
     def _unserved(self, calls: Sequence[Call]) -> Failure | NotChecked:
         call = calls[-1]
         rejected = call.meaning.outcome == REFUSED and call.kind in self._working
-        if rejected and call.kind == ORDER:
+        answered = call.meaning.outcome in (REFUSED, UNCLEAR)
+        if answered and call.kind == ORDER and ORDER in self._working:
             message = f"Order {call.item} was acknowledged, but cannot be found."
             return Failure("lost_order", message, *calls)
         if self.faulty and call.meaning.outcome != UNCLEAR:
@@ -233,36 +234,41 @@ class Shopper:
         account, stale_s = self.accounts[item], self.lab.stale_seconds
         may_rise = (may_rise and self.restocks) or account.lowest < account.restock.below
         fail = partial(self._stock_problem, account, stale_rule)
-        current = 0
+        current, was_stale = 0, False
         while current < LOOKUPS:
             call = self.lookup(item)
             current = current + 1 if account.explains(call) else 0
             if current:
                 continue
-            if may_rise and call.meaning.quantity > account.highest:
+            if may_rise and call.meaning.quantity > account.highest and account.explains():
                 self.notes.append(RESTOCKED.format(item))
                 time.sleep(stale_s)
                 account.restart_from(self.lookup(item))
                 return False
             if not account.explains(call, stale_s):
                 raise fail(call)
-            self.notes.append(
-                f"Some lookups were stale, for less than stale_seconds ({stale_s:g})."
-            )
+            was_stale = True
             time.sleep(0.05)
         for each in lookups:
             # A higher stock may be from before the baseline, and so be stale for an unknown time.
             if each.meaning.quantity <= account.highest and not account.explains(each, stale_s):
                 raise fail(each)
+        if was_stale:
+            self.notes.append(f"Lookups were stale for less than stale_seconds ({stale_s:g}).")
         account.restart_from(call)
         return True
 
     def _stock_problem(self, account: StockAccount, rule: str, call: Call) -> Failure | NotChecked:
         account.trusted = False
-        if self.lab.edition == "bookstore" and call.meaning.quantity > account.lowest:
-            # This lab allows any delivery at any time, and a small one looks like a lost update.
+        failure = account.failure(call, rule)
+        if self.restocks and call.meaning.quantity > max(account.lowest, 0):
+            # A periodic restock can look like a lost update, so make room and wait for another.
+            self.trade(call.item, 1)
+            time.sleep(self.lab.stale_seconds)
             before = [self.lookup(call.item).meaning.quantity for _ in range(LOOKUPS)]
             time.sleep(self.lab.restock_seconds)
-            if (later := self.lookup(call.item)).meaning.quantity > max(before):
+            later, stock = self.lookup(call.item), max(before)
+            rise = later.meaning.quantity - stock
+            if rise > 0 and rise != account.restock.pieces(stock):
                 return NotChecked(RESTOCKED.format(call.item), call, later)
-        return account.failure(call, rule)
+        return failure

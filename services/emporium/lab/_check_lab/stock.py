@@ -78,7 +78,7 @@ class StockAccount:
         done = [each for each in self.trades if each.ok and each.sent < lookup.received]
         change = sum(each.change for each in done)
         message = f"The stock of {lookup.item} was {self.start}"
-        if not self.explains():
+        if not self.explains() or lookup.meaning.quantity == self.start + change < 0:
             rule, message = "oversold", f"{message}, but the store sold {plural(-change, 'unit')}."
         else:
             rule = stale_rule if self.explains(lookup, math.inf) else "wrong_stock"

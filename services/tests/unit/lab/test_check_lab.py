@@ -32,7 +32,9 @@ def check(store, *arguments, api="", **settings):
     """The exit status and the report."""
     with serve(store) as address:
         usual = {"edition": "toys", "url": f"http://{address}", "items": list(store.stock)}
-        settings = usual | {"failover_seconds": 0, "stale_seconds": 0} | settings
+        settings = (
+            usual | {"failover_seconds": 0, "stale_seconds": 0, "restock_seconds": 0} | settings
+        )
         lines = [f"{name} = {json.dumps(value)}" for name, value in settings.items()]
         Path("lab.toml").write_text("\n".join([*lines, "[api]", api]))
         status = main(["check-lab", "lab.toml", "--seed", "1", *arguments])
@@ -225,7 +227,7 @@ def test_an_empty_store_is_not_checked():
     """Nothing can be bought."""
     store = ToyStore()
     store.stock = {"Tux": 0}
-    status, report = check(store, restock_seconds=0)
+    status, report = check(store)
     assert (status, with_verdict(report, "passed"), violations(report)) == (2, [], {})
 
 
@@ -374,7 +376,7 @@ class Bookstore(ToyStore):
 )
 def test_a_bookstore_needs_no_order_numbers(replies):
     """The name of a field does not make a success."""
-    status, report = check(Bookstore(*replies), edition="bookstore", restock_seconds=0)
+    status, report = check(Bookstore(*replies), edition="bookstore")
     assert (status, with_verdict(report, "passed")) == (0, WITHOUT_FAULTS)
 
 
@@ -409,3 +411,34 @@ def test_stocks_do_not_restock():
     """A rising stock is a violation there."""
     store = store_with(deduct=lambda self, name, q: ToyStore.deduct(self, name, -abs(q)))
     assert violations(check(store, edition="stocks")[1]) == {"cache": "wrong_stock"}
+
+
+def test_a_declared_restock_does_not_hide_overselling():
+    """The stock is full again, but the purchases were impossible."""
+    store = restocking(1, 100)
+    store.allows = lambda _, quantity: quantity <= 100
+    assert violations(check(store, "--checks", "race")[1]) == {"race": "oversold"}
+
+
+def test_a_periodic_top_up_is_not_a_stale_cache():
+    """The first top-up undoes a purchase at once. The second shows that the stock rises."""
+    store, lookups = ToyStore(), itertools.count()
+
+    def shown(name):
+        if len(store.orders) == 2 or (len(store.orders) == 3 and next(lookups) == 3):
+            store.stock[name] = 100
+        return store.stock[name]
+
+    store.shown = shown
+    status, report = check(store, "--checks", "cache")
+    assert status == 2 and "restock_below" in report["checks"][0]["message"]
+
+
+def test_text_responses_are_not_misread():
+    """A comma may group digits, and a title may sound like an error."""
+    store = Bookstore("Bought Why Systems Fail")
+    store.stock["1"] = store.stock["2"] = 1001
+    store.lookup = lambda name: Response(f"In stock: {store.stock[name]:,}, Cost: 5")
+    status, report = check(store, "--checks", "cache", edition="bookstore")
+    assert status == 2 and "api.accepted" in report["checks"][0]["message"]
+    assert check(store, "--checks", "cache", edition="bookstore", api='accepted=["bought"]')[0] == 0
