@@ -63,8 +63,10 @@ class ProcessTree:
 
     def members(self) -> set[psutil.Process]:
         """The living processes."""
-        group, found = processes.group_members(self._key), set()
+        group, found = processes.group_members(self._key), set[psutil.Process]()
         for each in psutil.process_iter():
+            if each in found:  # with its descendants; each search for them reads every process
+                continue
             with suppress(psutil.Error, OSError):
                 if each.pid in group or each.environ().get(MARKER) == self._marker:
                     found.add(each)

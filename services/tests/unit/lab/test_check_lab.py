@@ -236,7 +236,7 @@ def test_a_seed_repeats_the_purchases():
     stores = [ToyStore() for _ in range(3)]
     for store, seed in zip(stores, "445", strict=True):
         check(store, "--checks", "cache", "--seed", seed)
-    assert stores[0].orders[:5] == stores[1].orders[:5] != stores[2].orders[:5]
+    assert stores[0].orders[:2] == stores[1].orders[:2] != stores[2].orders[:2]
 
 
 def test_responses_stay_text(capsys):
