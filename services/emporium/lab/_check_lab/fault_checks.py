@@ -40,7 +40,6 @@ class FaultChecks:
         and its faults are the subject of the Recovery check."""
         for group in self._lab.groups():
             for name in group:
-                self._fresh = []
                 try:
                     self._prepare(must_buy=self._lab.shows_data_of(name))
                     self._kill_and_serve(name)

@@ -61,6 +61,10 @@ class ProcessTree:
         """Whether the command itself has not ended."""
         return processes.runs(self._key)
 
+    def alive(self) -> bool:
+        """Whether any process lives. The search is needed only after the command has ended."""
+        return self.shell_runs() or bool(self.members())
+
     def members(self) -> set[psutil.Process]:
         """The living processes."""
         group, found = processes.group_members(self._key), set[psutil.Process]()

@@ -104,7 +104,7 @@ class Processes:
         spec, seconds = self._specs[name], self._lab.startup_seconds
         self._wait_for_ports(name)
         tree = self._spawn(name, spec.command, spec.cwd, {k: str(v) for k, v in spec.env.items()})
-        if not _within(seconds, lambda: spec.port in tree.ports() or not tree.members()):
+        if not _within(seconds, lambda: spec.port in tree.ports() or not tree.alive()):
             others = ", ".join(map(str, sorted(tree.ports()))) or "none"
             late = f"did not listen on port {spec.port} within startup_seconds ({seconds:g})"
             raise self._problem(name, f"{late}. Its ports: {others}")
@@ -115,7 +115,7 @@ class Processes:
     def require_running(self) -> None:
         """Verify that no process has ended by itself, and learn the ports of each."""
         for name, tree in self._trees.items():
-            if not tree.shell_runs() and not tree.members():
+            if not tree.alive():
                 raise self._problem(name, f"exited with status {self._end(name)}")
             self._ports[name] = {self._specs[name].port, *tree.ports()}
 
@@ -152,6 +152,6 @@ class Processes:
         with shielded():
             for tree in self._trees.values():
                 tree.send(signal.SIGTERM)
-            _within(SHUTDOWN_S, lambda: not any(tree.members() for tree in self._trees.values()))
+            _within(SHUTDOWN_S, lambda: not any(tree.alive() for tree in self._trees.values()))
             for name in list(self._trees):
                 self._end(name)
