@@ -71,6 +71,7 @@ def test_faults_are_not_checked_without_processes():
     [
         restocking(1, 100),
         restocking(1, 5000),
+        restocking(10, 100),
         store_with(lookup=lambda s, n: ToyStore.lookup(s, n) if s.stock.get(n) else s.reject()),
         store_with(reject=lambda _: json_response({"error": {"code": 404}})),
         store_with(reject=lambda _: json_response({"error": {"message": "no"}}, 500)),
