@@ -5,6 +5,7 @@ Each transition of `contracts/_transitions.py` is one ledger record.
 
 from __future__ import annotations
 
+import hmac
 from collections.abc import Callable, Iterable
 from typing import Final, Literal, cast
 
@@ -18,6 +19,7 @@ from emporium.catalog.holds import Holds
 from emporium.catalog.inventory import Inventory
 from emporium.contracts import shop_limits
 from emporium.contracts._extended import extended, later_of, with_later
+from emporium.contracts._plain_purchases import is_cart
 from emporium.contracts._transitions import NEW, TRANSITIONS
 from emporium.contracts._used_items import positions
 from emporium.contracts.activity import ItemUpdated
@@ -39,7 +41,13 @@ from emporium.contracts.events import (
     _ExpiredBatch,
 )
 from emporium.contracts.order_requests import OrderMissing
-from emporium.contracts.shop_requests import OrderResult, PlaceOrder, Rejection, SettleOrder
+from emporium.contracts.shop_requests import (
+    KeyedConfirmation,
+    OrderResult,
+    PlaceOrder,
+    Rejection,
+    SettleOrder,
+)
 from emporium.ledger import event_keys
 from emporium.ledger.order_book import OrderBook
 from emporium.ledger.records import order_change_of, order_of
@@ -123,13 +131,21 @@ class Ordering:
 
     def settled(self, request: SettleOrder) -> OrderResult | OrderMissing | None:
         """The response if the request would change nothing."""
-        if request.number in self._holds:
-            return None
-        placed = self.book.placement(request.number)
+        placed = self._named(request)
         if placed is None:
             return OrderMissing(request.number)
+        if request.number in self._holds:
+            return None
         result = self.current(placed)
         return None if self._can_change(result, request) else result
+
+    def _named(self, request: SettleOrder) -> LedgerRecord | None:
+        """The order's first row, unless the request has a key that does not prove ownership."""
+        placed = self.book.placement(request.number)
+        if placed is None or not isinstance(request, KeyedConfirmation):
+            return placed
+        matches = hmac.compare_digest(request.order_key.encode(), placed.request_id.encode())
+        return placed if matches and (not request.carts_only or is_cart(order_of(placed))) else None
 
     def line_count(self, number: int) -> int:
         """The number of lines of an order; 1 if there is no such order."""
@@ -144,7 +160,7 @@ class Ordering:
     def settle(self, index: int, stamp: int, request: SettleOrder) -> Outcome:
         """Confirm or cancel an order. A hold that has run out expires instead, so the result does
         not depend on how soon the leader proposes expiry."""
-        placed = self.book.placement(request.number)
+        placed = self._named(request)
         if placed is None:
             return Outcome(OrderMissing(request.number))
         order = order_change_of(placed)

@@ -143,6 +143,14 @@ class _ConditionalSettle(SettleOrder, frozen=True):
     if_state: Literal["held", "confirmed"] = "held"
 
 
+class KeyedConfirmation(SettleOrder, frozen=True):
+    """Gets OrderMissing unless the order has `order_key` and, with `carts_only`, is a cart."""
+
+    min_level: ClassVar[int] = 6
+    order_key: str = ""
+    carts_only: bool = False
+
+
 class OrderResult(Record, frozen=True):
     """An order in its current state, which the ledger row `sequence` with hash `chain` gave it.
     `repeated` is true if the request changed nothing."""
@@ -300,7 +308,7 @@ class SubmitOrder(ShopRecord, frozen=True):
     TakeDecided with this `number`."""
 
     number: Int64
-    request: PlaceOrder | SettleOrder | _ExtendedPlaceOrder | _ConditionalSettle
+    request: PlaceOrder | SettleOrder | _ExtendedPlaceOrder | _ConditionalSettle | KeyedConfirmation
     order_group: str
     order_epoch: Int64
     deadline_stamp: Int64

@@ -118,6 +118,7 @@ class OrderService(Prefetching):
             Purchase: self._submit,
             shop.PlaceOrder: self._submit,
             shop.SettleOrder: self._submit,
+            shop.KeyedConfirmation: self._submit,
             shop.ListOrders: reads.list_orders,
             shop.ReadFeed: reads.read_current,
             _reports.ReadHistory: reads.read_current,

@@ -23,6 +23,7 @@ from emporium.contracts.order_requests import (
     PurchaseRefused,
 )
 from emporium.contracts.shop_requests import (
+    KeyedConfirmation,
     OrderResult,
     PlaceOrder,
     Rejection,
@@ -36,6 +37,7 @@ from emporium.frontend.api.fields import Cancellation
 from emporium.frontend.api.order_access import Viewer
 from emporium.frontend.api.representations import order_of
 from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.order_reader import OrderReader
 from emporium.frontend.routing.permits import single_permit
 from emporium.frontend.routing.purchasing import PurchaseOutcome
@@ -254,7 +256,7 @@ async def _settle(
     """Confirm or cancel an order, if the caller may and `named` is empty or the order's key."""
     async with single_permit():
         if named or viewer.scope < access.SELL:
-            await _check_order(dependencies, viewer, change.number, named)
+            change = await _authorized(dependencies, viewer, change, named)
         try:
             outcome, timings = await dependencies.writer.submit_async(
                 ORDER, change, change.request_id, in_turn=False
@@ -262,6 +264,8 @@ async def _settle(
         except errors.OutcomeUnknown:
             outcome, timings = None, {}
     if isinstance(outcome, OrderMissing):
+        if isinstance(change, KeyedConfirmation):
+            raise _key_error(change.number, authorized=viewer.scope >= access.SELL)
         raise errors.NotFound(f"order {change.number} does not exist")
     if not isinstance(outcome, OrderResult):
         if change.state == CANCELLED:
@@ -282,19 +286,38 @@ async def _settle(
     return outcome, timings
 
 
-async def _check_order(
-    dependencies: FrontendDependencies, viewer: Viewer, number: int, named: str
-) -> None:
-    """Raises OrderKeyRequired, or NotFound: a restore reuses the numbers of lost orders."""
+async def _authorized(
+    dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder, named: str
+) -> SettleOrder:
+    """The request to submit. The catalog compares a confirmation's key, and otherwise the order is
+    read first. Raises OrderKeyRequired, or NotFound: a restore reuses the numbers of lost orders."""
+    number, may_sell = change.number, viewer.scope >= access.SELL
+    keys = {named} if may_sell else set(viewer.keys)
+    if (
+        change.state == CONFIRMED
+        and len(keys) == 1
+        and feature_level.known_enabled(dependencies.cluster, KeyedConfirmation.min_level)
+    ):
+        carts_only = not (may_sell or viewer.all_keys_secret)
+        return KeyedConfirmation(
+            change.request_id, number, CONFIRMED, order_key=keys.pop(), carts_only=carts_only
+        )
     orders = OrderReader(dependencies.cluster, dependencies.reader)
     sale = await orders.find(number, recent=True) if viewer.keys else None
-    if viewer.scope < access.SELL and (sale is None or not viewer.owns(sale)):
-        raise errors.OrderKeyRequired(
-            "this route requires the sell, manage or operator token, or the idempotency key"
-            " of an order whose key is not public"
-        )
+    if not may_sell and (sale is None or not viewer.owns(sale)):
+        raise _key_error(number, authorized=False)
     if named and not (sale and request_ids.may_read(dependencies.limits, named, sale.request_id)):
-        raise errors.NotFound(f"order {number} does not exist or has another idempotency key")
+        raise _key_error(number, authorized=True)
+    return change
+
+
+def _key_error(number: int, *, authorized: bool) -> errors.EmporiumError:
+    if authorized:
+        return errors.NotFound(f"order {number} does not exist or has another idempotency key")
+    return errors.OrderKeyRequired(
+        "this route requires the sell, manage or operator token, or the idempotency key"
+        " of an order whose key is not public"
+    )
 
 
 def id_of(key: str | None) -> str:
