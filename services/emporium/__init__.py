@@ -12,6 +12,7 @@ from emporium.compat import importer
 
 if TYPE_CHECKING:
     from emporium.client.http_client import (
+        Availability,
         CertificateError,
         Client,
         CursorInvalidError,
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
     )
 
 __all__ = [
+    "Availability",
     "CertificateError",
     "Client",
     "CursorInvalidError",

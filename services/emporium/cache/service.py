@@ -4,7 +4,9 @@ as a fact."""
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 
+from emporium.contracts._offers import Offers, ReadOffers, cached_offers
 from emporium.contracts.activity import CopyInvalidated
 from emporium.contracts.cache_requests import (
     CacheHit,
@@ -26,8 +28,8 @@ from emporium.replication.messages import Invalidate
 
 
 class CacheService:
-    """Answers `LookupCache`, `SearchCache`, `PutCache` and `DropCopies`. `log_activity`
-    takes the facts of `contracts.activity`."""
+    """Answers `LookupCache`, `SearchCache`, `ReadOffers`, `PutCache` and `DropCopies`.
+    `log_activity` takes the facts of `contracts.activity`."""
 
     def __init__(self, copies: LeasedCopies, log_activity: Callable[[object], None]) -> None:
         self._copies = copies
@@ -38,10 +40,12 @@ class CacheService:
         match payload:
             case LookupCache(item=item):
                 self._log_activity(payload)
-                return self._look(item_key(item))
+                return self._response(self._copies.get(item_key(item)))
             case SearchCache(topic=topic):
                 self._log_activity(payload)
-                return self._look(topic_key(topic))
+                return self._response(self._copies.get(topic_key(topic)))
+            case ReadOffers():
+                return self._response(self._copies.get_together(partial(cached_offers, payload)))
             case PutCache():
                 return self.put(payload)
             case DropCopies(item=item):
@@ -54,6 +58,9 @@ class CacheService:
     def put(self, fill: PutCache) -> Stored | Malformed:
         """Store a fill whose key is that of its value, unless the lease holder refuses it."""
         match fill.value:
+            case Offers():
+                results = [self.put(PutCache(*each, fill.session)) for each in fill.value.entries()]
+                return Stored(Stored(stored=False) not in results)
             case ItemFound(view=view) if fill.key == item_key(view.item):
                 index = view.commit_index
             case ItemList(topic=topic) if fill.key == topic_key(topic):
@@ -75,8 +82,7 @@ class CacheService:
         self._log_activity(CopyInvalidated(item))
         return self._copies.drop(keys_showing(item, self._copies.copies()))
 
-    def _look(self, key: str) -> CacheHit | CacheMiss:
-        value = self._copies.get(key)
+    def _response(self, value: object) -> CacheHit | CacheMiss:
         if value is not None:
             return CacheHit(value)
         session = self._copies.session()

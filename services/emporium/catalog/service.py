@@ -21,6 +21,7 @@ from emporium.catalog._figures import figures_of
 from emporium.catalog.cache_keys import merged
 from emporium.catalog.expirer import Expirer
 from emporium.catalog.fingerprints import KeyedRequest
+from emporium.catalog.inventory import Item
 from emporium.catalog.ledger_feed import LedgerFeed
 from emporium.catalog.order_batcher import OrderBatcher
 from emporium.catalog.refusals import COST_BYTES
@@ -32,6 +33,7 @@ from emporium.contracts._archive import ReadRows, StoreInfo
 from emporium.contracts._extended import released_type
 from emporium.contracts._housekeeping import LimitRejections
 from emporium.contracts._ledger_rows import ROWS_LEVEL, RowTaken
+from emporium.contracts._offers import ReadOffers, offers_of
 from emporium.contracts._plain_purchases import as_cart
 from emporium.contracts._reports import ReadFigures
 from emporium.contracts.activity import ReplicaResynced, StockChecked
@@ -149,6 +151,7 @@ class CatalogService:
             FindOutcome: self._read,
             AskLedgerLength: self._read,
             ReadFigures: self._read,
+            ReadOffers: self._read_offers,
             **dict.fromkeys(audit_queries.QUERIES, self._audit),
             AskCheckpoints: self._checkpoints,
             ExportItems: self._export,
@@ -538,6 +541,26 @@ class CatalogService:
             context.log_activity(query)
         return HeldReply(self._found(query, context.applied), self._read_index(context, level))
 
+    def _read_offers(self, context: Context, request: Request) -> Steps:
+        """Only the leader knows the cluster time, so a follower forwards the query once."""
+        query: ReadOffers = request.payload
+        if _has_other_leader(context) and not query.forwarded:
+            forwarded = ReadOffers(query.items, forwarded=True)
+            reply = yield CallReplica("catalog", context.leader, forwarded)
+            return not_leader(context) if reply is None else HeldReply(reply)
+        answer: Answer = yield ReadState(LINEARIZABLE)
+        if answer.status != fx.READY:
+            return unread(context, answer)
+        if not context.leading:
+            return not_leader(context)
+        inventory = self.state.inventory
+        names = dict.fromkeys(each for name in query.items for each in inventory.with_used(name))
+        found = [self._item_found(inventory[name], context.applied) for name in names]
+        return HeldReply(offers_of(found, self._stamp(context)), context.applied)
+
+    def _item_found(self, item: Item, applied: int) -> ItemFound:
+        return ItemFound(self.state.view(item, applied), item.bought - item.held + item.sold_back)
+
     def _read_index(self, context: Context, level: str) -> int:
         """What must be visible before a read may be shown; the lower levels may be early."""
         return context.applied if level == LINEARIZABLE else 0
@@ -548,8 +571,7 @@ class CatalogService:
                 item = self.state.inventory.get(name)
                 if item is None:
                     return ItemMissing(name, applied)
-                traded = item.bought - item.held + item.sold_back
-                return ItemFound(self.state.view(item, applied), traded)
+                return self._item_found(item, applied)
             case QueryTopic() | shop.SearchItems():
                 inventory, scope = self.state.inventory, (query.topic, query.after, query.limit)
                 if isinstance(query, QueryTopic):

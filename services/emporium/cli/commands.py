@@ -15,6 +15,7 @@ GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
     },
     "Manage items and orders": {
         "shop": ("items", "orders", "restock", "price", "add-item", "edit-item"),
+        "_availability": ("availability",),
         "item_import": ("import",),
         "item_files": ("check-items",),
         "checkout": ("buy", "confirm", "cancel"),

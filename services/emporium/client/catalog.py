@@ -33,6 +33,21 @@ class ReadItem:
     limit_per_customer: int | None = None
 
 
+@dataclass(frozen=True, slots=True)
+class Availability:
+    """The units that an order of only this item could get, ignoring customer limits. A 0 has the
+    `reason` `out_of_stock`, `not_on_sale`, `sale_not_started` or `sale_ended`. `may_return` is
+    true if the item is out of stock only because of holds. `price` is in cents."""
+
+    item: str
+    available: int
+    price: int
+    reason: str | None = None
+    may_return: bool = False
+    sale_starts_at: str | None = None
+    sale_ends_at: str | None = None
+
+
 def item_from(fields: Mapping[str, Any], *, cached: bool = False) -> ReadItem:
     """The item in a response. Raises StoreError."""
     try:

@@ -15,9 +15,11 @@ from itertools import islice
 from typing import Any, Literal, TypeVar
 from urllib.parse import quote, urlencode
 
+import msgspec
+
 from emporium.client import outcomes, responses
 from emporium.client._attribute_fields import keywords, sent
-from emporium.client.catalog import ReadItem, item_from, request_item
+from emporium.client.catalog import Availability, ReadItem, item_from, request_item
 from emporium.client.errors import (
     CertificateError,
     CursorInvalidError,
@@ -66,6 +68,7 @@ __all__ = [
     "MAX_RETRY_AFTER_S",
     "PAUSE_S",
     "REASONS",
+    "Availability",
     "CertificateError",
     "Client",
     "CursorInvalidError",
@@ -94,6 +97,7 @@ Judge = Callable[[HttpAnswer, str], PurchaseOutcome | None]
 """What an answer says about the purchase of a request id; None: try again under it."""
 Decision = TypeVar("Decision")
 MAX_PAGE_ITEMS = 1_000
+_MAX_NAMED_ITEMS = 25
 
 
 class Client(FrontendPool):
@@ -238,6 +242,26 @@ class Client(FrontendPool):
         with self._within(deadline_s):
             fields, cached = self._read(f"/v1/items/{quote(item)}?read={read}")
         return item_from(fields, cached=cached)
+
+    def availability(
+        self, items: str | Iterable[str], deadline_s: float | None = None
+    ) -> list[Availability]:
+        """How many units of each item can be bought now. Nothing is reserved. Never skip the retry
+        of an order because of a 0: its first attempt may have taken the last unit. Raises
+        StoreError, also for an unknown item."""
+        names = [items] if isinstance(items, str) else list(items)
+        found: dict[str, object] = {}
+        with self._within(deadline_s):
+            for first in range(0, len(names), _MAX_NAMED_ITEMS):
+                named = quote(",".join(names[first : first + _MAX_NAMED_ITEMS]), safe=",")
+                page, _ = self._read(f"/v1/availability?items={named}")
+                found |= {each["item"]: each for each in page["items"]}
+        try:
+            return msgspec.convert([found[name] for name in names], list[Availability])
+        except KeyError as error:
+            raise StoreError(f"there is no item {error}") from None
+        except msgspec.ValidationError as error:
+            raise StoreError(f"invalid availability in the response: {error}") from None
 
     def items(
         self, topic: str = "", read: ReadLevel = "linearizable", deadline_s: float | None = None

@@ -207,6 +207,8 @@ def _fits_route(body: Mapping[str, Any], route: str) -> bool | None:
     match unquote(route).split("/")[1:]:
         case ["v1", "items"]:
             return "next" in body and _is_list_of(body.get("items"), ITEM)
+        case ["v1", "availability"]:
+            return _is_list_of(body.get("items"), {"item": str, "available": int, "price": int})
         case ["v1", "items", item]:
             return _has_shape(body, ITEM) and body["item"] == item
         case ["v1", "orders" | "ledger" as name]:

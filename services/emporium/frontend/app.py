@@ -5,6 +5,7 @@ from __future__ import annotations
 from flask import Flask, Response, request
 
 from emporium.frontend.api import (
+    _availability,
     _order_reports,
     _sales,
     openapi,
@@ -31,7 +32,7 @@ def create_app(dependencies: FrontendDependencies) -> Flask:
     app = make_app(__name__, dependencies.limits, dependencies.metrics, known)
     for part in (routes_items, routes_orders, routes_cluster, routes_controls, routes_books):
         app.register_blueprint(part.blueprint(dependencies))
-    for part in (routes_events, routes_upgrade, _sales, _order_reports, routes_page):
+    for part in (routes_events, routes_upgrade, _sales, _order_reports, _availability, routes_page):
         app.register_blueprint(part.blueprint(dependencies))
     add_edition(app, dependencies.edition, "frontend", dependencies)
     app.wsgi_app = forwarded_prefix.PrefixedLinks(app.wsgi_app)  # type: ignore[method-assign]

@@ -84,6 +84,12 @@ class CacheClient:
             now = self._clock.now_ms()
             return self._holder.get(key, now) if self._holder.has(key, now) else None
 
+    def get_together(self, read: Callable[[Callable[[str], object]], object]) -> object:
+        """Call `read` with a `get` whose results are all current at the same instant."""
+        with self._lock:
+            now = self._clock.now_ms()
+            return read(lambda key: self._holder.get(key, now))
+
     def session(self) -> str:
         """The session that a fill must name; take it before the read. Empty without a lease."""
         with self._lock:

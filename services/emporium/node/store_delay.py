@@ -12,6 +12,7 @@ from collections import deque
 from typing import Final
 
 from emporium.contracts import shop_requests as shop
+from emporium.contracts._offers import ReadOffers
 from emporium.contracts.catalog_requests import ChangeItem, QueryItem, QueryTopic
 from emporium.contracts.failures import Overloaded
 from emporium.contracts.order_requests import Purchase, ReadOrder
@@ -21,7 +22,7 @@ from emporium.replication.effects import Answer, CallReply, Event, Pushed, Reque
 DELAYED: Final = (
     *(QueryItem, QueryTopic, ChangeItem, Purchase, ReadOrder),
     *(shop.SearchItems, shop.CreateItems, shop.EditItems),
-    *(shop.PlaceOrder, shop.SettleOrder, shop.ListOrders),
+    *(shop.PlaceOrder, shop.SettleOrder, shop.ListOrders, ReadOffers),
 )
 """The requests that clients cause, each with one access to one of the two stores."""
 WAITING_LIMIT: Final = 4_096

@@ -1,8 +1,8 @@
-"""The reports in the OpenAPI document: sales, the CSV export and an order's history."""
+"""The reports in the OpenAPI document: availability, sales, the CSV export and an order's history."""
 
 from __future__ import annotations
 
-from emporium.frontend.api import _order_reports, _sales, json_schemas, responses
+from emporium.frontend.api import _availability, _order_reports, _sales, json_schemas, responses
 from emporium.frontend.api._order_reports import OrderHistory
 from emporium.frontend.api.openapi_blocks import (
     READER,
@@ -17,6 +17,14 @@ from emporium.frontend.api.openapi_blocks import (
 
 def paths() -> Document:
     """The operations."""
+    availability = operation(
+        "showAvailability",
+        "Get how many units can be bought now",
+        answers({200: body("The availability", "AvailabilityList")}, 404, 409),
+        parameters=[declared(_availability.ITEMS) | {"required": True}],
+        description="This says nothing about an idempotency key. Always send a retry to"
+        " `POST /v1/orders`, because the first attempt may have taken the last unit.",
+    )
     sales = operation(
         "showSales",
         "Get revenue, sales over time and sales by item (read token)",
@@ -45,6 +53,7 @@ def paths() -> Document:
         security=READER,
     )
     return {
+        _availability.ROUTE: {"get": availability},
         "/v1/sales": {"get": sales},
         _order_reports.CSV_ROUTE: {"get": export},
         "/v1/orders/{number}/history": {"get": history},
@@ -53,4 +62,6 @@ def paths() -> Document:
 
 def schemas() -> Document:
     """Their response bodies."""
-    return json_schemas.components(_sales.Sales, responses.Item, OrderHistory)
+    return json_schemas.components(
+        _sales.Sales, responses.Item, OrderHistory, _availability.AvailabilityList
+    )

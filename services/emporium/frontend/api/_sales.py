@@ -37,16 +37,17 @@ from emporium.ops import errors
 
 MAX_ITEMS: Final = 25
 MIN_ITEMS: Final = 10  # of a large catalog; its first items make up for missing best sellers
+ItemIds = Annotated[
+    str,
+    string(
+        f"^{ITEM_ID.pattern}(,{ITEM_ID.pattern}){{0,{MAX_ITEMS - 1}}}$",
+        f"must be 1 to {MAX_ITEMS} item ids, separated by commas",
+    ),
+]
 ITEMS: Final = Parameter[str](
     "items",
     "query",
-    Annotated[
-        str,
-        string(
-            f"^{ITEM_ID.pattern}(,{ITEM_ID.pattern}){{0,{MAX_ITEMS - 1}}}$",
-            f"must be 1 to {MAX_ITEMS} item ids, separated by commas",
-        ),
-    ],
+    ItemIds,
     f"The items to report. By default all items if there are at most {MAX_ITEMS}, otherwise the"
     " best sellers and the next item to open",
 )

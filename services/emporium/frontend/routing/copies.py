@@ -8,6 +8,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Protocol
 
+from emporium.contracts._offers import Offers, ReadOffers, cached_offers
 from emporium.contracts.cache_requests import (
     CacheHit,
     CacheMiss,
@@ -75,7 +76,7 @@ class Copies(Protocol):
     tier: str  # its name in Server-Timing; empty for none
     keeps: bool  # False: there are never copies
 
-    def find(self, key: str, question: LookupCache | SearchCache) -> FoundCopy:
+    def find(self, key: str, question: LookupCache | SearchCache | ReadOffers) -> FoundCopy:
         """Return a copy that is as current as a linearizable read."""
 
     def fill(self, key: str, answer: CachedAnswer, session: str) -> None:
@@ -91,7 +92,7 @@ class NoCopies:
     tier = ""
     keeps = False
 
-    def find(self, key: str, question: LookupCache | SearchCache) -> FoundCopy:
+    def find(self, key: str, question: LookupCache | SearchCache | ReadOffers) -> FoundCopy:
         """Return a miss."""
         del key, question
         return FoundCopy(None)
@@ -114,17 +115,26 @@ class OwnCopies:
     def __init__(self, cache_client: LeasedCopies) -> None:
         self._cache_client = cache_client
 
-    def find(self, key: str, question: LookupCache | SearchCache) -> FoundCopy:
+    def find(self, key: str, question: LookupCache | SearchCache | ReadOffers) -> FoundCopy:
         """Look into this process's memory."""
-        del question
-        answer = self._cache_client.get(key)
+        if isinstance(question, ReadOffers):
+            offers = self._cache_client.get_together(
+                lambda get: cached_offers(question, lambda each: getattr(get(each), "value", None))
+            )
+            answer: object = CachedAnswer(offers) if isinstance(offers, Offers) else None
+        else:
+            answer = self._cache_client.get(key)
         if isinstance(answer, CachedAnswer):
             return FoundCopy(answer)
         return FoundCopy(None, self._cache_client.session())
 
     def fill(self, key: str, answer: CachedAnswer, session: str) -> None:
         """Store it in this process's memory."""
-        self._cache_client.put(key, answer, answer.index, session)
+        if isinstance(answer.value, Offers):
+            for each, found in answer.value.entries():
+                self.fill(each, CachedAnswer(found), session)
+        else:
+            self._cache_client.put(key, answer, answer.index, session)
 
     def drop(self, item: str) -> bool:
         """Drop them in this process's memory."""
@@ -146,7 +156,9 @@ class CacheServer:
         self._cluster = cluster
         self._avoid_until = [0.0] * caches
 
-    async def find_async(self, key: str, question: LookupCache | SearchCache) -> FoundCopy:
+    async def find_async(
+        self, key: str, question: LookupCache | SearchCache | ReadOffers
+    ) -> FoundCopy:
         """Ask the cache. An error is a miss without a session."""
         answer = await self._ask(key, question)
         if isinstance(answer, CacheHit) and isinstance(answer.value, ItemFound | ItemList):
@@ -177,8 +189,8 @@ class CacheServer:
             return None
         try:
             answer, _ = await self._cluster.call_async(CACHE, cache, question, now + ASK_MS)
-        except errors.Unreachable:
-            return None  # without a stream the next attempt costs nothing
+        except (errors.Unreachable, errors.FeatureNotEnabled):
+            return None  # nothing was sent, so the next attempt costs nothing
         except errors.EmporiumError:
             self._avoid_until[cache] = self._cluster.now_ms() + AVOID_MS
             return None

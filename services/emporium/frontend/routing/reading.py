@@ -7,12 +7,13 @@ list not at all: a list may be slow because it is expensive, and would then slow
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass, field
 from functools import partial
 from math import inf
 
+from emporium.contracts._offers import Offers, ReadOffers
 from emporium.contracts._reports import ListNewest, ListOrdersAt, ReadSales
 from emporium.contracts.cache_requests import LookupCache, SearchCache, item_key, topic_key
 from emporium.contracts.catalog_requests import (
@@ -27,16 +28,22 @@ from emporium.contracts.limits import LINEARIZABLE, LOCAL, PRIMARY
 from emporium.contracts.order_requests import OrderPage, OrdersSince
 from emporium.contracts.shop_requests import ListOrders, SearchItems
 from emporium.frontend.routing import feature_level
+from emporium.frontend.routing._sale_clock import SaleClock
+from emporium.frontend.routing._shared_reads import SharedReads
 from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.frontend.routing.copies import CachedAnswer, CacheServer, Copies
 from emporium.frontend.routing.permits import SharedGate
+from emporium.http._overload.request_queue import HELD_PERMIT
 from emporium.ops import errors
-from emporium.ops.coroutines import blocking
+from emporium.ops.coroutines import blocking, on_loop, run_blocking
 
 FIRST_PAUSE_MS, LONGEST_PAUSE_MS = 5.0, 80.0
 MOST_TRIES = 200
 CATALOG = "catalog"
 LEADER_FIRST = "leader first"  # routes like LINEARIZABLE after the first attempt
+
+_Lookup = LookupCache | SearchCache | ReadOffers
+_Query = QueryItem | QueryTopic | SearchItems | ReadOffers
 
 
 @dataclass(slots=True)
@@ -75,14 +82,21 @@ class Reader:
         self.list_gate = SharedGate(gate, cluster.now_ms, list_gate or loop_gate)
         self._timeout_ms = timeout_ms
         self._try_ms = failure_timeout_ms
+        self._shared: SharedReads[ReadResult] = SharedReads()
+        self._sale_clock = SaleClock()
 
     async def item_async(self, item: str, level: str = LINEARIZABLE) -> ReadResult:
         """Read one item. Raises NotServing, Overloaded, BadRequest."""
-        key = item_key(item)
-        read = await self._read(key, LookupCache(item), QueryItem(item, level), level)
-        read.again = partial(self.item, item, level)
-        read.again_async = partial(self.item_async, item, level)
-        return read
+        return await self._read(item_key(item), LookupCache(item), QueryItem(item, level), level)
+
+    async def offers_async(self, items: tuple[str, ...]) -> ReadResult:
+        """Read items, the items that they use and the cluster time, as of one instant. Raises as
+        `item`, and FeatureNotEnabled."""
+        query = ReadOffers(items)
+        # Without a key the cache is bypassed, and the catalog checks the feature level.
+        is_enabled = feature_level.known_enabled(self._cluster, query.min_level)
+        key = f"offers:{items[0]}" if is_enabled else ""
+        return await self._read(key, query, query, LEADER_FIRST)
 
     async def topic_async(
         self,
@@ -96,11 +110,7 @@ class Reader:
         copies of first pages of full length alone. Raises as `item`."""
         key = "" if after or limit else topic_key(topic)
         query = QueryTopic(topic, level, after, limit)
-        read = await self._read(key, SearchCache(topic), query, level)
-        if key:
-            read.again = partial(self.topic, topic, level)
-            read.again_async = partial(self.topic_async, topic, level)
-        return read
+        return await self._read(key, SearchCache(topic), query, level)
 
     async def search(self, query: SearchItems) -> ReadResult:
         """Read a page of search results, which are never cached. Raises as `item`."""
@@ -111,27 +121,33 @@ class Reader:
         whether there were any. Raises CallError."""
         return self._copies.drop(item)
 
-    async def _read(
-        self,
-        key: str,
-        question: LookupCache | SearchCache,
-        query: QueryItem | QueryTopic | SearchItems,
-        level: str,
-    ) -> ReadResult:
-        read = ReadResult(None)
-        session = ""
-        if key and level == LINEARIZABLE and self._copies.keeps:
+    def _read(
+        self, key: str, question: _Lookup, query: _Query, level: str
+    ) -> Coroutine[object, object, ReadResult]:
+        """A request that holds a permit reads alone, because it has its own queue and timeout."""
+        fetch = partial(self._fetch, key, question, query, level)
+        is_shared = on_loop() and HELD_PERMIT.get() is None
+        return self._shared.read(query, fetch) if is_shared else fetch()
+
+    async def _fetch(self, key: str, question: _Lookup, query: _Query, level: str) -> ReadResult:
+        read, session = ReadResult(None), ""
+        if key:
+            read.again_async = again = partial(self._read, key, question, query, level)
+            read.again = lambda: run_blocking(again())
+        if key and level in (LINEARIZABLE, LEADER_FIRST) and self._copies.keeps:
             read.key = key
             session = await self._from_copy(key, question, read)
             if read.hit:
                 return read
-        started = self._cluster.now_ms()
+        started, view = self._cluster.now_ms(), self._cluster.last_change
         value = await self.ask_async(CATALOG, query, level)
         read.timings[CATALOG] = self._cluster.now_ms() - started
         if isinstance(value, ItemMissing):
             return read
         if not isinstance(value, ItemFound | ItemList):
             raise errors.NotServing(f"unexpected {type(value).__name__} from the catalog replica")
+        if isinstance(value, Offers):
+            self._sale_clock.observe(value.stamp, started, view)
         read.answer = CachedAnswer(value)
         if session and isinstance(self._copies, CacheServer):
             await self._copies.fill_async(key, read.answer, session)
@@ -139,9 +155,7 @@ class Reader:
             self._copies.fill(key, read.answer, session)
         return read
 
-    async def _from_copy(
-        self, key: str, question: LookupCache | SearchCache, read: ReadResult
-    ) -> str:
+    async def _from_copy(self, key: str, question: _Lookup, read: ReadResult) -> str:
         """Put a copy into `read`. Return the session for a fill after a miss."""
         started = self._cluster.now_ms() if self._copies.tier else 0.0
         if isinstance(self._copies, CacheServer):
@@ -150,7 +164,12 @@ class Reader:
             found = self._copies.find(key, question)
         if self._copies.tier:
             read.timings[self._copies.tier] = self._cluster.now_ms() - started
-        read.answer, read.hit = found.answer, found.answer is not None
+        answer = found.answer
+        if answer is not None and isinstance(answer.value, Offers):
+            now, view = self._cluster.now_ms(), self._cluster.last_change
+            offers = self._sale_clock.stamped(answer.value, now, view)
+            answer = None if offers is None else CachedAnswer(offers)
+        read.answer, read.hit = answer, answer is not None
         return found.session
 
     async def ask_async(

@@ -1,0 +1,65 @@
+"""Lets concurrent equal reads on the event loop share one request (PROTOCOL 4.5).
+
+A reader never joins a request that has been sent. Suppose that the cache has answered "sold out", a
+cancellation is then acknowledged, and its client reads before that response arrives: it would see
+the state before its own write. Readers therefore gather for the next request instead.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Hashable
+from typing import Final, Generic, TypeVar
+
+from emporium.ops.coroutines import Wakeup
+
+T = TypeVar("T")
+
+MAX_WAIT_MS: Final = 20.0
+"""For the previous request, so that a stalled replica does not delay readers twice."""
+
+
+class _Request(Generic[T]):
+    __slots__ = ("due", "readers", "sent")
+
+    def __init__(self) -> None:
+        self.sent = False
+        self.due: Wakeup | None = None  # wakes the next request
+        self.readers: list[asyncio.Future[T]] = []  # apart from the first, which sends it
+
+
+class SharedReads(Generic[T]):
+    """The newest unfinished request for each key. A lone read is sent at once."""
+
+    def __init__(self) -> None:
+        self._newest: dict[Hashable, _Request[T]] = {}
+
+    async def read(self, key: Hashable, fetch: Callable[[], Awaitable[T]]) -> T:
+        """The result or error of a `fetch` for this key that starts no earlier than this call."""
+        previous = self._newest.get(key)
+        if previous is not None and self._may_join(previous):
+            previous.readers.append(future := asyncio.get_running_loop().create_future())
+            return await future
+        request: _Request[T] = _Request()
+        self._newest[key] = request
+        try:
+            if previous is not None:
+                previous.due = Wakeup()
+                await previous.due.wait(MAX_WAIT_MS)
+            request.sent = True
+            result = await fetch()
+        except Exception as error:  # tasks are cancelled only all together, when the worker quits
+            for reader in request.readers:
+                reader.set_exception(error)
+            raise
+        finally:
+            if request.due is None:
+                del self._newest[key]
+            else:
+                request.due.set()
+        for reader in request.readers:
+            reader.set_result(result)
+        return result
+
+    def _may_join(self, request: _Request[T]) -> bool:
+        return not request.sent
