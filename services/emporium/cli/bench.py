@@ -48,6 +48,7 @@ from emporium.lab.bench.throughput import Figure
 from emporium.lab.bench.tuned_results import Comparison
 from emporium.lab.report import _rush_plot, tuned_tables, writer
 from emporium.lab.report._matplotlib import require_matplotlib
+from emporium.lab.workload._crowd import Size
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.ops.config.arguments import whole_number, whole_numbers
@@ -96,6 +97,17 @@ def register(commands: Commands) -> None:
     )
     parser.add_argument(
         "--quick", action="store_true", help="run fewer and shorter rounds, and a tenth of the rush"
+    )
+    parser.add_argument(
+        "--look-first",
+        action="store_true",
+        help="in the rush, buyers read /v1/availability and order only if enough is left",
+    )
+    parser.add_argument(
+        "--buyers",
+        type=whole_number(2 * _rush.FULL.tickets, 2_000_000),
+        metavar="N",
+        help="number of buyers in the rush (default: 100,000, or 1,000,000 with --look-first)",
     )
     parser.add_argument(
         "--ticket-types",
@@ -196,13 +208,7 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
             show_values(console, f"store with {large_catalog.ITEMS:,} items", found["items"])
         found |= _run_on_request(arguments, console, progress)
         if _RUSH in parts:
-            size = _rush.QUICK if arguments.quick else _rush.FULL
-            size = dataclasses.replace(
-                size,
-                types=getattr(arguments, "ticket_types", 1),
-                dashboards=getattr(arguments, "dashboards", 0),
-            )
-            found[_RUSH] = [_rush.run(size, progress)]
+            found[_RUSH] = [_rush.run(_rush_size(arguments), progress)]
     if arguments.json:
         _write(Path(arguments.json), found, quick=arguments.quick)
     for result in found.get(_RUSH, ()):
@@ -210,10 +216,24 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
     return 0
 
 
+def _rush_size(arguments: argparse.Namespace) -> Size:
+    size = _rush.QUICK if arguments.quick else _rush.FULL
+    look_first = getattr(arguments, "look_first", False)
+    buyers = size.buyers * (_rush.LOOK_FIRST_FACTOR if look_first else 1)
+    return dataclasses.replace(
+        size,
+        buyers=getattr(arguments, "buyers", None) or buyers,
+        types=getattr(arguments, "ticket_types", 1),
+        dashboards=getattr(arguments, "dashboards", 0),
+        look_first=look_first,
+    )
+
+
 def _report_rush(console: Console, result: _rush.Result, plots: str) -> None:
     """Print the tables and write the plot. Then raises LocalError if a check has failed."""
     console.line()
-    console.table(("rush", "value", "unit"), result.rows())
+    title = "look-first rush" if result.size.look_first else "rush"
+    console.table((title, "value", "unit"), result.rows())
     console.line()
     console.table(
         ("check", "result", "detail"),

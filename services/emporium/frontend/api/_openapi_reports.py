@@ -1,4 +1,4 @@
-"""The reports in the OpenAPI document: availability, sales, the CSV export and an order's history."""
+"""The reports in the OpenAPI document: availability, sales, the CSV export and order histories."""
 
 from __future__ import annotations
 

@@ -290,7 +290,7 @@ async def _authorized(
     dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder, named: str
 ) -> SettleOrder:
     """The request to submit. The catalog compares a confirmation's key, and otherwise the order is
-    read first. Raises OrderKeyRequired, or NotFound: a restore reuses the numbers of lost orders."""
+    read first. Raises OrderKeyRequired, or NotFound: a restore reuses order numbers."""
     number, may_sell = change.number, viewer.scope >= access.SELL
     keys = {named} if may_sell else set(viewer.keys)
     if (

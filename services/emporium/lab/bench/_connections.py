@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from statistics import median
 from typing import Final
 
@@ -16,6 +17,7 @@ from emporium.ops import descriptors
 from emporium.ops.telemetry.scrape import read_metrics
 
 CONNECTIONS: Final = (256, 1_900, 10_000)
+HOLD_CONNECTIONS: Final = (256, 6_000)
 ROUNDS, SECONDS = 3, 15
 
 
@@ -29,19 +31,29 @@ def require_load() -> None:
 def measure(progress: Progress, *, quick: bool) -> Iterator[ScaleFigure]:
     """Raises LocalError."""
     require_load()
-    progress("Connections: starting a store")
-    runs: dict[int, list[wrk.WrkResult]] = {count: [] for count in CONNECTIONS}
+    rounds = 1 if quick else ROUNDS
+    progress("Connections: starting a store for plain purchases")
+    yield from _measure(wrk_workloads.ORDER, CONNECTIONS, rounds, progress)
+    progress("Connections: starting a store for two-line holds by new customers")
+    for each in _measure(wrk_workloads.CUSTOMER_HOLD, HOLD_CONNECTIONS, rounds, progress):
+        yield replace(each, name=f"holds, {each.name}")
+
+
+def _measure(
+    workload: wrk_workloads.Workload, counts: tuple[int, ...], rounds: int, progress: Progress
+) -> Iterator[ScaleFigure]:
+    runs: dict[int, list[wrk.WrkResult]] = {count: [] for count in counts}
     with systems_under_test.store(3, "server", items=wrk_workloads.ITEMS_FILE) as cluster:
         address, epochs = systems_under_test.frontends_of(cluster)[0], epoch_sum(cluster)
-        for count in CONNECTIONS * (1 if quick else ROUNDS):
-            runs[count].append(wrk.run(address, wrk_workloads.ORDER, count, SECONDS))
+        for count in counts * rounds:
+            runs[count].append(wrk.run(address, workload, count, SECONDS))
             progress(f"  {count:,} connections: {runs[count][-1].rate:.0f} orders/s")
             drain(address)
         frontend = next(each for each in cluster.members() if each.role == "frontend")
         peak = read_metrics(frontend.health)["emporium_peak_memory_bytes"]
         elections = epoch_sum(cluster) - epochs
     for count, results in runs.items():
-        pairs = zip(results, runs[CONNECTIONS[0]], strict=True)
+        pairs = zip(results, runs[counts[0]], strict=True)
         for name, values, unit in (
             ("throughput", [each.rate for each in results], "orders/s"),
             ("relative throughput", [each.rate / base.rate for each, base in pairs], "x"),

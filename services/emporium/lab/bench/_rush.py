@@ -24,11 +24,13 @@ from emporium.contracts.catalog_requests import OUT_OF_STOCK
 from emporium.contracts.events import EXPIRED
 from emporium.contracts.roles import GROUPS
 from emporium.contracts.shop_requests import CUSTOMER_LIMIT
-from emporium.lab.bench._rush_checks import Stored, check
+from emporium.lab.bench import _rush_history
+from emporium.lab.bench._rush_checks import Stored, check, check_memory
 from emporium.lab.bench.cpu_time import ROLE_ORDER
 from emporium.lab.bench.failover import DEADLINES, bring_back, primary
 from emporium.lab.bench.lasting_faults import wait_for_failback
 from emporium.lab.bench.systems_under_test import frontends_of
+from emporium.lab.checkers._shop_feed import ShopFeed
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError
 from emporium.lab.downtime import longest_gap
@@ -44,11 +46,12 @@ Progress = Callable[[str], None]
 
 FULL: Final = Size(buyers=100_000, connections=2_000, tickets=2_000, items=5_000, browsers=20)
 QUICK: Final = Size(buyers=10_000, connections=200, tickets=200, items=500, browsers=2)
+LOOK_FIRST_FACTOR: Final = 10  # for the number of buyers
 KILL_AT: Final = 0.25  # of the tickets
 TOPICS: Final = 100
 PROGRESS_S, INTERVAL_S, READ_S = 2.0, 0.25, 30.0
 FIGURES: Final = {  # JSON field: label, unit, decimal places
-    "sold_out_s": ("time until the first sold-out rejection", "s", 2),
+    "sold_out_s": ("time until the first sold-out answer", "s", 2),
     "last_sale_s": ("time until the last ticket is confirmed", "s", 2),
     "all_answered_s": ("time until every buyer has an answer", "s", 2),
     "answers_per_s": ("buyers answered", "per s", 0),
@@ -142,6 +145,7 @@ def _measure(shop: LocalCluster, client: Client, size: Size, progress: Progress)
     bring_back(shop, leader)
     stored = Stored(orders, ticket.stock, ticket.held, elections, _audit(client))
     checks = check(size.tickets, crowd.purchases, stored)
+    checks += [_rush_history.check(crowd, ShopFeed().events(client)), check_memory(figures)]
     return Result(size, figures, checks, _answers(crowd), crowd.stock)
 
 
@@ -219,9 +223,9 @@ def _figures(crowd: Crowd, kill: tuple[float, float] | None) -> dict[str, float 
         "p99_ms": percentile(waits, 0.99) if waits else None,
         "killed_s": kill[0] if kill else None,
         "downtime_ms": 1000 * _downtime_s(crowd, *kill) if kill else None,
-        "write_503s": counts["write 503"],
+        "write_503s": counts["buyer 503"],
         "read_503s": counts["search 503"] + counts["read 503"] + counts["dashboard 503"],
-        "broken": counts["write 0"],
+        "broken": counts["buyer 0"],
         "searches": counts["search 200"],
         "reads": counts["read 200"],
         "dashboard_updates": counts["dashboard 200"],

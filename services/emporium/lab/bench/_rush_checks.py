@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from emporium.admin._inspect.findings import Finding
@@ -14,6 +14,7 @@ from emporium.contracts.shop_requests import CUSTOMER_LIMIT
 from emporium.lab.workload._crowd import LIMIT, REJECTED, Purchase
 
 SHOWN = 3
+CHART_LIMITS_MIB = {"frontend": 512, "cache": 256, "catalog": 1280, "order": 384}
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +60,21 @@ def check(tickets: int, purchases: Sequence[Purchase], stored: Stored) -> list[F
             {True: "good", False: "bad", None: "inconclusive"}[stored.audit],
         ),
     ]
+
+
+def check_memory(figures: Mapping[str, float | None]) -> Finding:
+    """Compare each role's peak with the chart's default limit."""
+    problems, fullest = [], 0.0
+    for role, limit in CHART_LIMITS_MIB.items():
+        peak_mib = (figures[f"{role}_peak_mb"] or 0) * 1e6 / 2**20
+        fullest = max(fullest, peak_mib / limit)
+        if not peak_mib:
+            problems.append(f"{role} was not measured")
+        elif peak_mib > limit:
+            problems.append(f"{role} took {peak_mib:.0f} of {limit} MiB")
+    return _finding(
+        "workers stay within the chart's memory limits", problems, f"at most {fullest:.0%}"
+    )
 
 
 def _wrong_outcomes(purchases: Sequence[Purchase], orders: Sequence[Order]) -> Iterator[str]:

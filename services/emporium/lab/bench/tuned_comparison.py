@@ -43,6 +43,7 @@ SCENARIOS = (
     Scenario("order", wrk_workloads.ORDER, 256, 1.5),
     Scenario("hot item", wrk_workloads.HOT_ORDER, 256, 4.0),
     Scenario("read", wrk_workloads.READ, 32, 1.5),
+    Scenario("read", wrk_workloads.READ, 256),
     Scenario("ten lines", wrk_workloads.CART, 32),
     Scenario("hold+confirm", wrk_workloads.HOLD_AND_CONFIRM, 32),
     Scenario("sold out", SOLD_OUT, 256),

@@ -81,6 +81,15 @@ function response(status, headers, body)
 end
 """
 
+_CUSTOMER_HOLD = """
+function request()
+  local key, line = next_key(), '{"item":"%d","quantity":1}'
+  local lines = line:format(next_item()) .. "," .. line:format(next_item())
+  local body = '{"lines":[%s],"customer":"%s","hold_seconds":3600}'
+  return post("/v1/orders", key, body:format(lines, key))
+end
+"""
+
 _REJECTED = """
 completed, expected_errors = 0, 0
 function request() return purchase(0) end
@@ -94,4 +103,5 @@ ORDER = Workload(_ORDERING + "function request() return purchase(next_item()) en
 HOT_ORDER = Workload(_ORDERING + "function request() return purchase(1) end")
 CART = Workload(_ORDERING + _CART)
 HOLD_AND_CONFIRM = Workload(_ORDERING + _HOLD)
+CUSTOMER_HOLD = Workload(_ORDERING + _CUSTOMER_HOLD)
 READ = Workload("", "/v1/items/3")

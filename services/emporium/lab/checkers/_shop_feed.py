@@ -48,6 +48,11 @@ class ShopFeed:
         self._read(client)
         self._start = len(self._pending)
 
+    def events(self, client: Client) -> list[Event]:
+        """The events that have not been checked. Raises StoreError."""
+        self._read(client)
+        return self._pending
+
     def with_used(self, client: Client, orders: Sequence[Order]) -> list[Order]:
         """The listed `orders` with their used items, which only events show. Raises StoreError."""
         self._read(client)

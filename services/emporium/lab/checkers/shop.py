@@ -36,7 +36,14 @@ from emporium.contracts.shop_requests import (
     SettleOrder,
 )
 from emporium.lab.checkers.conservation import SHOWN
-from emporium.lab.checkers.shop_history import Call, Event, KeyedWrite, Page, SeenOrder
+from emporium.lab.checkers.shop_history import (
+    Call,
+    Event,
+    KeyedWrite,
+    Page,
+    ReadAvailability,
+    SeenOrder,
+)
 from emporium.lab.checkers.shop_model import (
     IllegalEventError,
     ShopModel,
@@ -99,6 +106,9 @@ class _History:
         self._requested: dict[int, int] = {}  # by position: when its request first began
         self._inside_batch: set[int] = set()  # positions that no client may see
         self._observations: list[Call] = []
+        self._fits: dict[object, dict[int, bool]] = defaultdict(
+            dict
+        )  # a crowd gets equal responses
         for position, event in enumerate(model.events, 1):
             if isinstance(order := event.subject, SeenOrder):
                 if order.replaced_by:
@@ -180,8 +190,14 @@ class _History:
     def _first_fit(self, call: Call, positions: range) -> int | None:
         if isinstance(call.request, KeyedWrite) and (own := self._by_key[call.request.request_id]):
             positions = range(max(positions.start, own[-1]), positions.stop)
-        visible = (at for at in positions if at not in self._inside_batch)
-        return next((at for at in visible if fits(self._model, call, at)), None)
+        is_common = isinstance(call.request, ReadAvailability)
+        known = self._fits[call.request, call.response] if is_common else {}
+        for at in positions:
+            if at not in known:
+                known[at] = at not in self._inside_batch and fits(self._model, call, at)
+            if known[at]:
+                return at
+        return None
 
     def _diagnosis(self, call: Call, low: int) -> str:
         if isinstance(call.response, Rejection):

@@ -67,6 +67,25 @@ class Page:
     more: bool = False
 
 
+@dataclass(frozen=True, slots=True)
+class ReadAvailability:
+    """One item of a request to `/v1/availability`."""
+
+    item: str
+
+
+@dataclass(frozen=True, slots=True)
+class SeenAvailability:
+    """`price` and `may_return` are None if the response did not show them. `at` is the cluster
+    time of the decision, which an item with a sale window needs."""
+
+    available: int
+    reason: str | None
+    price: int | None = None
+    may_return: bool | None = None
+    at: int = 0
+
+
 KeyedWrite = PlaceOrder | Purchase | CreateItems | EditItems
 Read = ListOrders | QueryItem | QueryTopic | SearchItems | ReadEvents
 
@@ -79,8 +98,8 @@ class Call:
     process: str
     invoked: int
     returned: int
-    request: KeyedWrite | SettleOrder | Read
-    response: SeenOrder | Page | Rejection | None
+    request: KeyedWrite | SettleOrder | Read | ReadAvailability
+    response: SeenOrder | Page | Rejection | SeenAvailability | None
 
     def __str__(self) -> str:
         """One line, with times in ms."""

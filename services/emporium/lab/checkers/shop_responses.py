@@ -7,21 +7,32 @@ from dataclasses import replace
 from itertools import islice
 
 from emporium.contracts import shop_requests as shop
+from emporium.contracts._extended import attributes_of
 from emporium.contracts.catalog_requests import BUY, OUT_OF_STOCK, QueryItem, QueryTopic
 from emporium.contracts.events import RELEASED, ItemState
 from emporium.contracts.order_requests import Purchase
 from emporium.contracts.shop_requests import _ExplainedRejection
-from emporium.lab.checkers.shop_history import Call, KeyedWrite, Page, Read, ReadEvents, SeenOrder
+from emporium.lab.checkers.shop_history import (
+    Call,
+    KeyedWrite,
+    Page,
+    Read,
+    ReadAvailability,
+    ReadEvents,
+    SeenAvailability,
+    SeenOrder,
+)
 from emporium.lab.checkers.shop_model import ShopModel, awaited_successor
 
 _REASONS_WITH_VALUE = (OUT_OF_STOCK, shop.PRICE_CHANGED, shop.CUSTOMER_LIMIT, shop.HOLD_LIMIT)
+_CLOSED = {0: shop.NOT_ON_SALE, shop.TOO_EARLY: "sale_not_started", shop.TOO_LATE: "sale_ended"}
 
 
 def fits(model: ShopModel, call: Call, position: int) -> bool:
     """Whether the call could have got its response at `position`, after any effect of its own."""
     request, response = call.request, call.response
-    if isinstance(request, Read):
-        return isinstance(response, Page) and _read_fits(model, request, response, position)
+    if isinstance(request, Read | ReadAvailability):
+        return _any_read_fits(model, request, response, position)
     if isinstance(request, shop.SettleOrder):
         order = model.orders.get(request.number, position)
         if order is None:
@@ -42,6 +53,40 @@ def fits(model: ShopModel, call: Call, position: int) -> bool:
         and isinstance(response, Page)
         and response.values == tuple(model.items.get(each.item, position) for each in request.items)
     )
+
+
+def _any_read_fits(
+    model: ShopModel, request: Read | ReadAvailability, seen: object, position: int
+) -> bool:
+    if not isinstance(request, ReadAvailability):
+        return isinstance(seen, Page) and _read_fits(model, request, seen, position)
+    item = model.items.get(request.item, position)
+    if item is None or not isinstance(seen, SeenAvailability):
+        return item is None and seen == Page(())
+    return _availability_fits(model, item, seen, position)
+
+
+def _availability_fits(
+    model: ShopModel, item: ItemState, seen: SeenAvailability, position: int
+) -> bool:
+    """An order of that many units succeeds, and one of a further unit fails for that reason."""
+
+    def reasons(quantity: int) -> set[str]:
+        cart = shop.PlaceOrder("", (shop.CartLine(item.item, quantity),))
+        return {
+            _CLOSED[each.value] if each.reason == shop.NOT_ON_SALE else each.reason
+            for each in model.rejections_between(cart, position, (seen.at, seen.at))
+        } - {shop.CUSTOMER_REQUIRED}
+
+    may_return = seen.reason == OUT_OF_STOCK and all(
+        (each := model.items.get(name, position)) and each.stock + each.held >= units
+        for name, units in ((item.item, 1), *attributes_of(item).uses)
+    )
+    if seen.price not in (None, item.price) or seen.may_return not in (None, may_return):
+        return False
+    if not seen.available:
+        return seen.reason in reasons(1)
+    return not (seen.reason or reasons(seen.available)) and bool(reasons(seen.available + 1))
 
 
 def _justified(model: ShopModel, request: KeyedWrite, seen: shop.Rejection, position: int) -> bool:

@@ -24,7 +24,8 @@ def _plot(pyplot: Any, result: Result) -> Any:
     buyers, tickets, waits = axes
     figure.get_layout_engine().set(w_pad=0.15, h_pad=0.07)
     figure.suptitle(
-        f"{size.buyers:,} buyers, {size.connections:,} connections, {size.tickets:,} tickets",
+        f"{size.buyers:,} buyers, {size.connections:,} connections, {size.tickets:,} tickets"
+        + (", looking first" if size.look_first else ""),
         fontsize=13,
         fontweight="bold",
     )

@@ -17,13 +17,16 @@ from collections import Counter, deque
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass
+from functools import cache
 from http import HTTPStatus
 from itertools import cycle
 from typing import Any, Final
 
 import msgspec
 
+from emporium.contracts.catalog_requests import OUT_OF_STOCK
 from emporium.contracts.events import CONFIRMED, HELD
+from emporium.lab.checkers.shop_history import SeenAvailability
 from emporium.lab.workload import event_loop
 from emporium.lab.workload.connection import LoadConnection, LoadRequest
 from emporium.lab.workload.event_loop import Steps, sleep
@@ -43,12 +46,14 @@ STALL_S: Final = 60.0  # without an answer to a new buyer or a sale, the run is 
 DASHBOARD_S: Final = 2.0  # as in the web UI
 LATE_CONNECTIONS: Final = 64  # these poll for checkouts once no new buyer is left
 
+_seen = cache(SeenAvailability)  # a million responses have few distinct values
+
 
 @dataclass(frozen=True, slots=True)
 class Size:
     """The size of a rush. `browsers` search and read the `items` other items. With several
     `types` of ticket, each of them uses TICKET, which is then the hall. Staff watch on
-    `dashboards` Sale pages."""
+    `dashboards` Sale pages. With `look_first`, a new buyer orders only if enough is available."""
 
     buyers: int
     connections: int
@@ -58,6 +63,7 @@ class Size:
     hold_s: int = 5
     types: int = 1
     dashboards: int = 0
+    look_first: bool = False
 
     @property
     def offered(self) -> list[str]:
@@ -82,6 +88,7 @@ class Purchase:
     available: int = 0  # likewise
     sent_s: float = math.inf
     answered_s: float = math.inf
+    item: str = TICKET
 
 
 class _Connection(LoadConnection):
@@ -99,15 +106,18 @@ class Crowd:
         """`token` may sell. `pages` has the paths that browsers request, by kind."""
         self.size = size
         self._random = random.Random(SEED)
+        self._offered = cycle(size.offered)
         self.buyers = [self._buyer(number) for number in range(size.buyers)]
         self.purchases = list(self.buyers)  # with second orders and returning buyers
         self.writes: list[tuple[float, float]] = []  # when each answered write was sent, answered
         self.stock: list[tuple[float, int, int]] = []  # time, free tickets, held tickets
+        # These have the times of the first attempt and of the answer.
+        self.acknowledged: list[tuple[Purchase, float, float, str, bool]] = []  # state, is checkout
+        self.told_stock: list[tuple[Purchase, float, float, SeenAvailability]] = []
         self.counts: Counter[str] = Counter()
         self.answered = self.confirmed = 0  # buyers; tickets
         self.last_sale_s = 0.0
         self._pages = pages
-        self._offered = cycle(size.offered)
         self._headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
         self._arriving = deque(self.buyers)
         self._due: list[tuple[float, str, Purchase]] = []  # a heap
@@ -125,6 +135,7 @@ class Crowd:
             choose.choices(list(CHECKOUTS), list(CHECKOUTS.values()))[0],
             choose.uniform(*CHECKOUT_SHARE) * self.size.hold_s,
             choose.random() < GREEDY,
+            item=next(self._offered),
         )
 
     def now(self) -> float:
@@ -168,7 +179,10 @@ class Crowd:
                 yield from (self._check_out if purchase.told else self._order)(connection, purchase)
             elif self._arriving:
                 purchase = self._arriving.popleft()
-                yield from self._order(connection, purchase)
+                if self.size.look_first:
+                    yield from self._look(connection, purchase)
+                if not purchase.told:
+                    yield from self._order(connection, purchase)
                 self.answered += bool(purchase.told)
                 self._progress_s = self.now()
             elif number < LATE_CONNECTIONS:
@@ -176,16 +190,34 @@ class Crowd:
             else:
                 return
 
+    def _look(self, connection: _Connection, purchase: Purchase) -> Steps[None]:
+        """A buyer who sees too few tickets leaves as if rejected."""
+        purchase.sent_s = self.now()
+        request = get(f"/v1/availability?items={purchase.item}")
+        status, sent_s = yield from self._exchange(connection, request)
+        answer, now = connection.document(), self.now()
+        if status == HTTPStatus.OK:
+            (item,) = answer["items"]
+            seen = _seen(item["available"], item["reason"], item["price"], item["may_return"])
+            self.told_stock.append((purchase, sent_s, now, seen))
+            if seen.available >= purchase.quantity:
+                return
+            purchase.told, purchase.reason = REJECTED, seen.reason or OUT_OF_STOCK
+            purchase.available, purchase.answered_s = seen.available, now
+        else:
+            purchase.told = f"status {status} {answer.get('detail', '')}"
+        self._unfinished -= 1
+
     def _order(self, connection: _Connection, purchase: Purchase) -> Steps[None]:
         body = {
-            "item": next(self._offered),
+            "item": purchase.item,
             "quantity": purchase.quantity,
             "customer": purchase.customer,
             "hold_seconds": self.size.hold_s,
         }
         headers = self._headers | {"Idempotency-Key": purchase.key}
         request = "POST", "/v1/orders", msgspec.json.encode(body), headers
-        purchase.sent_s = self.now()
+        purchase.sent_s = min(purchase.sent_s, self.now())
         yield from self._write(connection, purchase, request)
         if purchase.told:
             purchase.answered_s = self.now()
@@ -204,34 +236,47 @@ class Crowd:
     def _write(
         self, connection: _Connection, purchase: Purchase, write: LoadRequest
     ) -> Steps[None]:
-        """Retry a request until it has an answer, and record what the buyer was told."""
-        purchase.told = ""
+        """Record what the buyer was told."""
+        purchase.told, began_s, is_checkout = "", self.now(), bool(purchase.number)
+        status, sent_s = yield from self._exchange(connection, write)
+        self._unfinished -= 1
+        if not status:
+            return
+        answer, now = connection.document(), self.now()
+        self.writes.append((sent_s, now))
+        if status in (*GOOD, HTTPStatus.CONFLICT) and "state" in answer:
+            purchase.told = answer["state"]
+            purchase.number = purchase.number or answer.get("number", 0)
+            self.acknowledged.append((purchase, began_s, now, purchase.told, is_checkout))
+        elif status == HTTPStatus.CONFLICT and "reason" in answer:
+            purchase.told, purchase.reason = REJECTED, answer["reason"]
+            purchase.available = answer.get("available", 0)
+            if purchase.reason == OUT_OF_STOCK:
+                seen = _seen(purchase.available, None if purchase.available else OUT_OF_STOCK)
+                self.told_stock.append((purchase, began_s, now, seen))
+        else:
+            purchase.told = f"status {status} {answer.get('detail', '')}"
+
+    def _exchange(self, connection: _Connection, request: LoadRequest) -> Steps[tuple[int, float]]:
+        """Retry a buyer's request until it has an answer. Returns the status, which is 0 if the
+        sale ends first, and the time of the last attempt."""
         while not self._over:
             sent_s = self.now()
-            status = (response := (yield from connection.exchange(write))).status
-            if not status or status >= HTTPStatus.INTERNAL_SERVER_ERROR:
-                self.counts[f"write {status}"] += 1
-                yield from sleep(response.retry_after_s or RETRY_S)
-                continue
-            self.writes.append((sent_s, self.now()))
-            answer = connection.document()
-            if status in (*GOOD, HTTPStatus.CONFLICT) and "state" in answer:
-                purchase.told = answer["state"]
-                purchase.number = purchase.number or answer.get("number", 0)
-            elif status == HTTPStatus.CONFLICT and "reason" in answer:
-                purchase.told, purchase.reason = REJECTED, answer["reason"]
-                purchase.available = answer.get("available", 0)
-            else:
-                purchase.told = f"status {status} {answer.get('detail', '')}"
-            break
-        self._unfinished -= 1
+            response = yield from connection.exchange(request)
+            if 0 < response.status < HTTPStatus.INTERNAL_SERVER_ERROR:
+                return response.status, sent_s
+            self.counts[f"buyer {response.status}"] += 1
+            yield from sleep(response.retry_after_s or RETRY_S)
+        return 0, math.inf
 
     def _schedule(self, purchase: Purchase, delay_s: float) -> None:
         self._unfinished += 1
         heapq.heappush(self._due, (self.now() + delay_s, purchase.key, purchase))
 
     def _order_again(self, first: Purchase, quantity: int) -> None:
-        again = Purchase(first.customer, new_request_id(), quantity, checkout_s=first.checkout_s)
+        again = Purchase(
+            first.customer, new_request_id(), quantity, checkout_s=first.checkout_s, item=first.item
+        )
         self.purchases.append(again)
         self._schedule(again, 0)
 
