@@ -1,83 +1,40 @@
 """A conference's ticket shop, with Emporium for the seats and Stripe Checkout for payment.
 
-The backend has no database. `settle` compares a payment with its order and does whatever is
-missing, so it can run at any time, repeatedly and concurrently.
+The shop has no database. This file has the JSON checkout, the webhook and the staff's commands.
 """
 
-import hmac
-import os
 import re
 import sys
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
-from datetime import datetime
+from pathlib import Path
 
 import click
 import stripe
 from flask import Flask, request
 from flask.typing import ResponseReturnValue
-from stripe.checkout import Session
 
-from emporium import Client, Line, Order, Refused, StoreError, Unknown
+from emporium import Line, Refused, StoreError
 
-FRONTENDS = os.environ["FRONTENDS"].split(",")
-CA_FILE = os.environ.get("EMPORIUM_HTTPS_CA_FILE")
-SELL_TOKEN = os.environ["SELL_TOKEN"]
-KEY_SECRET = os.environ["KEY_SECRET"].encode()
-WEBHOOK_SECRET = os.environ["WEBHOOK_SECRET"]
-SHOP_URL = os.environ["SHOP_URL"]
-HOLD_SECONDS = int(os.environ.get("HOLD_SECONDS", "2400"))
-PAY_SECONDS = 2100  # Stripe's minimum of 30 minutes, and 5 for retries of the checkout
-CURRENCY = os.environ.get("CURRENCY", "").lower()
-SIGNS = {"usd": "$", "eur": "€", "gbp": "£", "jpy": "¥"}
-# Stripe's decimal places, which can differ from ISO 4217: https://docs.stripe.com/currencies
-NO_DECIMALS = "bif clp djf gnf jpy kmf krw mga pyg rwf vnd vuv xaf xof xpf"
-THREE_DECIMALS = "bhd jod kwd omr tnd"
-DECIMALS = 0 if CURRENCY in NO_DECIMALS else 3 if CURRENCY in THREE_DECIMALS else 2
+sys.path.insert(0, str(Path(__file__).parent))  # a WSGI server may start in another directory
+
+from billing import create_session, hold_of, is_ours, payments, replace, settle
+from common import (
+    HOLD_SECONDS,
+    WEBHOOK_SECRET,
+    check_currency,
+    connect,
+    decided,
+    key_for,
+    money,
+    ticket_types,
+)
+
 ABANDONED = ("checkout.session.expired", "checkout.session.async_payment_failed")
 
-stripe.enable_telemetry = False
-payments = stripe.StripeClient(
-    os.environ["STRIPE_KEY"], base_addresses={"api": os.environ["STRIPE_API"]}
-).v1
 app = Flask(__name__)
-
-
-def check_currency() -> None:
-    """Exit unless Stripe will charge the prices that staff see in the store."""
-    if not re.fullmatch(r"[a-z]{3}", CURRENCY):
-        sys.exit(f"CURRENCY must be a three-letter code such as usd or eur, not {CURRENCY!r}")
-    try:
-        with Client(FRONTENDS, token=SELL_TOKEN, ca_file=CA_FILE) as store:
-            cluster = store.get("/v1/cluster")
-    except (StoreError, ValueError) as error:
-        sys.exit(f"cannot read the store's currency: {error}")
-    sign, decimals = cluster["currency"], cluster["price_decimals"]
-    if decimals != DECIMALS:
-        sys.exit(f"CURRENCY {CURRENCY} has {DECIMALS} decimal places, but the store has {decimals}")
-    if sign not in {"", CURRENCY.upper(), SIGNS.get(CURRENCY)}:
-        sys.exit(f"CURRENCY is {CURRENCY}, but the store shows {sign}; correct it or extend SIGNS")
-
-
 check_currency()
-
-
-def money(amount: int) -> str:
-    """Format an amount that is given in the currency's smallest unit."""
-    return f"{amount / 10**DECIMALS:.{DECIMALS}f} {CURRENCY.upper()}"
-
-
-def key_for(purpose: str) -> str:
-    """An idempotency key. It confirms its order, so customers must not be able to compute it."""
-    return hmac.new(KEY_SECRET, purpose.encode(), "sha256").hexdigest()
-
-
-def decided(outcome: Order | Refused | Unknown) -> Order | Refused:
-    """Raise StoreError for an unknown outcome, which must never be taken for a rejection."""
-    if isinstance(outcome, Unknown):
-        raise StoreError(outcome.reason)
-    return outcome
 
 
 @app.errorhandler(StoreError)
@@ -101,8 +58,8 @@ def checkout(checkout_id: str) -> ResponseReturnValue:
         return {"error": "order 1 to 99 tickets of at least one type, naming each type once"}, 400
 
     lines, key = [Line(item, int(cart[item])) for item in cart], key_for(f"hold {reference}")
-    with Client(FRONTENDS, token=SELL_TOKEN, ca_file=CA_FILE) as store:
-        if unknown := cart.keys() - ticket_types(store):
+    with connect() as store:
+        if unknown := cart.keys() - ticket_types(store.items()).keys():
             return {"error": "unknown_item", "item": min(unknown)}, 400
         order = decided(store.place_order(lines, customer, HOLD_SECONDS, key))
         if isinstance(order, Refused):
@@ -116,38 +73,6 @@ def checkout(checkout_id: str) -> ResponseReturnValue:
             decided(store.cancel(order.number, key, if_state="held"))
             return {"order": order.number, "error": "not_payable"}, 409
     return {"order": order.number, "url": session.url}
-
-
-def ticket_types(store: Client) -> set[str]:
-    """The store's items, except shared capacities such as the hall."""
-    items = store.items()
-    return {each.item for each in items} - {used for each in items for used in each.uses or ()}
-
-
-def create_session(order: Order, reference: str) -> Session:
-    """Create the payment page. Retries must send equal parameters, so none uses the clock."""
-    line_items = [
-        {
-            "quantity": line.quantity,
-            "price_data": {
-                "currency": CURRENCY,
-                "unit_amount": line.price,
-                "product_data": {"name": line.item},
-            },
-        }
-        for line in order.lines
-    ]
-    parameters = {
-        "mode": "payment",
-        "managed_payments": {"enabled": False},  # it requires tax codes, and adds tax to the price
-        "line_items": line_items,
-        "client_reference_id": reference,
-        "metadata": {"emporium_order": str(order.number)},
-        "expires_at": int(datetime.fromisoformat(order.committed_at).timestamp()) + PAY_SECONDS,
-        "success_url": f"{SHOP_URL}/thanks",
-    }
-    options = {"idempotency_key": key_for(f"session {reference}")}
-    return payments.checkout.sessions.create(parameters, options)
 
 
 @app.get("/thanks")
@@ -165,7 +90,7 @@ def webhook() -> ResponseReturnValue:
     except (ValueError, stripe.SignatureVerificationError):
         return {"error": "invalid signature"}, 400
     if event.type.startswith("checkout.session.") and is_ours(session := event.data.object):
-        with Client(FRONTENDS, token=SELL_TOKEN, ca_file=CA_FILE) as store:
+        with connect() as store:
             if session.payment_status == "paid":
                 _, difference = settle(store, session)
                 if difference:  # a retry would not resolve it
@@ -173,78 +98,6 @@ def webhook() -> ResponseReturnValue:
             elif event.type in ABANDONED:
                 decided(store.cancel(*hold_of(session), if_state="held"))
     return {}
-
-
-def is_ours(session: Session) -> bool:
-    """Whether this backend created the session. The Stripe account may sell other things too."""
-    return "emporium_order" in (session.metadata or {})
-
-
-def hold_of(session: Session) -> tuple[int, str]:
-    """The number and key of the order that a session was created for."""
-    return int(session.metadata["emporium_order"]), key_for(f"hold {session.client_reference_id}")
-
-
-def settle(store: Client, session: Session) -> tuple[Order | None, str]:
-    """Issue a paid session's tickets and refund the rest. Returns the confirmed order, if any,
-    and a description of any remaining difference between money and tickets."""
-    payment = {"payment_intent": session.payment_intent}
-    refunds = list(payments.refunds.list(payment).auto_paging_iter())
-    refunded = sum(each.amount for each in refunds)
-    failed = sum(each.amount for each in refunds if each.status not in {"succeeded", "pending"})
-    # The store forgets rejections, so without this check a refunded payment could get seats later.
-    find_order = issue_tickets if refunded < session.amount_total else existing_tickets
-    order = find_order(store, *hold_of(session))
-    paid, worth = session.amount_total - refunded + failed, order.total if order else 0
-    if paid > worth and not failed:
-        # Concurrent calls that saw the same refunds share this key, so only one takes effect.
-        options = {"idempotency_key": f"refund {session.id} after {refunded}"}
-        made = payments.refunds.create(payment | {"amount": paid - worth}, options)
-        click.echo(f"{session.id}: refund {made.id} of {money(made.amount)}, {made.status}")
-        return settle(store, session)  # check the result, because a refund can fail
-    if paid and session.currency != CURRENCY:
-        return order, f"paid in {session.currency} instead of {CURRENCY}"
-    if paid == worth:
-        return order, ""
-    owned = f"order {order.number} is worth {money(worth)}" if order else "there are no tickets"
-    cause = f"; refunds of {money(failed)} have not succeeded" if failed else ""
-    return order, f"{money(paid)} remains paid, but {owned}{cause}"
-
-
-def existing_tickets(store: Client, number: int, key: str) -> Order | None:
-    """The latest order of a fully refunded payment, if it is still confirmed."""
-    order = store.order(number, request_id=key)
-    if order is None:
-        click.echo(f"refunded order {number} not checked: lost in a restore, or wrong KEY_SECRET")
-    while order and order.replaced_by:
-        order = store.order(order.replaced_by)
-    return order if order and order.state == "confirmed" else None
-
-
-def issue_tickets(store: Client, number: int, key: str) -> Order | None:
-    """Confirm a hold, or replace it if it has expired. Returns the latest order if confirmed."""
-    decided(store.confirm(number, key))
-    order = store.order(number)
-    if order is None or order.request_id != key or order.state == "held":
-        raise StoreError(f"cannot confirm order {number}; check KEY_SECRET and recent restores")
-    if order.state == "expired" and not order.replaced_by:
-        lines = order.lines
-        if not all(store.lookup(line.item).on_sale for line in lines):
-            # A replacement ignores `on_sale`. A wrong price makes the store reject its key, so a
-            # concurrent call that saw the item on sale cannot issue the tickets that we refund.
-            lines = [Line(line.item, line.quantity, 0 if line.price else 1) for line in lines]
-        replace(store, order, lines)
-        order = store.order(number)
-    if order.replaced_by:  # the successor is a hold if staff have reduced the order before payment
-        successor = store.order(order.replaced_by)
-        return issue_tickets(store, successor.number, successor.request_id)
-    return order if order.state == "confirmed" else None
-
-
-def replace(store: Client, old: Order, lines: Iterable[Line]) -> Order | Refused:
-    """Exchange an order for a confirmed order with these lines, or change nothing."""
-    names = {"replaces": old.number, "replaces_request_id": old.request_id}
-    return decided(store.place_order(lines, request_id=key_for(f"after {old.request_id}"), **names))
 
 
 # Staff actions are commands instead of routes, so the public cannot reach them.
@@ -270,7 +123,7 @@ def refund(session_id: str, keep: tuple[tuple[str, int], ...]) -> None:
         kept[item] += quantity
     if not is_ours(session) or session.payment_status != "paid":
         raise click.ClickException("this session has not paid for tickets")
-    with Client(FRONTENDS, token=SELL_TOKEN, ca_file=CA_FILE) as store:
+    with connect() as store:
         order, _ = settle(store, session)
         owned = {line.item: line.quantity for line in order.lines} if order else {}
         if any(quantity > owned.get(item, 0) for item, quantity in kept.items()):
@@ -292,7 +145,7 @@ def refund(session_id: str, keep: tuple[tuple[str, int], ...]) -> None:
 def reconcile() -> None:
     """Settle every payment, and list each remaining difference between money and tickets."""
     problems = []
-    with Client(FRONTENDS, token=SELL_TOKEN, ca_file=CA_FILE) as store:
+    with connect() as store:
         # Read the orders first, so that an order that is paid during the run does not look unpaid.
         unpaid = {each.number for each in store.orders() if each.state == "confirmed"}
         for session in payments.checkout.sessions.list({"status": "complete"}).auto_paging_iter():

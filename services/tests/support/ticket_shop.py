@@ -83,7 +83,10 @@ class TicketShop(ExitStack):
         """Import one of the guide's programs into this process."""
         spec = importlib.util.spec_from_file_location(name, EXAMPLES / f"{name}.py")
         module = importlib.util.module_from_spec(spec)
-        with mock.patch.dict(os.environ, self.environment | settings):
+        for sibling in EXAMPLES.glob("*.py"):  # each import must read the settings again
+            sys.modules.pop(sibling.stem, None)
+        environment = mock.patch.dict(os.environ, self.environment | settings)
+        with environment, mock.patch.object(sys, "path", sys.path.copy()):
             spec.loader.exec_module(module)
         return module
 

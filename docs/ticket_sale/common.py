@@ -1,0 +1,67 @@
+"""The shop's settings, and its access to the store."""
+
+import hmac
+import os
+import re
+import sys
+
+from emporium import Client, Order, ReadItem, Refused, StoreError, Unknown
+
+FRONTENDS = os.environ["FRONTENDS"].split(",")
+CA_FILE = os.environ.get("EMPORIUM_HTTPS_CA_FILE")
+SELL_TOKEN = os.environ["SELL_TOKEN"]
+KEY_SECRET = os.environ["KEY_SECRET"].encode()
+WEBHOOK_SECRET = os.environ["WEBHOOK_SECRET"]
+SHOP_URL = os.environ["SHOP_URL"]
+HOLD_SECONDS = int(os.environ.get("HOLD_SECONDS", "2400"))
+PAY_SECONDS = 2100  # Stripe's minimum of 30 minutes, and 5 for retries of the checkout
+CURRENCY = os.environ.get("CURRENCY", "").lower()
+SIGNS = {"usd": "$", "eur": "€", "gbp": "£", "jpy": "¥"}
+# Stripe's decimal places, which can differ from ISO 4217: https://docs.stripe.com/currencies
+NO_DECIMALS = "bif clp djf gnf jpy kmf krw mga pyg rwf vnd vuv xaf xof xpf"
+THREE_DECIMALS = "bhd jod kwd omr tnd"
+DECIMALS = 0 if CURRENCY in NO_DECIMALS else 3 if CURRENCY in THREE_DECIMALS else 2
+
+
+def connect(deadline_s: float | None = None) -> Client:
+    """A client for one request, because threads cannot share a client."""
+    return Client(FRONTENDS, token=SELL_TOKEN, ca_file=CA_FILE, deadline_s=deadline_s)
+
+
+def check_currency() -> None:
+    """Exit unless Stripe will charge the prices that staff see in the store."""
+    if not re.fullmatch(r"[a-z]{3}", CURRENCY):
+        sys.exit(f"CURRENCY must be a three-letter code such as usd or eur, not {CURRENCY!r}")
+    try:
+        with connect() as store:
+            cluster = store.get("/v1/cluster")
+    except (StoreError, ValueError) as error:
+        sys.exit(f"cannot read the store's currency: {error}")
+    sign, decimals = cluster["currency"], cluster["price_decimals"]
+    if decimals != DECIMALS:
+        sys.exit(f"CURRENCY {CURRENCY} has {DECIMALS} decimal places, but the store has {decimals}")
+    if sign not in {"", CURRENCY.upper(), SIGNS.get(CURRENCY)}:
+        sys.exit(f"CURRENCY is {CURRENCY}, but the store shows {sign}; correct it or extend SIGNS")
+
+
+def money(amount: int) -> str:
+    """Format an amount that is given in the currency's smallest unit."""
+    return f"{amount / 10**DECIMALS:.{DECIMALS}f} {CURRENCY.upper()}"
+
+
+def key_for(purpose: str) -> str:
+    """An idempotency key. It confirms its order, so customers must not be able to compute it."""
+    return hmac.new(KEY_SECRET, purpose.encode(), "sha256").hexdigest()
+
+
+def decided(outcome: Order | Refused | Unknown) -> Order | Refused:
+    """Raise StoreError for an unknown outcome, which must never be taken for a rejection."""
+    if isinstance(outcome, Unknown):
+        raise StoreError(outcome.reason)
+    return outcome
+
+
+def ticket_types(items: list[ReadItem]) -> dict[str, ReadItem]:
+    """The items by id, except shared capacities such as the hall."""
+    shared = {used for each in items for used in each.uses or ()}
+    return {each.item: each for each in items if each.item not in shared}
