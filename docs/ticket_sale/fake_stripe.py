@@ -1,4 +1,4 @@
-"""An in-memory fake of the Stripe endpoints that backend.py uses, with a payment page.
+"""An in-memory fake of the Stripe endpoints that the shop uses, with a payment page.
 
 Unlike Stripe, it sends each webhook at once and only once; `POST /resend` stands in for retries.
 It notices that a session has timed out only when the page is opened.
@@ -11,6 +11,7 @@ import os
 import secrets
 import threading
 import time
+from collections import deque
 from collections.abc import Callable
 from functools import wraps
 from typing import Any, NoReturn
@@ -31,13 +32,19 @@ from flask.typing import ResponseReturnValue
 STRIPE_KEY = os.environ["STRIPE_KEY"]
 WEBHOOK_SECRET = os.environ["WEBHOOK_SECRET"].encode()
 WEBHOOK_URL = os.environ["SHOP_URL"] + "/webhook"
+RATE_LIMIT = int(os.environ.get("STRIPE_RATE_LIMIT", "-1"))  # requests per second; -1 is unlimited
 MIN_SESSION_S, MAX_SESSION_S = 30 * 60, 24 * 3600
 PAGE = """<!doctype html><html lang="en"><title>Fake checkout</title>
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<style>main { max-width: 32rem; margin: auto; padding: 0.5rem; font-family: system-ui, sans-serif }
+h1 { font-size: 1.4rem } button { width: 100%; margin-bottom: 1rem; padding: 1em; font: inherit }
+</style><main><p>This is a fake payment page. It charges nothing.</p>
 <h1>Order {{ metadata.emporium_order }}: {{ status }}, {{ payment_status }}</h1>
 <p>Amount in the smallest unit of {{ currency | upper }}: {{ amount_total }}</p>
 <form method="post">{% for action in actions %}
 <button name="action" value="{{ action }}">{{ action | replace("_", " ") }}</button>
-{% endfor %}</form></html>"""
+{% endfor %}</form>
+{% if cancel_url %}<a href="{{ cancel_url }}">Back to the shop</a>{% endif %}</main></html>"""
 # The page's actions: the status that each requires, and the event and payment status after it.
 ACTIONS = {
     "pay_by_card": ("open", "completed", "paid"),
@@ -52,6 +59,7 @@ refunds: list[Json] = []
 events: list[Json] = []
 processing: set[str] = set()  # ids of sessions with an undecided debit
 saved: dict[str, tuple[object, Json]] = {}  # idempotency key: request, response
+admitted: deque[float] = deque()  # times of the last second's requests
 lock = threading.Lock()
 app = Flask(__name__)
 
@@ -67,22 +75,36 @@ def new(prefix: str, kind: str, **fields: Any) -> Json:
     return identity | {"created": int(time.time())} | fields
 
 
-def api(view: Callable[..., Json]) -> Callable[..., Json]:
-    """Add authentication and idempotency keys to a route."""
+def is_throttled() -> bool:
+    """Count a request, unless it exceeds the rate limit."""
+    now = time.monotonic()
+    while admitted and admitted[0] <= now - 1:
+        admitted.popleft()
+    if 0 <= RATE_LIMIT <= len(admitted):
+        return True
+    admitted.append(now)
+    return False
+
+
+def api(view: Callable[..., Json]) -> Callable[..., ResponseReturnValue]:
+    """Add authentication, the rate limit and idempotency keys to a route."""
 
     @wraps(view)
-    def wrapper(**path: str) -> Json:
+    def wrapper(**path: str) -> ResponseReturnValue:
         if request.headers.get("Authorization") != f"Bearer {STRIPE_KEY}":
             fail("Invalid API key.", 401)
         key, sent = request.headers.get("Idempotency-Key"), (request.path, request.form.to_dict())
         with lock:
+            if is_throttled():  # as at Stripe, a 429 is not saved under the idempotency key
+                fail("Too many requests.", 429)
             if request.method != "POST" or not key:
                 return copy.deepcopy(view(**path))
+            headers = {"Idempotent-Replayed": "true"} if key in saved else {}
             if key not in saved:
                 saved[key] = sent, copy.deepcopy(view(**path))
             if saved[key][0] != sent:
                 fail("The key was used with other parameters.", kind="idempotency_error")
-            return saved[key][1]
+            return saved[key][1], headers
 
     return wrapper
 
@@ -117,6 +139,7 @@ def create_session() -> Json:
     session |= {name: form.get(name) for name in ("mode", "client_reference_id", "success_url")}
     session |= {
         "amount_total": total,
+        "cancel_url": form.get("cancel_url"),
         "currency": form["line_items[0][price_data][currency]"],
         "expires_at": expires_at,
         "metadata": {name[9:-1]: form[name] for name in form if name.startswith("metadata[")},
@@ -184,7 +207,7 @@ def pay(session_id: str) -> ResponseReturnValue:
         if request.method != "POST":
             return render_template_string(PAGE, actions=actions, **session)
         if (action := request.form["action"]) not in actions:
-            fail(f"The session is {status}.")
+            return render_template_string(PAGE, actions=actions, **session), 400
         _, event, payment_status = ACTIONS[action]
         (processing.add if action == "pay_by_debit" else processing.discard)(session_id)
         session["payment_intent"] = session["payment_intent"] or f"pi_{secrets.token_hex(12)}"
