@@ -19,9 +19,10 @@ from emporium import Line, Refused, StoreError
 
 sys.path.insert(0, str(Path(__file__).parent))  # a WSGI server may start in another directory
 
-from billing import create_session, hold_of, is_ours, payments, replace, settle
+from billing import create_session, hold_key, hold_of, is_ours, payments, replace, settle
 from common import (
     HOLD_SECONDS,
+    SHOP_URL,
     WEBHOOK_SECRET,
     check_currency,
     connect,
@@ -30,10 +31,20 @@ from common import (
     money,
     ticket_types,
 )
+from storefront import page
 
 ABANDONED = ("checkout.session.expired", "checkout.session.async_payment_failed")
 
-app = Flask(__name__)
+app = Flask(__name__, root_path=str(Path(__file__).parent))
+app.config.update(
+    SECRET_KEY=key_for("cookie"),
+    SESSION_COOKIE_NAME="buyer",
+    SESSION_COOKIE_SAMESITE="Lax",
+    SESSION_COOKIE_SECURE=SHOP_URL.startswith("https:"),
+    SESSION_REFRESH_EACH_REQUEST=False,  # a slow page view must not overwrite a newer cookie
+    PERMANENT_SESSION_LIFETIME=365 * 24 * 3600,
+)
+app.register_blueprint(page)
 check_currency()
 
 
@@ -57,7 +68,7 @@ def checkout(checkout_id: str) -> ResponseReturnValue:
     if not cart or not all(re.fullmatch(r"[1-9][0-9]?", each) for each in cart.values()):
         return {"error": "order 1 to 99 tickets of at least one type, naming each type once"}, 400
 
-    lines, key = [Line(item, int(cart[item])) for item in cart], key_for(f"hold {reference}")
+    lines, key = [Line(item, int(cart[item])) for item in cart], hold_key(reference)
     with connect() as store:
         if unknown := cart.keys() - ticket_types(store.items()).keys():
             return {"error": "unknown_item", "item": min(unknown)}, 400

@@ -6,7 +6,6 @@ repeatedly and concurrently.
 
 import os
 from collections.abc import Iterable
-from datetime import datetime
 
 import click
 import stripe
@@ -14,7 +13,10 @@ from stripe.checkout import Session
 
 from emporium import Client, Line, Order, Refused, StoreError
 
-from common import CURRENCY, PAY_SECONDS, SHOP_URL, decided, key_for, money
+from common import CURRENCY, PAY_SECONDS, SHOP_URL, decided, key_for, money, timestamp
+
+# The page's customers, references and keys start with this. The JSON checkout allows no colon.
+PAGE_PREFIX = "web:"
 
 stripe.enable_telemetry = False
 payments = stripe.StripeClient(
@@ -41,9 +43,11 @@ def create_session(order: Order, reference: str) -> Session:
         "line_items": line_items,
         "client_reference_id": reference,
         "metadata": {"emporium_order": str(order.number)},
-        "expires_at": int(datetime.fromisoformat(order.committed_at).timestamp()) + PAY_SECONDS,
+        "expires_at": timestamp(order.committed_at) + PAY_SECONDS,
         "success_url": f"{SHOP_URL}/thanks",
     }
+    if reference.startswith(PAGE_PREFIX):
+        parameters |= {"success_url": f"{SHOP_URL}/paid", "cancel_url": f"{SHOP_URL}/"}
     options = {"idempotency_key": key_for(f"session {reference}")}
     return payments.checkout.sessions.create(parameters, options)
 
@@ -53,9 +57,15 @@ def is_ours(session: Session) -> bool:
     return "emporium_order" in (session.metadata or {})
 
 
+def hold_key(reference: str) -> str:
+    """A checkout's key. The page's keys include the reference, to find an order's session."""
+    key = key_for(f"hold {reference}")
+    return f"{reference}.{key}" if reference.startswith(PAGE_PREFIX) else key
+
+
 def hold_of(session: Session) -> tuple[int, str]:
     """The number and key of the order that a session was created for."""
-    return int(session.metadata["emporium_order"]), key_for(f"hold {session.client_reference_id}")
+    return int(session.metadata["emporium_order"]), hold_key(session.client_reference_id)
 
 
 def settle(store: Client, session: Session) -> tuple[Order | None, str]:
@@ -84,13 +94,19 @@ def settle(store: Client, session: Session) -> tuple[Order | None, str]:
     return order, f"{money(paid)} remains paid, but {owned}{cause}"
 
 
+def successor_of(store: Client, order: Order) -> Order | None:
+    """The replacement that inherits an order's payment. A changed cart needs its own payment."""
+    successor = store.order(order.replaced_by) if order.replaced_by else None
+    return None if successor and successor.request_id.startswith(PAGE_PREFIX) else successor
+
+
 def existing_tickets(store: Client, number: int, key: str) -> Order | None:
     """The latest order of a fully refunded payment, if it is still confirmed."""
     order = store.order(number, request_id=key)
     if order is None:
         click.echo(f"refunded order {number} not checked: lost in a restore, or wrong KEY_SECRET")
     while order and order.replaced_by:
-        order = store.order(order.replaced_by)
+        order = successor_of(store, order)
     return order if order and order.state == "confirmed" else None
 
 
@@ -108,8 +124,7 @@ def issue_tickets(store: Client, number: int, key: str) -> Order | None:
             lines = [Line(line.item, line.quantity, 0 if line.price else 1) for line in lines]
         replace(store, order, lines)
         order = store.order(number)
-    if order.replaced_by:  # the successor is a hold if staff have reduced the order before payment
-        successor = store.order(order.replaced_by)
+    if successor := successor_of(store, order):  # a hold, if staff reduced the order before payment
         return issue_tickets(store, successor.number, successor.request_id)
     return order if order.state == "confirmed" else None
 

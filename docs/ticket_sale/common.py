@@ -4,6 +4,7 @@ import hmac
 import os
 import re
 import sys
+from datetime import datetime
 
 from emporium import Client, Order, ReadItem, Refused, StoreError, Unknown
 
@@ -47,6 +48,11 @@ def check_currency() -> None:
 def money(amount: int) -> str:
     """Format an amount that is given in the currency's smallest unit."""
     return f"{amount / 10**DECIMALS:.{DECIMALS}f} {CURRENCY.upper()}"
+
+
+def timestamp(time: str) -> int:
+    """Convert one of the store's times to Unix seconds."""
+    return int(datetime.fromisoformat(time).timestamp())
 
 
 def key_for(purpose: str) -> str:
