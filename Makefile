@@ -56,6 +56,10 @@ demo: $(LOCAL_READY) ## Kill the leader of a store under load, and verify the or
 up: $(LOCAL_READY) ## Run a local store in the foreground (ARGS="--faults ...")
 	@$(RUN) -m emporium up $(ARGS)
 
+.PHONY: shop
+shop: $(READY) ## Run the example ticket shop with fake payments (ARGS="--port 5050")
+	@$(RUN) docs/ticket_sale/demo.py $(ARGS)
+
 ##@ Inject faults
 
 .PHONY: scenarios

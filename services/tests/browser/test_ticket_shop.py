@@ -1,0 +1,102 @@
+"""A buyer uses the shop of `make shop` on a phone."""
+
+import os
+import re
+import signal
+import socket
+import subprocess
+import sys
+from contextlib import closing
+from pathlib import Path
+
+import psutil
+import pytest
+
+from emporium import Client
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.folder import StoreFolder
+from emporium.local.ports import free_base
+from tests.browser.browsing import PHONE, picture, violations
+from tests.browser.running_store import COUNTS
+from tests.browser.staff import TOO_WIDE
+from tests.support.ticket_shop import EXAMPLES, HOST, kill_leader
+from tests.support.up_process import config_text
+from tests.support.waiting import eventually
+
+DEMO = [sys.executable, EXAMPLES / "demo.py", "--port"]
+
+
+@pytest.fixture
+def demo(tmp_path):
+    """The buyers' address and the cluster. Ctrl-C must leave no process or data behind."""
+    log, config = tmp_path / "log", tmp_path / "config"
+    config.write_text(config_text(COUNTS))
+    command = [*DEMO, str(free_base(HOST, [0, 1])), "--config", config]
+    with log.open("w") as out, subprocess.Popen(command, stdout=out, process_group=0) as process:
+        try:
+            eventually(lambda: process.poll() or "Ctrl-C" in log.read_text(), "the shop", 90)
+            url, data = re.search(r"(?s)Buyers: +(\S+).*--data (\S+)", log.read_text()).groups()
+            children = psutil.Process(process.pid).children(recursive=True)
+            yield url, LocalCluster.running(StoreFolder(Path(data)))
+        finally:
+            os.killpg(process.pid, signal.SIGINT)
+    assert process.returncode == 0 and not Path(data).exists()
+    eventually(lambda: not any(each.is_running() for each in children), "the store stops")
+
+
+def inspect(page, name, shows):
+    """Check the layout and accessibility, and keep a screenshot."""
+    page.wait_for_selector(shows)
+    page.wait_for_load_state()
+    picture(page, f"buyer-{name}", whole=True)
+    assert page.evaluate(TOO_WIDE) + violations(page) == []
+
+
+@pytest.mark.acceptance
+def test_a_buyer_changes_the_cart_and_pays_during_failovers(browser, demo):
+    """The buyer ends with one confirmed order, and the first payment page is closed."""
+    url, cluster = demo
+    with closing(browser.chromium.new_page(viewport=PHONE)) as page:
+        page.goto(url)
+        shown = page.get_by_role("timer").inner_text()
+        page.get_by_role("timer").filter(has_not_text=shown).wait_for()
+        page.get_by_label("Early bird").select_option("4")
+        inspect(page, "tickets", "select")
+        page.get_by_text("Check out").dblclick()
+        inspect(page, "payment", "text=pay by card")
+        first = page.url
+        page.go_back()
+        page.get_by_label("Regular").select_option("1")
+        page.get_by_text("Change and pay").click()
+        inspect(page, "rejected", "[role=alert]")
+        page.get_by_label("Early bird").select_option("2")
+        page.get_by_label("Regular").select_option("1")
+        kill_leader(cluster, "catalog")
+        page.get_by_text("Change and pay").click()
+        page.get_by_text("Back to the shop").click()
+        inspect(page, "held", "[data-state=held]")
+        page.get_by_text("Pay now").click()
+        kill_leader(cluster, "order")
+        page.get_by_text("pay by card").click()
+        inspect(page, "confirmed", "[data-state=confirmed]")
+        page.context.clear_cookies()
+        page.get_by_text("Check out").click()
+        inspect(page, "problem", "text=Back to the tickets")
+        assert "expired" in page.goto(first).text()
+    with closing(browser.chromium.new_page(java_script_enabled=False)) as page:
+        page.goto(url)
+        page.get_by_label("Regular").select_option("1")
+        page.get_by_text("Check out").click()
+        page.get_by_text("pay by card").click()
+        page.wait_for_selector("[data-state=confirmed]")
+    with Client(cluster.frontends(), token=cluster.operator_token()) as store:
+        orders = [(each.state, each.total) for each in store.orders()]
+    assert orders == [("cancelled", 79600), ("confirmed", 69700), ("confirmed", 29900)]
+
+
+def test_a_busy_port_is_reported():
+    """The message names the port."""
+    with socket.create_server((HOST, 0)) as busy:
+        port = str(busy.getsockname()[1])
+        done = subprocess.run([*DEMO, port], capture_output=True, text=True, check=False)
+    assert done.returncode == 1 and f"port {port}" in done.stderr
