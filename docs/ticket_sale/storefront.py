@@ -22,7 +22,7 @@ AVAILABILITY_BATCH = 50  # the store's limit
 STALE = "Your orders have changed since you opened the page. Check them before you continue."
 REJECTIONS = {
     "out_of_stock": "There are not enough tickets left for that selection.",
-    "customer_limit": "That selection exceeds the limit per buyer, which includes earlier orders.",
+    "customer_limit": "That exceeds the limit of {limit} per buyer, including earlier orders.",
     "not_on_sale": "One of those tickets is not on sale now.",
     "price_changed": "A price has changed. Order the additional tickets after you have paid.",
     "conflict": STALE,
@@ -124,7 +124,8 @@ def order() -> ResponseReturnValue:
     while isinstance(g.store.purchase(cart.key(cookie["attempt"])), Refused):
         cookie["attempt"] += 1  # the store remembers a rejection, so that key cannot order
     if isinstance(outcome := cart.place(quantities, cookie["attempt"]), Refused):
-        return home(REJECTIONS.get(outcome.reason, "We cannot hold those tickets now."))
+        message = REJECTIONS.get(outcome.reason, "We cannot hold those tickets now.")
+        return home(message.format(limit=outcome.limit))
     return redirect("/pay", 303)
 
 
