@@ -180,7 +180,7 @@ def test_throttling_beyond_the_deadline_releases_the_seats(buyer, shop):
         assert buyer.submit(2) == 503
         assert buyer.browser.get("/pay").headers["Refresh"]
         assert 'data-state="held"' in buyer.reload()
-    shop.stripe.MIN_SESSION_S += 301
+    shop.stripe.MIN_SESSION_S = shop.stripe.MIN_SESSION_S + 301  # as if 5 minutes had passed
     assert buyer.submit(2) == 303
     assert buyer.outcome() == ([], [], 0)
 
