@@ -237,7 +237,7 @@ class Core:
         due = min(self._next_heartbeat, self.reads.wake_at())
         if self.replica.leading:
             rest = (self.leadership.wake_at(), self.transfer.wake_at(), self.leases.wake_at())
-            return min(due, *rest)
+            return min(due, self.replicator.wake_at(), *rest)
         return min(due, self.first_start.wake_at(), self.election.wake_at())
 
     def status(self) -> dict[str, object]:

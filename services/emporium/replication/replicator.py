@@ -1,4 +1,4 @@
-"""How a leader brings its log to the other replicas (PROTOCOL 1.1, 1.5, 1.9).
+"""How a leader brings its log to the other replicas (PROTOCOL 1.1, 1.5, 1.9, 1.16).
 
 Appends are pipelined: `Progress.next` runs ahead of `match`, and is set back when no answer comes.
 """
@@ -6,6 +6,7 @@ Appends are pipelined: `Progress.next` runs ahead of `match`, and is set back wh
 from __future__ import annotations
 
 import math
+from operator import attrgetter
 
 from emporium.replication import effects as fx
 from emporium.replication import events as ev
@@ -28,6 +29,7 @@ class Replicator:
     ) -> None:
         """`tracker` has what is known of each peer."""
         self.replica, self.outbox, self.tracker, self.rounds = replica, outbox, tracker, rounds
+        self._batch_due = math.inf
 
     def flush(self) -> bool:
         """Send each peer what it lacks: entries, a round, a commit index. Returns whether a new
@@ -36,9 +38,31 @@ class Replicator:
         new_round = self.rounds.send(replica.now, replica.settings.heartbeat_interval_ms)
         if new_round:
             self.tracker.confirm_rounds()  # a lone voter is the majority
+        self._batch_due = math.inf
         for peer in replica.peers:
-            self._flush_peer(peer, self.tracker.progress(peer), new_round=new_round)
+            progress = self.tracker.progress(peer)
+            due = progress.sent + replica.settings.spare_batch_ms
+            if replica.now < due and not new_round and self._may_defer(progress):
+                self._batch_due = min(self._batch_due, due)
+            else:
+                self._flush_peer(peer, progress, new_round=new_round)
         return new_round
+
+    def wake_at(self) -> float:
+        """When a spare follower's batch is due."""
+        return self._batch_due
+
+    def _may_defer(self, progress: Progress) -> bool:
+        """Whether the peer lacks a few entries, and no commit, read or transfer waits for it."""
+        replica = self.replica
+        return (
+            progress.spare
+            and progress.next
+            <= replica.log.last_index
+            < progress.match + replica.settings.batch_entries
+            and replica.state is State.LEADER
+            and replica.now - progress.wants_reads > replica.timeout
+        )
 
     def _flush_peer(self, peer: int, progress: Progress, *, new_round: bool) -> None:
         silent, base, sent = self._resend_if_silent(progress), self.replica.log.base_index, False
@@ -170,7 +194,11 @@ class Replicator:
         elif answer.match > replica.log.last_index:
             self.outbox.report("match_beyond_log", f"replica {peer.id}: {answer.match}")
         else:
-            progress.match = max(progress.match, answer.match)
+            if answer.match > progress.match:
+                progress.spare = (
+                    self.tracker.reached(attrgetter("match"), answer.match) >= answer.match
+                )
+                progress.match = answer.match
             progress.next = max(progress.next, progress.match + 1)
             while progress.in_flight and progress.in_flight[0] <= progress.match:
                 progress.in_flight.popleft()  # an answer to an empty append ends nothing

@@ -42,6 +42,7 @@ class CoreSettings:
     pending_reads: int = 4_096
     steady_ms: float = 2_000.0  # how long a returning replica is steady before a failback
     join_only: bool = False  # it has lost a journal, and must not form a group from `data`
+    spare_batch_ms: float = 0.0  # between appends to a follower that the majority does not need
 
     def __post_init__(self) -> None:
         """Refuse settings that can't work."""

@@ -32,6 +32,7 @@ class Progress:
     joined_round: int = 0  # the first round that was sent after it appeared
     refused: bool = False  # its last answer was a refusal: one append at a time
     resynced: float = -math.inf  # when it last lacked entries before those that were sent
+    spare: bool = False  # a majority had its newest entry before it did
 
 
 class Tracker:

@@ -44,8 +44,10 @@ from emporium.ops.config.setting_kinds import (
     secret_lines,
     whole,
 )
+from emporium.replication.policies import policy_of
 from emporium.replication.settings import CoreSettings
 
+_SPARE_BATCH_MS = 25.0
 ROLES: Final = ("frontend", "cache", "catalog", "order", "client")
 MODES: Final = ("primary-backup", "leader", "raft")
 CONNECTED_TO: Final = ("catalog", "order", "cache")  # the roles that others open streams to
@@ -460,6 +462,8 @@ class ReplicaSettings(CommonSettings):
 
     def core(self, data: str = "") -> CoreSettings:
         """The settings of the core. `data` is the data set for a bootstrap entry (JSON text)."""
+        # Where only an up-to-date log wins votes, a lagging follower would lengthen failover.
+        may_lag = not policy_of(self.modes[self.role]).votes_gated_by_log
         return CoreSettings(
             role=self.role,
             replica=self.replica,
@@ -475,6 +479,7 @@ class ReplicaSettings(CommonSettings):
             snapshot_entries=self.snapshot_entries,
             keep_entries=self.keep_entries,
             pending_proposals=self.pending_proposals,
+            spare_batch_ms=_SPARE_BATCH_MS if may_lag else 0.0,
         )
 
 
