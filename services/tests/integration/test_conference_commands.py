@@ -44,6 +44,16 @@ def run(root: Path, capsys: pytest.CaptureFixture[str]) -> Run:
     return command
 
 
+def test_availability_counts_the_hall(run: Run) -> None:
+    """The client splits a long list into requests, and an unknown item is an error."""
+    hold = json.loads(run("buy", "pass:3", "--hold", 600, "--json"))["number"]
+    assert run("availability").count("may return") >= 2
+    run("cancel", hold)
+    found = json.loads(run("availability", *["pass"] * 30, "hall", "--json"))
+    assert [(each["available"], each["price"]) for each in found] == [(3, 1000)] * 30 + [(3, 0)]
+    assert "nope" in run("availability", "pass", "nope", code=1)
+
+
 def test_a_partial_refund_and_a_conditional_cancel(run: Run) -> None:
     """A stale cancellation leaves the paid order alone."""
     first = json.loads(run("buy", "pass:3", "--json"))["number"]

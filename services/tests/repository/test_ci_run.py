@@ -26,7 +26,8 @@ case " $FAIL " in *" $1 "*) echo "make: *** [$1] Error 1" >&2; exit 2 ;; esac
 HANG = """
 import os, pathlib, sys, time
 try:
-    pathlib.Path(f"{sys.argv[1]}.started").write_text(os.environ.get("NICE", "0"))
+    pathlib.Path(f"{sys.argv[1]}.new").write_text(os.environ.get("NICE", "0"))
+    os.rename(f"{sys.argv[1]}.new", f"{sys.argv[1]}.started")
     time.sleep(300)
 except KeyboardInterrupt:
     print("cleaning up", flush=True)

@@ -67,7 +67,9 @@ EXPECTED = (
     " cancel_if_held_got_confirmed cancel_if_confirmed_got_cancelled cancel_if_confirmed_got_held"
     " too_early too_early_small_limits too_late"
     # feature level 6
-    " started_at_level_5 earlier_sales_deducted"
+    " started_at_level_5 earlier_sales_deducted keyed_confirmations cached_availability"
+    " looked_available looked_out_of_stock looked_not_on_sale looked_sale_not_started"
+    " looked_sale_ended"
 ).split()
 PER_MODE = (
     "group_formed campaign_started leadership_began leadership_open log_truncated"

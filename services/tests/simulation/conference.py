@@ -7,8 +7,10 @@ from typing import TYPE_CHECKING, Any
 
 from emporium.contracts import shop_requests as shop
 from emporium.contracts._extended import batch_of, editing, later_of, with_item_values, with_later
+from emporium.contracts._offers import Offers, ReadOffers
 from emporium.contracts.catalog_requests import Order
 from emporium.contracts.events import CANCELLED, CONFIRMED, HELD
+from emporium.frontend.api._availability import availability
 from tests.simulation.clock import WALL_START_MS
 from tests.simulation.shoppers import ACTIONS, CUSTOMERS, PROBED_ITEM, Shopper
 
@@ -27,12 +29,26 @@ class Attendee(Shopper):
         super().__init__(store, number)
         self._orders: list[Order] = []  # of any client, as they were seen
         self._ahead_ms = 0  # cluster time after a clock jump, relative to virtual time
+        if store.plan.looks:
+            self.actions = self.actions | {"look": 15}
 
     def start(self) -> None:
         """Set some attributes first, since a run is short."""
         self.world.after(self.world.between(50.0, 200.0), self.configure)
 
     # --- items ---
+
+    def look(self) -> None:
+        """Read an item's availability, possibly from a cache."""
+        item = self._random.choice((*TICKETS, self._item()))
+
+        def done(answer: object, *, cached: bool) -> None:
+            self.world.counts["cached_availability"] += cached
+            if isinstance(answer, Offers) and answer.items:
+                self.world.count(f"looked_{availability([item], answer)[0].reason or 'available'}")
+            self._think()
+
+        self.any_frontend().send(ReadOffers((item,)), self._timeout_ms, done)
 
     def configure(self) -> None:
         """Change `uses` or windows in one batch, which may break their rules."""
@@ -111,7 +127,11 @@ class Attendee(Shopper):
             self._send(request)
 
     def _settle(self, number: int, state: str, then: Callable[[], None] | None = None) -> None:
-        if state == CANCELLED and not self.stopped and self.world.chance(0.5):
+        key = next((each.request_id for each in self._orders if each.number == number), "")
+        if state == CONFIRMED and not self.stopped and key and self.store.plan.looks and number % 2:
+            self.world.count("keyed_confirmations")
+            self._send(shop.KeyedConfirmation(self._key(), number, state, order_key=key), then)
+        elif state == CANCELLED and not self.stopped and self.world.chance(0.5):
             required = self._random.choice((HELD, HELD, CONFIRMED))
             self._send(shop._ConditionalSettle(self._key(), number, state, if_state=required), then)
         else:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Protocol
 
 from emporium.contracts import shop_requests as shop
+from emporium.contracts._offers import ReadOffers
 from emporium.contracts.cache_requests import item_key, topic_key
 from emporium.contracts.catalog_requests import (
     ChangeItem,
@@ -35,6 +36,7 @@ from emporium.contracts.order_requests import (
 from emporium.frontend.routing.tries import MOST_TRIES, Tries
 from emporium.frontend.routing.view import ClusterChange, ObservedLeader
 from emporium.ops import errors
+from emporium.replication import levels
 from tests.simulation.holders import Cache, CacheClient, Process
 
 if TYPE_CHECKING:
@@ -82,7 +84,7 @@ class Job:
     payload: object
     deadline: float  # true time
     done: Done
-    key: str = ""  # of a read
+    key: str | ReadOffers = ""  # of a read
     write: Tries | None = None
     leader: ObservedLeader | None = None  # the leader under which a write was sent
     session: str = ""
@@ -179,11 +181,15 @@ class Frontend(Process):
         self._begin("catalog", change, patience_ms, done, write=write)
 
     def send(self, request: object, patience_ms: float, done: Done) -> None:
-        """Route a write, or a read that bypasses the cache."""
+        """Route a write, or a read other than of an item or a topic."""
         if isinstance(request, OrderWrite):
             self.purchase(request, patience_ms, done)
         elif isinstance(request, ItemWrite):
             self.change(request, patience_ms, done)
+        elif isinstance(request, ReadOffers):
+            level = max(map(levels.of_heartbeat, self.view.reached("catalog")), default=0)
+            key = request if level >= request.min_level else ""
+            self._begin("catalog", request, patience_ms, done, key)
         else:
             role = "catalog" if isinstance(request, QueryTopic | shop.SearchItems) else "order"
             self._begin(role, request, patience_ms, done)
@@ -208,7 +214,7 @@ class Frontend(Process):
         payload: object,
         patience_ms: float,
         done: Done,
-        key: str = "",
+        key: str | ReadOffers = "",
         write: Tries | None = None,
     ) -> None:
         if not self.alive:

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from emporium.contracts._offers import Offers, ReadOffers, cached_offers
 from emporium.contracts.catalog_requests import ItemFound, ItemList
 from emporium.contracts.leaders import NO_REPLICA
+from emporium.frontend.routing._sale_clock import SaleClock
 from emporium.frontend.routing.view import ClusterChange, ClusterView
 from emporium.leases.holder import LeaseHolder
 from emporium.replication import effects as fx
@@ -164,8 +166,11 @@ class CacheClient:
 
     # --- copies ---
 
-    def get(self, key: str) -> object | None:
-        """A copy that may be answered with."""
+    def get(self, key: str | ReadOffers) -> object | None:
+        """A copy that may be answered with. Simulated sale windows are always too near for that."""
+        if isinstance(key, ReadOffers):
+            offers = cached_offers(key, self.get)
+            return offers and SaleClock().stamped(offers, self.process.local, 0)
         return self.holder.get(key, self.process.local)
 
     def session(self) -> str:
@@ -174,6 +179,10 @@ class CacheClient:
 
     def put(self, key: str, value: object, session: str) -> None:
         """A fill."""
+        if isinstance(value, Offers):
+            for entry in value.entries():
+                self.put(*entry, session)
+            return
         if isinstance(value, ItemFound):
             index = value.view.commit_index
         elif isinstance(value, ItemList):

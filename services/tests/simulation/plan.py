@@ -134,6 +134,8 @@ class Plan:
     carts: bool = False  # the other clients buy with carts instead of plain purchases
     shoppers: int = 0  # clients of level 3, which also bring a feed consumer
     conference: bool = False  # the shoppers also use the operations of level 5
+    looks: bool = False  # and then also read availability, and confirm with keys
+    spare_batch_ms: float = 0.0
     liveness: bool = False  # the faults stay in place around a healthy core (`liveness`)
     long_liveness: bool = False  # and the store is watched long after it has settled
     small_limits: bool = False  # few open holds, short pages and rows (`run.SMALL_LIMITS`)
@@ -185,6 +187,7 @@ def full_plan_of(seed: int) -> Plan:
     """`plan_of`, with the liveness phase. Half of the seeds reach it after fewer faults, because a
     group whose voters are changing leaves no replica outside the core."""
     plan, random = plan_of(seed), Random(f"liveness {seed}")
+    plan = plan.changed(looks=True, spare_batch_ms=Random(f"spare {seed}").choice((0, 5, 25, 25)))
     long_liveness, share = random.randrange(40) == 0, random.choice((0.25, 1.0))
     return plan.changed(
         liveness=True,

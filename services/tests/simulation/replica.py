@@ -167,6 +167,7 @@ class Replica:
             apply_entries=plan.apply_entries,
             pending_proposals=plan.pending_proposals,
             steady_ms=plan.steady_ms,
+            spare_batch_ms=plan.spare_batch_ms,
         )
 
     def crash(self) -> None:

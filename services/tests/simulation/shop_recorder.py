@@ -10,15 +10,19 @@ from emporium.contracts import catalog_requests as catalog
 from emporium.contracts import order_requests as orders
 from emporium.contracts import shop_requests as shop
 from emporium.contracts._extended import extended, extension, later_of
+from emporium.contracts._offers import Offers, ReadOffers
 from emporium.contracts._used_items import as_ordered, used_lines
 from emporium.contracts.events import CHANGED, CONFIRMED, EXPIRED, HELD, ItemBatch, ItemState
+from emporium.frontend.api._availability import availability
 from emporium.lab.checkers.shop_history import (
     Call,
     Event,
     KeyedWrite,
     Page,
     Read,
+    ReadAvailability,
     ReadEvents,
+    SeenAvailability,
     SeenOrder,
 )
 from emporium.ops.errors import EmporiumError
@@ -64,6 +68,8 @@ class ShopRecorder:
         return record
 
     def _request(self, payload):
+        if isinstance(payload, ReadOffers):
+            return ReadAvailability(*payload.items)
         if isinstance(payload, shop.ReadFeed):
             return ReadEvents(self._events_before[payload.position])
         if isinstance(payload, catalog.ChangeItem):
@@ -75,6 +81,8 @@ class ShopRecorder:
         return payload if isinstance(payload, Read | shop.SettleOrder) else None
 
     def _response(self, request, answer):
+        if isinstance(answer, Offers):
+            return _availability(request.item, answer) if answer.items else Page(())
         if isinstance(answer, shop.FeedPage):
             events = tuple(event for entry in answer.entries for event in events_of(entry))
             self._events_before.setdefault(answer.position, request.after + len(events))
@@ -97,6 +105,11 @@ def events_of(entry, key=""):
         return [Event(kind, entry.stamp, _item(item), key=key) for item in change.items]
     order = dataclasses.replace(_order(as_ordered(change)), used=_lines(used_lines(change)))
     return [Event(f"order.{change.state}", entry.stamp, order, change.previous, key)]
+
+
+def _availability(item, offers):
+    (seen,) = availability([item], offers)
+    return SeenAvailability(seen.available, seen.reason, seen.price, seen.may_return, offers.stamp)
 
 
 def _lines(lines):

@@ -81,6 +81,7 @@ def make_frontend(
     *,
     store: FakeStore | None = None,
     timeout_ms: float = PATIENT_MS,
+    attempt_ms: float = 100.0,
     faults: bool = False,
     private: bool = False,
     waiters: int = 4,
@@ -104,7 +105,7 @@ def make_frontend(
     clock = ManualClock()
     peers = Peers(0, ("h:8000",), 1e9)
     writes, reads, lists = _loop_lines(PATIENT_MS, MAX_WAITING)
-    reader = Reader(cluster, copies or NoCopies(), permits, timeout_ms, 100.0, reads, lists)
+    reader = Reader(cluster, copies or NoCopies(), permits, timeout_ms, attempt_ms, reads, lists)
     checks = Checks(reader, Auditor(cluster, clock), clock)
     observer = ClusterObserver(
         *(cluster, SalesMeter(clock), peers, NoPeers(), lambda: checks.verdict, clock), caches=1

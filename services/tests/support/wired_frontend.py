@@ -37,7 +37,7 @@ class WiredFrontend:
         self._cache = CacheService(entries, lambda _: None)
         server = CacheServer(None, 1)
         copies = {"off": NoCopies(), "frontend": OwnCopies(entries), "server": server}[mode]
-        frontend = make_frontend(copies, store=self, **options)
+        frontend = make_frontend(copies, store=self, attempt_ms=1e6, **options)
         server._cluster = frontend.cluster
         self._clock = frontend.cluster._clock = frontend.clock
         self.client, self.connections = frontend.client, frontend.connections

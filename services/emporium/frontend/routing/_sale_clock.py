@@ -1,4 +1,4 @@
-"""Decides whether cached items can be compared with their sale windows (PROTOCOL 6.12).
+"""Decides whether cached items can be compared with their sale windows (PROTOCOL 6.13).
 
 A window opens without a write, and by the catalog leader's clock. A recent reading of that clock
 suffices unless a window starts or ends near it.

@@ -29,11 +29,11 @@ from emporium.contracts.order_requests import OrderPage, OrdersSince
 from emporium.contracts.shop_requests import ListOrders, SearchItems
 from emporium.frontend.routing import feature_level
 from emporium.frontend.routing._sale_clock import SaleClock
-from emporium.frontend.routing._shared_reads import SharedReads
 from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.frontend.routing.copies import CachedAnswer, CacheServer, Copies
 from emporium.frontend.routing.permits import SharedGate
 from emporium.http._overload.request_queue import HELD_PERMIT
+from emporium.http._overload.shared_reads import SharedReads
 from emporium.ops import errors
 from emporium.ops.coroutines import blocking, on_loop, run_blocking
 

@@ -9,7 +9,7 @@ from typing import Final
 
 from emporium.lab.bench import systems_under_test, wrk, wrk_workloads
 from emporium.lab.bench.failover import Progress
-from emporium.lab.bench.lasting_faults import epoch_sum
+from emporium.lab.bench.lasting_faults import epoch_sum, wait_for_failback
 from emporium.lab.bench.scale import MIB, ScaleFigure
 from emporium.lab.bench.tuned_comparison import drain
 from emporium.local.errors import LocalError
@@ -32,9 +32,9 @@ def measure(progress: Progress, *, quick: bool) -> Iterator[ScaleFigure]:
     """Raises LocalError."""
     require_load()
     rounds = 1 if quick else ROUNDS
-    progress("Connections: starting a store for plain purchases")
+    progress("Connections: plain purchases")
     yield from _measure(wrk_workloads.ORDER, CONNECTIONS, rounds, progress)
-    progress("Connections: starting a store for two-line holds by new customers")
+    progress("Connections: two-line holds by new customers")
     for each in _measure(wrk_workloads.CUSTOMER_HOLD, HOLD_CONNECTIONS, rounds, progress):
         yield replace(each, name=f"holds, {each.name}")
 
@@ -43,15 +43,18 @@ def _measure(
     workload: wrk_workloads.Workload, counts: tuple[int, ...], rounds: int, progress: Progress
 ) -> Iterator[ScaleFigure]:
     runs: dict[int, list[wrk.WrkResult]] = {count: [] for count in counts}
-    with systems_under_test.store(3, "server", items=wrk_workloads.ITEMS_FILE) as cluster:
-        address, epochs = systems_under_test.frontends_of(cluster)[0], epoch_sum(cluster)
-        for count in counts * rounds:
-            runs[count].append(wrk.run(address, workload, count, SECONDS))
-            progress(f"  {count:,} connections: {runs[count][-1].rate:.0f} orders/s")
-            drain(address)
-        frontend = next(each for each in cluster.members() if each.role == "frontend")
-        peak = read_metrics(frontend.health)["emporium_peak_memory_bytes"]
-        elections = epoch_sum(cluster) - epochs
+    peak, elections = 0.0, 0
+    for _ in range(rounds):  # one store would reach the limit of open holds
+        with systems_under_test.store(3, "server", items=wrk_workloads.ITEMS_FILE) as cluster:
+            wait_for_failback(cluster)
+            address, epochs = systems_under_test.frontends_of(cluster)[0], epoch_sum(cluster)
+            for count in counts:
+                runs[count].append(wrk.run(address, workload, count, SECONDS))
+                progress(f"  {count:,} connections: {runs[count][-1].rate:.0f} orders/s")
+                drain(address)
+            frontend = next(each for each in cluster.members() if each.role == "frontend")
+            peak = max(peak, read_metrics(frontend.health)["emporium_peak_memory_bytes"])
+            elections += epoch_sum(cluster) - epochs
     for count, results in runs.items():
         pairs = zip(results, runs[counts[0]], strict=True)
         for name, values, unit in (

@@ -7,18 +7,23 @@ import json
 from dataclasses import replace
 
 import pytest
+import yaml
 
 from emporium.cli import bench
 from emporium.cli.console import Console
 from emporium.cli.main import build_parser
 from emporium.client.http_client import Order
-from emporium.lab.bench import _rush
-from emporium.lab.bench._rush_checks import Stored, check
+from emporium.contracts.events import ItemState
+from emporium.contracts.shop_requests import CartLine
+from emporium.lab.bench import _rush, _rush_history
+from emporium.lab.bench._rush_checks import CHART_LIMITS_MIB, Stored, check, check_memory
+from emporium.lab.checkers.shop_history import Event, SeenAvailability, SeenOrder
 from emporium.lab.workload import _crowd
 from emporium.lab.workload._crowd import REJECTED, Crowd, Purchase, Size
 from emporium.lab.workload.connection import LoadResponse
 from emporium.local.errors import LocalError
 from emporium.ops import descriptors
+from tests.support.repository import ROOT
 
 TICKETS = 3
 SOLD, LIMIT, OUTCOMES, ELECTIONS, AUDIT = range(5)
@@ -139,3 +144,42 @@ def test_a_failed_rush_is_reported_before_the_error(monkeypatch, tmp_path) -> No
         bench.run_bench(build_parser().parse_args(options), Console(io.StringIO(), colour=False))
     assert not json.loads(path.read_text())["rush"][0]["checks"][OUTCOMES]["passed"]
     assert (tmp_path / "rush.svg").exists()
+
+
+@pytest.mark.parametrize(
+    ("times", "seen", "is_true"),
+    [
+        ((1, 2), (1, None, 5, False), True),
+        ((1, 2), (0, "out_of_stock"), False),  # before the hold was requested
+        ((1, 11), (0, "out_of_stock", 5, True), True),
+        ((13, 14), (1, None), False),
+        ((13, 14), (0, "out_of_stock", 5, False), False),
+        ((13, 14), (0, "out_of_stock", 6), False),
+        ((13, 14), (0, "sale_ended"), False),
+        ((21, 24), (0, "out_of_stock"), True),
+        ((23, 24), (0, "out_of_stock"), False),  # after the cancellation was acknowledged
+        ((23, 24), (2, None), False),
+    ],
+)
+def test_a_stock_figure_must_be_true_during_its_request(times, seen, is_true) -> None:
+    """The only ticket is held between 10 and 12 s, and released between 20 and 22 s."""
+    hold = SeenOrder(1, "held", (CartLine("ticket", 1, 5),), "ann", expires_at=5_001)
+    events = [
+        Event("item.created", 0, ItemState("ticket", "", "", 5, 1)),
+        Event("order.held", 1, hold),
+        Event("order.cancelled", 2, replace(hold, state="cancelled", expires_at=0), "held"),
+    ]
+    crowd, ann = Crowd(Size(1, 1, 1, 1, 0), "", {}), Purchase("ann", "k", 1, "cancel", number=1)
+    crowd.acknowledged = [(ann, 10, 12, "held", False), (ann, 20, 22, "cancelled", True)]
+    crowd.told_stock = [(crowd.buyers[0], *times, SeenAvailability(*seen))]
+    assert _rush_history.check(crowd, events).passed == is_true
+
+
+@pytest.mark.parametrize("role", CHART_LIMITS_MIB)
+def test_memory_is_compared_with_the_charts_limits(role) -> None:
+    """A role that was not measured does not pass."""
+    values = yaml.safe_load((ROOT / "charts/emporium/values.yaml").read_text())
+    limit_mb = int(values[role]["resources"]["limits"]["memory"].removesuffix("Mi")) * 2**20 / 1e6
+    for peak_mb, passes in ((limit_mb - 1, True), (limit_mb + 1, False), (None, False)):
+        figures = dict.fromkeys(_rush.FIGURES, 50.0) | {f"{role}_peak_mb": peak_mb}
+        assert check_memory(figures).passed == passes

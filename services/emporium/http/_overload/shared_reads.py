@@ -38,7 +38,8 @@ class SharedReads(Generic[T]):
         """The result or error of a `fetch` for this key that starts no earlier than this call."""
         previous = self._newest.get(key)
         if previous is not None and self._may_join(previous):
-            previous.readers.append(future := asyncio.get_running_loop().create_future())
+            future: asyncio.Future[T] = asyncio.get_running_loop().create_future()
+            previous.readers.append(future)
             return await future
         request: _Request[T] = _Request()
         self._newest[key] = request
