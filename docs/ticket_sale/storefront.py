@@ -18,7 +18,6 @@ from carts import Cart, close
 from common import connect, key_for, money, ticket_types, timestamp
 
 MAX_QUANTITY = 10
-AVAILABILITY_BATCH = 50  # the store's limit
 STALE = "Your orders have changed since you opened the page. Check them before you continue."
 REJECTIONS = {
     "out_of_stock": "There are not enough tickets left for that selection.",
@@ -88,14 +87,13 @@ def limit_of(ticket: ReadItem, items: dict[str, ReadItem]) -> int:
 def index() -> str:
     """Show the tickets and the buyer's orders, without calling Stripe."""
     cart, items = load_cart(), {each.item: each for each in g.store.items()}
-    names, offers = list(ticket_types(list(items.values()))), []
-    for start in range(0, len(names), AVAILABILITY_BATCH):
-        for offer in g.store.availability(names[start : start + AVAILABILITY_BATCH]):
-            limit = limit_of(items[offer.item], items)
-            # The buyer's own hold counts as taken, but a change can reuse its seats.
-            if not (cart.hold and (offer.available or offer.may_return)):
-                limit = min(limit, offer.available)
-            offers.append((offer, max(limit, cart.quantities.get(offer.item, 0))))
+    offers = []
+    for offer in g.store.availability(ticket_types(list(items.values()))):
+        limit = limit_of(items[offer.item], items)
+        # The buyer's own hold counts as taken, but a change can reuse its seats.
+        if not (cart.hold and (offer.available or offer.may_return)):
+            limit = min(limit, offer.available)
+        offers.append((offer, max(limit, cart.quantities.get(offer.item, 0))))
     helpers = {"money": money, "timestamp": timestamp, "now": int(time())}
     return render_template("shop.html", cart=cart, items=items, offers=offers, **helpers)
 
