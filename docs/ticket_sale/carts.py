@@ -24,6 +24,7 @@ class Cart:
     def __init__(self, store: Client, customer: str, orders: list[Order]) -> None:
         self.store, self.customer, self.orders = store, customer, orders
         self.version = key_for(f"orders {[(each.number, each.state) for each in orders]}")
+        self.paid = str(sum(each.state == "confirmed" for each in orders))
         held = next((each for each in orders if each.state == "held"), None)
         # The hold and its predecessors, newest first. Orders by staff have no payment page.
         self.checkouts: list[Order] = []
@@ -58,11 +59,12 @@ class Cart:
     def payment(self) -> Session | None:
         """Close the previous cart's payment page, and return the hold's open or completed session.
         A hold that can no longer be paid is released."""
-        try:
-            if len(self.checkouts) > 1:
+        if len(self.checkouts) > 1:  # if that page stays open, its payment is refunded
+            with suppress(stripe.InvalidRequestError, stripe.IdempotencyError):
                 close(session_of(self.checkouts[1]))
+        try:
             session = session_of(self.checkouts[0])
-        except (stripe.InvalidRequestError, stripe.IdempotencyError) as error:
+        except stripe.InvalidRequestError as error:  # unlike IdempotencyError: there is no session
             logging.getLogger(__name__).warning("order %d: %s", self.hold.number, error)
         else:
             if session.last_response.headers.get("Idempotent-Replayed"):  # its status is stale

@@ -2,7 +2,6 @@
 
 import hmac
 import random
-import re
 import secrets
 from time import time
 
@@ -106,14 +105,16 @@ def order() -> ResponseReturnValue:
         return redirect("/cart", 307)
     fields = {name: value for name, value in request.form.items() if not name.startswith("_")}
     chosen = {item: value for item, value in sorted(fields.items()) if value != "0"}
-    if not chosen or not all(re.fullmatch(r"[1-9][0-9]?", each) for each in chosen.values()):
-        return home("Choose at least one ticket.")
+    if not chosen or not {*chosen.values()} <= {str(n + 1) for n in range(MAX_QUANTITY)}:
+        return home(f"Choose 1 to {MAX_QUANTITY} tickets of at least one type.")
     cart, quantities = load_cart(), {item: int(value) for item, value in chosen.items()}
     if quantities == cart.quantities:
         return redirect("/pay", 303)
     if quantities.keys() - ticket_types(g.store.items()).keys():
         return home(REJECTIONS["not_on_sale"])
-    if not cart.hold and request.form.get("_version") != cart.version:  # such as Back after paying
+    # After Back, a form may change the hold that it has placed, but nothing after a payment.
+    name, current = ("_paid", cart.paid) if cart.hold else ("_version", cart.version)
+    if request.form.get(name) != current:
         return home(STALE)
     if not cart.can_change():
         return home("It is too late to change this order. Pay for it, or release the tickets.")

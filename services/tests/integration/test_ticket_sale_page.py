@@ -97,7 +97,7 @@ def before_ordering(action):
 
 def test_a_repeated_form_orders_once(buyer, shop):
     """Only a form that was loaded after the payment buys more tickets."""
-    session = buyer.submit(2)
+    session, old_form = buyer.submit(2), buyer.form
     assert buyer.submit(2) is session
     shop.pay(session)
     for quantity in 1, 2, 1:
@@ -106,6 +106,24 @@ def test_a_repeated_form_orders_once(buyer, shop):
     buyer.reload()
     buyer.submit(2)
     assert buyer.outcome() == ([("confirmed", 2), ("held", 2)], [200], 200)
+    buyer.form = old_form
+    assert buyer.submit(1) == 303
+    assert buyer.outcome() == ([("confirmed", 2), ("held", 2)], [200], 200)
+
+
+def test_a_deployment_keeps_a_paid_hold(buyer, shop, monkeypatch):
+    """Stripe rejects the session's key once the parameters have changed."""
+    shop.pay(buyer.submit(2))
+    monkeypatch.setattr("billing.SHOP_URL", "http://127.0.0.1:1")
+    buyer.browser.get("/paid")
+    assert buyer.outcome() == ([("confirmed", 2)], [], 200)
+
+
+def test_an_edited_form_gets_no_larger_quantity(buyer, store):
+    """The page's maximum also applies without a customer limit."""
+    for item in (buyer.item, buyer.hall):
+        store.change(item, restock=99)
+    assert (buyer.submit(11), buyer.orders()) == (303, [])
 
 
 @pytest.mark.parametrize("quantities", [(2, 2), (1, 2)])
