@@ -719,7 +719,7 @@ ingress:
   # -- Hostnames; empty matches any
   hosts: []
   # @schema {minItems: 1}
-  # -- Exposed paths. `[/v1/items, /v1/orders]` keeps the web UI and other routes private
+  # -- Exposed paths. `[/v1/items, /v1/availability, /v1/orders]` keeps the rest private
   paths: [/]
   # @schema {enum: [Prefix, Exact, ImplementationSpecific]}
   pathType: Prefix
@@ -736,7 +736,7 @@ httpRoute:
   parentRefs: []
   hostnames: []
   # @schema {minItems: 1, maxItems: 64}
-  # -- Exposed path prefixes. `[/v1/items, /v1/orders]` keeps the web UI and other routes private
+  # -- Exposed path prefixes. `[/v1/items, /v1/availability, /v1/orders]` keeps the rest private
   paths: [/]
   # @schema {maxItems: 16, items: {type: object, required: [type]}}
   # -- Gateway API filters for these paths, such as a `RequestHeaderModifier`

@@ -31,7 +31,7 @@ Reason: TypeAlias = Literal["out_of_stock", "not_on_sale", "sale_not_started", "
 
 class Availability(Struct):
     """The units that an order of only this item could get at some instant during the request,
-    ignoring customer limits. Nothing is reserved. `reason` explains a 0. `may_return` is true if
+    ignoring purchase limits. Nothing is reserved. `reason` explains a 0. `may_return` is true if
     the item is out of stock, but would not be if its holds or those of used items were released."""
 
     item: str

@@ -95,7 +95,7 @@ class Reader:
         query = ReadOffers(items)
         # Without a key the cache is bypassed, and the catalog checks the feature level.
         is_enabled = feature_level.known_enabled(self._cluster, query.min_level)
-        key = f"offers:{items[0]}" if is_enabled else ""
+        key = f"offers:{items[0]}" if is_enabled else ""  # it only selects a cache process
         return await self._read(key, query, query, LEADER_FIRST)
 
     async def topic_async(

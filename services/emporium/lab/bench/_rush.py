@@ -134,9 +134,12 @@ def _measure(shop: LocalCluster, client: Client, size: Size, progress: Progress)
         },
     )
     before, leader, used_s = _epochs(shop), primary(shop, "catalog"), time.process_time()
-    kill, failover_epochs = _sell(shop, leader, crowd, progress)
+    peaks: dict[str, float | None] = {f"{role}_peak_mb": None for role in ROLE_ORDER}
+    kill, failover_epochs = _sell(
+        shop, leader, crowd, progress, lambda: _raise_peaks(shop, peaks, "catalog")
+    )
     cpu_percent = 100 * (time.process_time() - used_s) / crowd.now()
-    figures = _figures(crowd, kill) | _peak_memory(shop) | {"generator_cpu_percent": cpu_percent}
+    figures = _figures(crowd, kill) | {"generator_cpu_percent": cpu_percent}
     progress("  checking the outcomes")
     ticket = client.lookup(TICKET, deadline_s=READ_S)
     orders = client.orders(READ_S)
@@ -144,13 +147,20 @@ def _measure(shop: LocalCluster, client: Client, size: Size, progress: Progress)
     elections["catalog"] -= max(failover_epochs - 1, 0)
     bring_back(shop, leader)
     stored = Stored(orders, ticket.stock, ticket.held, elections, _audit(client))
+    _raise_peaks(shop, peaks)
+    figures |= peaks
     checks = check(size.tickets, crowd.purchases, stored)
+    progress(f"  checking {len(crowd.told_stock):,} stock figures against the feed")
     checks += [_rush_history.check(crowd, ShopFeed().events(client)), check_memory(figures)]
     return Result(size, figures, checks, _answers(crowd), crowd.stock)
 
 
 def _sell(
-    shop: LocalCluster, leader: str, crowd: Crowd, progress: Progress
+    shop: LocalCluster,
+    leader: str,
+    crowd: Crowd,
+    progress: Progress,
+    before_kill: Callable[[], None],
 ) -> tuple[tuple[float, float] | None, int]:
     """Run the crowd. Returns the times just before and after the kill, if it came to that, and the
     number of epochs that the failover took."""
@@ -159,6 +169,7 @@ def _sell(
     successor = min(each.name for each in shop.replicas("catalog") if each.name != leader)
 
     def kill() -> tuple[tuple[float, float], int]:
+        before_kill()
         epoch, began_s = _epochs(shop)["catalog"], crowd.now()
         shop.kill(leader)
         times = began_s, crowd.now()
@@ -198,13 +209,13 @@ def _audit(client: Client) -> bool | None:
     return None if good is None else bool(good)
 
 
-def _peak_memory(shop: LocalCluster) -> dict[str, float | None]:
-    """The highest peak among each role's surviving processes."""
-    peaks = defaultdict(list)
+def _raise_peaks(shop: LocalCluster, peaks: dict[str, float | None], role: str = "") -> None:
+    """Include the peak memory of the running workers, or of those of one role."""
     for each in shop.members():
-        if each.running and (peak := read_metrics(each.health).get("emporium_peak_memory_bytes")):
-            peaks[each.role].append(peak / 1e6)
-    return {f"{role}_peak_mb": max(peaks[role], default=None) for role in ROLE_ORDER}
+        metrics = read_metrics(each.health) if each.running and role in ("", each.role) else {}
+        if peak := metrics.get("emporium_peak_memory_bytes"):
+            name = f"{each.role}_peak_mb"
+            peaks[name] = max(peaks.get(name) or 0, peak / 1e6)
 
 
 def _figures(crowd: Crowd, kill: tuple[float, float] | None) -> dict[str, float | None]:

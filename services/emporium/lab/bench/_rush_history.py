@@ -9,13 +9,15 @@ from emporium.contracts.events import CANCELLED, CONFIRMED
 from emporium.contracts.shop_requests import CartLine, PlaceOrder, SettleOrder
 from emporium.lab.checkers import shop
 from emporium.lab.checkers.shop_history import Call, Event, Page, ReadAvailability, SeenOrder
-from emporium.lab.workload._crowd import CONFIRM, Crowd
+from emporium.lab.workload._crowd import CONFIRM, TICKET, Crowd
 
 NAME = "every stock figure was true during its request"
 
 
 def check(crowd: Crowd, events: Sequence[Event]) -> Finding:
     """`events` is the whole feed."""
+    if not crowd.told_stock:
+        return Finding(NAME, passed=False, detail="no response had a stock figure")
     start = next((n for n, e in enumerate(events) if isinstance(e.subject, SeenOrder)), len(events))
     finding = shop.check(list(_calls(crowd, events)), events, start=start)
     return Finding(NAME, finding.passed, finding.detail.partition("\n")[0])
@@ -34,7 +36,7 @@ def _calls(crowd: Crowd, events: Sequence[Event]) -> Iterator[Call]:
             request = PlaceOrder(purchase.key, lines, purchase.customer, crowd.size.hold_s)
         response = in_state.get((purchase.number, state)) or Page(())
         yield Call(purchase.customer, _ns(sent_s), _ns(answered_s), request, response)
-    reads = {item: ReadAvailability(item) for item in crowd.size.offered}
+    reads = {item: ReadAvailability(item) for item in (TICKET, *crowd.size.offered)}
     for purchase, sent_s, answered_s, seen in crowd.told_stock:
         yield Call(purchase.customer, _ns(sent_s), _ns(answered_s), reads[purchase.item], seen)
 

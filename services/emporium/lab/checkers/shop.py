@@ -106,9 +106,7 @@ class _History:
         self._requested: dict[int, int] = {}  # by position: when its request first began
         self._inside_batch: set[int] = set()  # positions that no client may see
         self._observations: list[Call] = []
-        self._fits: dict[object, dict[int, bool]] = defaultdict(
-            dict
-        )  # a crowd gets equal responses
+        self._fits: dict[object, dict[int, bool]] = defaultdict(dict)  # for equal responses
         for position, event in enumerate(model.events, 1):
             if isinstance(order := event.subject, SeenOrder):
                 if order.replaced_by:

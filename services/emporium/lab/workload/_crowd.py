@@ -252,8 +252,7 @@ class Crowd:
             purchase.told, purchase.reason = REJECTED, answer["reason"]
             purchase.available = answer.get("available", 0)
             if purchase.reason == OUT_OF_STOCK:
-                seen = _seen(purchase.available, None if purchase.available else OUT_OF_STOCK)
-                self.told_stock.append((purchase, began_s, now, seen))
+                self.told_stock.append((purchase, began_s, now, _in_stock(purchase.available)))
         else:
             purchase.told = f"status {status} {answer.get('detail', '')}"
 
@@ -281,15 +280,20 @@ class Crowd:
         self._schedule(again, 0)
 
     def _watch(self, connection: _Connection) -> Steps[None]:
-        """Record the stock, bring rejected buyers back for free tickets, and end the sale."""
+        """Record the stock, bring rejected buyers back for free tickets, and end the sale. A later
+        page bypasses the cache, so these reads contradict a cache that misses an expiry."""
+        request = get(f"/v1/items?after=sku-{self.size.items - 1}&limit=1")  # TICKET is next
+        watcher = Purchase("watcher", "", 0)
         rejected = (each for each in self.buyers if each.told == REJECTED)
         while not self._over:
             idle = not self._unfinished  # then the read reflects every answer
-            response = yield from connection.exchange(get(f"/v1/items/{TICKET}"))
+            sent_s = self.now()
+            response = yield from connection.exchange(request)
             if response.status in GOOD:
-                item = connection.document()
+                (item,) = connection.document()["items"]
                 free, held = item["stock"], item["held"]
                 self.stock.append((self.now(), free, held))
+                self.told_stock.append((watcher, sent_s, self.now(), _in_stock(free)))
                 self._over |= idle and not free and not held
                 while idle and free > 0 and (buyer := next(rejected, None)):
                     self._order_again(buyer, min(buyer.quantity, free))
@@ -319,6 +323,10 @@ class Crowd:
                         )
                         self.counts[f"dashboard {response.status}"] += 1
                         yield from sleep(DASHBOARD_S)
+
+
+def _in_stock(units: int) -> SeenAvailability:
+    return _seen(units, None if units else OUT_OF_STOCK)
 
 
 def _drained(stream: socket.socket) -> bool:
