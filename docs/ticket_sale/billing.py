@@ -48,6 +48,7 @@ def create_session(order: Order, reference: str) -> Session:
     }
     if reference.startswith(PAGE_PREFIX):
         parameters |= {"success_url": f"{SHOP_URL}/paid", "cancel_url": f"{SHOP_URL}/"}
+        parameters["allowed_payment_method_types"] = ["card"]  # a debit would outlast the hold
     options = {"idempotency_key": key_for(f"session {reference}")}
     return payments.checkout.sessions.create(parameters, options)
 

@@ -4,13 +4,14 @@ Each request starts from the buyer's orders, so it continues wherever an earlier
 """
 
 import logging
+from collections.abc import Iterable
 from contextlib import suppress
 from time import time
 
 import stripe
 from stripe.checkout import Session
 
-from emporium import Client, Order, Refused
+from emporium import Client, Line, Order, Refused
 
 from billing import PAGE_PREFIX, create_session, hold_key, payments
 from common import HOLD_SECONDS, PAY_SECONDS, decided, key_for, timestamp
@@ -22,7 +23,11 @@ class Cart:
     """A buyer's orders, and the unpaid hold among them."""
 
     def __init__(self, store: Client, customer: str, orders: list[Order]) -> None:
-        self.store, self.customer, self.orders = store, customer, orders
+        self.store, self.customer = store, customer
+        self._load(orders)
+
+    def _load(self, orders: list[Order]) -> None:
+        self.orders = orders
         self.version = key_for(f"orders {[(each.number, each.state) for each in orders]}")
         self.paid = str(sum(each.state == "confirmed" for each in orders))
         held = next((each for each in orders if each.state == "held"), None)
@@ -35,6 +40,7 @@ class Cart:
             order = by_number.get(order.replaces)
         self.hold = held if self.checkouts else None
         self.quantities = {line.item: line.quantity for line in held.lines} if self.hold else {}
+        self.prices = {line.item: line.price for line in held.lines} if self.hold else {}
 
     def can_change(self) -> bool:
         """Whether the buyer may choose other quantities."""
@@ -45,18 +51,18 @@ class Cart:
         closes = timestamp(self.checkouts[0].committed_at) + PAY_SECONDS
         return min(closes, timestamp(self.hold.expires_at))
 
-    def key(self, attempt: int) -> str:
+    def key(self, attempt: int | str) -> str:
         """The next order's key. Concurrent clicks and tabs share it, so only one of them orders."""
         return hold_key(f"{self.customer}.{len(self.orders)}.{attempt}")
 
-    def place(self, quantities: dict[str, int], attempt: int) -> Order | Refused:
+    def place(self, lines: Iterable[Line], attempt: int | str) -> Order | Refused:
         """Hold these tickets instead of the current hold, or change nothing."""
         old, key = self.hold, self.key(attempt)
         names = {"replaces": old.number, "replaces_request_id": old.request_id} if old else {}
-        outcome = self.store.place_order(quantities, self.customer, HOLD_SECONDS, key, **names)
+        outcome = self.store.place_order(lines, self.customer, HOLD_SECONDS, key, **names)
         return decided(outcome)
 
-    def payment(self) -> Session | None:
+    def payment(self, *, may_renew: bool = True) -> Session | None:
         """Close the previous cart's payment page, and return the hold's open or completed session.
         A hold that can no longer be paid is released."""
         if len(self.checkouts) > 1:  # if that page stays open, its payment is refunded
@@ -66,6 +72,10 @@ class Cart:
             session = session_of(self.checkouts[0])
         except stripe.InvalidRequestError as error:  # unlike IdempotencyError: there is no session
             logging.getLogger(__name__).warning("order %d: %s", self.hold.number, error)
+            if may_renew:  # after long throttling, the hold is too short for a session
+                self.place(self.hold.lines, "renewal")
+                self._load(self.store.orders(customer=self.customer))
+                return self.payment(may_renew=False) if self.hold else None
         else:
             if session.last_response.headers.get("Idempotent-Replayed"):  # its status is stale
                 session = payments.checkout.sessions.retrieve(session.id)

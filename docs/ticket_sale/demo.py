@@ -59,7 +59,7 @@ def run(stack: ExitStack, port: int, options: list[str]) -> int:
     with Client(frontends, token=manage_token) as store:
         add_tickets(store)
     os.environ.pop("EMPORIUM_HTTPS_CA_FILE", None)
-    os.environ.update(
+    settings = dict(
         {name: secrets.token_hex() for name in ("KEY_SECRET", "STRIPE_KEY", "WEBHOOK_SECRET")},
         FRONTENDS=",".join(frontends),
         SELL_TOKEN=(data / "sell-token").read_text().strip(),
@@ -68,6 +68,8 @@ def run(stack: ExitStack, port: int, options: list[str]) -> int:
         STRIPE_API=f"http://{HOST}:{port + 1}",
         no_proxy=HOST,
     )
+    os.environ.update(settings)
+    (data / "env").write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
     logging.getLogger("werkzeug").setLevel(logging.WARNING)
     for name, each in ports.items():
         server = make_server(HOST, each, importlib.import_module(name).app, threaded=True)
@@ -75,6 +77,8 @@ def run(stack: ExitStack, port: int, options: list[str]) -> int:
     print(f"Buyers:   http://{HOST}:{port}/")
     print(f"Staff:    {frontends[0]}/ (sign in with {manage_token})")
     print(f"Failover: {Path(sys.executable).with_name('emporium')} kill catalog-0 --data {data}")
+    flask = f"{sys.executable} -m flask --app {Path(__file__).with_name('backend.py')}"
+    print(f"Refunds:  (set -a; . {data}/env; {flask} reconcile)")
     print("Payments are fake. Ctrl-C stops everything and deletes the orders.")
     sys.stdout.writelines(up.stdout)
     return up.wait()

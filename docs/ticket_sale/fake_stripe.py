@@ -138,6 +138,7 @@ def create_session() -> Json:
     sessions[session["id"]] = session
     session |= {name: form.get(name) for name in ("mode", "client_reference_id", "success_url")}
     session |= {
+        "allowed_payment_method_types": [form[n] for n in form if n.startswith("allowed_payment")],
         "amount_total": total,
         "cancel_url": form.get("cancel_url"),
         "currency": form["line_items[0][price_data][currency]"],
@@ -204,6 +205,8 @@ def pay(session_id: str) -> ResponseReturnValue:
             change(session, "expired", status="expired")
         status = "processing" if session_id in processing else session["status"]
         actions = [name for name, (required, *_) in ACTIONS.items() if required == status]
+        if session["allowed_payment_method_types"] == ["card"]:
+            actions = [name for name in actions if "debit" not in name]
         if request.method != "POST":
             return render_template_string(PAGE, actions=actions, **session)
         if (action := request.form["action"]) not in actions:

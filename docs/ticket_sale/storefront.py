@@ -10,7 +10,7 @@ from flask import Blueprint, Response, current_app, flash, g, redirect, render_t
 from flask import session as cookie
 from flask.typing import ResponseReturnValue
 
-from emporium import ReadItem, Refused, StoreError
+from emporium import Line, ReadItem, Refused, StoreError
 
 from billing import PAGE_PREFIX, settle
 from carts import Cart, close
@@ -22,7 +22,7 @@ REJECTIONS = {
     "out_of_stock": "There are not enough tickets left for that selection.",
     "customer_limit": "That exceeds the limit of {limit} per buyer, including earlier orders.",
     "not_on_sale": "One of those tickets is not on sale now.",
-    "price_changed": "A price has changed. Order the additional tickets after you have paid.",
+    "price_changed": "A price has changed. Release any held tickets to order at the new price.",
     "conflict": STALE,
     "order_state": STALE,
 }
@@ -122,7 +122,11 @@ def order() -> ResponseReturnValue:
         return home(STALE)
     while isinstance(g.store.purchase(cart.key(cookie["attempt"])), Refused):
         cookie["attempt"] += 1  # the store remembers a rejection, so that key cannot order
-    if isinstance(outcome := cart.place(quantities, cookie["attempt"]), Refused):
+    lines = [  # with the prices that the buyer saw
+        Line(item, units, request.form.get(f"_price_{item}", type=int))
+        for item, units in quantities.items()
+    ]
+    if isinstance(outcome := cart.place(lines, cookie["attempt"]), Refused):
         message = REJECTIONS.get(outcome.reason, "We cannot hold those tickets now.")
         return home(message.format(limit=outcome.limit))
     return redirect("/pay", 303)
@@ -130,12 +134,13 @@ def order() -> ResponseReturnValue:
 
 def payment_url(cart: Cart) -> str | None:
     """The hold's payment page, if it is open. Otherwise, bring the order up to date."""
-    if not cart.hold or not (session := cart.payment()):
+    if not cart.hold:
+        return None
+    if not (session := cart.payment()):
+        flash("That order can no longer be paid, so its tickets are released.")
         return None
     if session.payment_status == "paid":
         settle(g.store, session)
-    elif session.status == "complete":
-        cookie["pending"] = cart.hold.number  # a bank debit; this only changes the page's text
     return session.url
 
 

@@ -10,6 +10,8 @@ for (const timer of document.querySelectorAll('[data-seconds]:not([data-seconds=
     timer.textContent = `${Math.floor(left / 3600)}:${pad((left / 60) % 60)}:${pad(left % 60)}`;
     if (left) return;
     clearInterval(ticking);
-    setTimeout(() => edited || location.reload(), 1000 + Math.random() * 2000); // spreads the rush
+    const link = Object.assign(document.createElement("a"), { href: "/", text: "Reload" });
+    const update = () => (edited ? timer.after(" ", link) : location.reload());
+    setTimeout(update, 1000 + Math.random() * 2000); // spreads the rush
   }, 250);
 }

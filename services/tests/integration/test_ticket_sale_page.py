@@ -171,15 +171,31 @@ def test_a_payment_during_a_change_is_refunded(buyer, shop):
     assert buyer.outcome() == ([("confirmed", 4)], [], 400)
 
 
-def test_a_pending_debit_freezes_the_cart(buyer, shop, store):
-    """Staff can still reduce the hold, and the buyer gets the difference back."""
-    session = shop.pay(buyer.submit(3), "pay_by_debit")
+def test_the_payment_page_takes_no_debit(buyer, shop):
+    """It would outlast the hold, and the buyer would order again."""
+    path = f"/pay/{buyer.submit(1)['id']}"
+    response = shop.stripe.app.test_client().post(path, data={"action": "pay_by_debit"})
+    assert response.status_code == 400
+
+
+def test_a_hold_that_staff_reduce_keeps_its_page(buyer, shop, store):
+    """The buyer gets the difference back."""
+    session = buyer.submit(3)
     store.place_order({buyer.item: 2}, hold_seconds=600, replaces=buyer.orders()[0].number)
-    buyer.reload()
-    assert [buyer.submit(4), buyer.submit(2), buyer.submit(0, "/release")] == [303] * 3
-    assert 'data-state="pending"' in buyer.browser.get("/").text
-    shop.pay(session, "debit_succeeds")
+    assert buyer.submit(2) is session
+    shop.pay(session)
     assert buyer.outcome() == ([("confirmed", 2)], [], 200)
+
+
+def test_a_buyer_pays_only_the_price_that_the_form_showed(buyer, store):
+    """A held ticket type keeps its price."""
+    store.change(buyer.item, price=777)
+    assert (buyer.submit(2), buyer.orders()) == (303, [])
+    buyer.reload()
+    assert buyer.submit(2)["amount_total"] == 2 * 777
+    store.change(buyer.item, price=555)
+    assert "5.55" not in buyer.reload()
+    assert buyer.submit(1)["amount_total"] == 777
 
 
 @pytest.mark.parametrize("allowed", range(5))
@@ -192,14 +208,23 @@ def test_a_change_resumes_after_any_throttled_call(buyer, shop, allowed):
     assert buyer.outcome() == ([("held", 3)], [300], 0)
 
 
-def test_throttling_beyond_the_deadline_releases_the_seats(buyer, shop):
-    """Until then, the browser retries by itself, and the page works without Stripe."""
+def test_long_throttling_keeps_the_seats(buyer, shop, monkeypatch):
+    """The browser retries by itself, and the page works without Stripe."""
     with mock.patch.object(shop.stripe, "RATE_LIMIT", 0):
         assert buyer.submit(2) == 503
         assert buyer.browser.get("/pay").headers["Refresh"]
         assert 'data-state="held"' in buyer.reload()
-    shop.stripe.MIN_SESSION_S = shop.stripe.MIN_SESSION_S + 301  # as if 5 minutes had passed
+    now = int(datetime.fromisoformat(buyer.orders()[0].committed_at).timestamp())
+    monkeypatch.setattr("billing.timestamp", mock.Mock(side_effect=[now - 301, now - 301, now]))
+    assert buyer.submit(2)["status"] == "open"
+    assert buyer.outcome() == ([("held", 2)], [200], 0)
+
+
+def test_a_cart_that_stripe_rejects_is_released(buyer, shop):
+    """The buyer is told."""
+    shop.stripe.MIN_SESSION_S = shop.stripe.MAX_SESSION_S
     assert buyer.submit(2) == 303
+    assert 'role="alert"' in buyer.reload()
     assert buyer.outcome() == ([], [], 0)
 
 
