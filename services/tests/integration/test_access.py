@@ -40,6 +40,7 @@ ROUTES = {
         GET /page/<rest:file>               /page/main.js
         GET /v1/openapi.json
         GET /v1/items                       /v1/items /v1/items?q=a /v1/items?topic=t
+        GET /v1/availability                /v1/availability?items=a
         GET /v1/items/<item>                /v1/items/a
         GET /v1/purchases/<request_id>      /v1/purchases/a-key-that-is-unused
         GET /v1/access

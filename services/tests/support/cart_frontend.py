@@ -4,7 +4,8 @@ from msgspec.structs import asdict, replace
 
 from emporium.contracts import _reports as reports
 from emporium.contracts import shop_requests as shop
-from emporium.contracts.catalog_requests import ItemDetails, Order
+from emporium.contracts._offers import ReadOffers, offers_of
+from emporium.contracts.catalog_requests import ItemDetails, ItemFound, Order
 from emporium.contracts.events import EVENTS_LEVEL, Line
 from emporium.replication.messages import LevelHeartbeat
 from tests.support.fake_store import STAMP, FakeStore
@@ -46,6 +47,8 @@ class CannedStore(FakeStore):
             case shop.CreateItems() | shop.EditItems():
                 repeated = self.asked.count((role, replica, payload)) > 1
                 return shop.ItemsWritten((ItemDetails("1", "A", "", 5, 1, 7),), repeated)
+            case ReadOffers(items=items):
+                return offers_of([ItemFound(ItemDetails("1", "A", "", 5, 1, 7))] * ("1" in items))
             case shop.ReadFeed():
                 return shop.FeedPage((), 0, "", 0)
             case reports.ReadHistory():

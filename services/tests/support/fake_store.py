@@ -17,6 +17,7 @@ from collections.abc import Iterable
 from msgspec.structs import replace
 
 from emporium.contracts._extended import LevelProbe
+from emporium.contracts._offers import ReadOffers
 from emporium.contracts._reports import ListNewest, ReadHistory, ReadSales
 from emporium.contracts.cache_requests import CacheMiss, LookupCache, PutCache, SearchCache, Stored
 from emporium.contracts.catalog_requests import (
@@ -145,7 +146,14 @@ class FakeStore:
                 return self._find(request_id)
             case AskLedgerLength():
                 return LedgerLength(self.last_number)
-            case ShopRecord() | LevelProbe() | ReadSales() | ReadHistory() | ListNewest():
+            case (
+                ShopRecord()
+                | LevelProbe()
+                | ReadSales()
+                | ReadHistory()
+                | ListNewest()
+                | ReadOffers()
+            ):
                 return LevelTooLow(payload.min_level)
             case LookupCache() | SearchCache():
                 return CacheMiss("", lease=False)

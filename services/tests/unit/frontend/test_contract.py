@@ -48,7 +48,12 @@ ALONE |= {
 """They ask no other process: 503 is the worker's, without a free thread."""
 PLACES = {"item": "1", "number": "1", "request_id": KEY, "topic": "travel"}
 PLACES |= {"file": "main.js", "role": "catalog", "name": "1", "number_or_name": "1"}
-QUERIES = {"search": "topic=travel", "lookUp": "item_number=1", "buy": "item_number=1"}
+QUERIES = {
+    "showAvailability": "items=1",
+    "search": "topic=travel",
+    "lookUp": "item_number=1",
+    "buy": "item_number=1",
+}
 QUERIES |= dict.fromkeys(("getItemByParameter", "dropCopy", "dropCopyByPost"), "name=1")
 QUERIES |= dict.fromkeys(("getOrderByParameter", "getOrderWithSlash"), "order_no=1")
 OTHER_KEY = {"Idempotency-Key": "o" * 16}
@@ -152,6 +157,8 @@ def of_carts_and_items(edition: str) -> None:
     ask(old.client, "listItems", "q=a")
     for name in ("listOrders", "showLedger", "exportOrders"):
         ask(old.client, name, "customer=a")
+    for item in ("1", "unknown"):
+        shop.client.get(f"/v1/availability?items={item}")
     ask(shop.client, "showSales")
     ask(shop.client, "showSales", "items=unknown")
     shop.store.sales.append(CART)
