@@ -86,9 +86,9 @@ def _trusted_item(shopper: Shopper, units: int) -> Item:
 def cache(shopper: Shopper) -> str:
     """Lookups show each purchase, without and then with concurrent readers."""
     alone = crowded = 0
-    try:
-        for _ in _rounds(min(shopper.scale, 4), 3):
-            item = _trusted_item(shopper, 1)
+    for _ in _rounds(min(shopper.scale, 4), 3):
+        item = _trusted_item(shopper, 1)
+        try:
             shopper.verify_stock(item, "stale_stock")  # also fills the cache
             shopper.buy(1, item)
             alone += shopper.verify_stock(item, "stale_stock")
@@ -96,11 +96,11 @@ def cache(shopper: Shopper) -> str:
                 if not (sale := shopper.trade(item, 1, SELL)).ok:
                     raise unusable(sale)
                 shopper.verify_stock(item, "stale_stock")
-    except Failure:
-        if not shopper.accounts[item].trusted:  # all items share the cache
-            for account in shopper.accounts.values():
-                account.trusted = False
-        raise
+        except Failure:
+            if not shopper.accounts[item].trusted:  # all items share the cache
+                for account in shopper.accounts.values():
+                    account.trusted = False
+            raise
     for _ in _rounds(min(2 * shopper.scale - 1, 20), 6):
         crowded += _buy_among_readers(shopper, _trusted_item(shopper, 2))
     if not (alone and crowded):

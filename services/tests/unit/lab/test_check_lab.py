@@ -7,12 +7,14 @@ import threading
 import xml.etree.ElementTree as ET
 from contextlib import suppress
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from werkzeug import Response
 
 from emporium.cli.main import main
-from emporium.lab._check_lab import advice, lab_file, transport
+from emporium.lab._check_lab import advice, basic_checks, lab_file, transport
+from emporium.lab._check_lab.problems import Failure
 from tests.support import repository
 from tests.support.fake_server import json_response, serve
 from tests.support.student_store import ToyStore, violations, with_verdict
@@ -443,3 +445,10 @@ def test_text_responses_are_not_misread():
     status, report = check(store, "--checks", "cache", edition="bookstore")
     assert status == 2 and "api.accepted" in report["checks"][0]["message"]
     assert check(store, "--checks", "cache", edition="bookstore", api='accepted=["bought"]')[0] == 0
+
+
+def test_a_failure_while_choosing_an_item_is_a_verdict():
+    """The cache check passes it on, also before it has chosen any item."""
+    shopper = Mock(scale=1, pick=Mock(side_effect=Failure.__new__(Failure)))
+    with pytest.raises(Failure):
+        basic_checks.cache(shopper)
