@@ -94,6 +94,24 @@ def test_a_buyer_changes_the_cart_and_pays_during_failovers(browser, demo):
     assert orders == [("cancelled", 79600), ("confirmed", 69700), ("confirmed", 29900)]
 
 
+def test_a_finished_countdown_keeps_the_selection(browser, demo):
+    """The page offers a reload instead of discarding the buyer's input."""
+    with closing(browser.chromium.new_page()) as page:
+        page.clock.install()
+        page.goto(demo[0])
+        page.get_by_label("Regular").select_option("2")
+        page.clock.fast_forward("06:00")
+        page.get_by_role("link", name="Reload").wait_for()
+        assert page.get_by_label("Regular").input_value() == "2"
+
+
+@pytest.mark.usefixtures("demo")
+def test_the_printed_refund_command_works(tmp_path):
+    """It has the running shop's secrets."""
+    command = re.search(r"Refunds: +(.*)", (tmp_path / "log").read_text())[1]
+    assert subprocess.run(["/bin/sh", "-c", command], check=False).returncode == 0
+
+
 def test_a_busy_port_is_reported():
     """The message names the port."""
     with socket.create_server((HOST, 0)) as busy:
