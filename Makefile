@@ -165,7 +165,9 @@ test-acceptance: $(READY) ## Run the commands in the README and lessons, and the
 test-planted: $(READY) ## Check that the simulation detects each injected bug
 	@$(RUN) -m pytest -q --timeout 0 -m "planted and not long" services/tests/simulation $(ARGS)
 
+# Four stores under load would starve each other on two cores.
 .PHONY: test-long
+test-long: WORKERS = 2
 test-long: $(READY) ## Run the tests that `make test` omits: more modes, sizes and seeds
 	@$(PYTEST) -m "long or slow or acceptance" $(TESTS) $(ARGS)
 
