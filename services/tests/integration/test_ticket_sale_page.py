@@ -220,9 +220,9 @@ def test_long_throttling_keeps_the_seats(buyer, shop, monkeypatch):
     assert buyer.outcome() == ([("held", 2)], [200], 0)
 
 
-def test_a_cart_that_stripe_rejects_is_released(buyer, shop):
+def test_a_cart_that_stripe_rejects_is_released(buyer, shop, monkeypatch):
     """The buyer is told."""
-    shop.stripe.MIN_SESSION_S = shop.stripe.MAX_SESSION_S
+    monkeypatch.setattr(shop.stripe, "MIN_SESSION_S", shop.stripe.MAX_SESSION_S)
     assert buyer.submit(2) == 303
     assert 'role="alert"' in buyer.reload()
     assert buyer.outcome() == ([], [], 0)
