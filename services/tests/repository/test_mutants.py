@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import signal
 import threading
 import time
 from pathlib import Path
@@ -107,10 +108,13 @@ def test_a_fault_that_waits_for_ever_is_caught(monkeypatch: pytest.MonkeyPatch) 
         return 0
 
     def work() -> int:
+        command.LOOK_S = 3_600  # a busy machine may not run this child between two quick checks
         limit_time(60.0)
-        began = time.process_time()
-        while time.process_time() - began < 0.2:
-            pass
+        for _ in range(3):
+            began = time.process_time()
+            while time.process_time() - began < 2 * command.IDLE_S:
+                pass
+            signal.raise_signal(signal.SIGALRM)
         return 0
 
     assert in_child(wait) == ENDLESS
