@@ -131,10 +131,13 @@ class Ordering:
 
     def settled(self, request: SettleOrder) -> OrderResult | OrderMissing | None:
         """The response if the request would change nothing."""
+        is_held = request.number in self._holds
+        if is_held and not isinstance(request, KeyedConfirmation):
+            return None  # without reading the row
         placed = self._named(request)
         if placed is None:
             return OrderMissing(request.number)
-        if request.number in self._holds:
+        if is_held:
             return None
         result = self.current(placed)
         return None if self._can_change(result, request) else result
