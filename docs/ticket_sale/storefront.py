@@ -137,7 +137,7 @@ def payment_url(cart: Cart) -> str | None:
     if not cart.hold:
         return None
     if not (session := cart.payment()):
-        flash("That order can no longer be paid, so its tickets are released.")
+        flash("The payment page is closed, and the unpaid tickets are released.")
         return None
     if session.payment_status == "paid":
         settle(g.store, session)
