@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
-from emporium.contracts._offers import Offers, ReadOffers, cached_offers
+from emporium.contracts._offers import Offers, ReadOffers, cached_offers, read_together
 from emporium.contracts.activity import CopyInvalidated
 from emporium.contracts.cache_requests import (
     CacheHit,
@@ -45,7 +45,7 @@ class CacheService:
                 self._log_activity(payload)
                 return self._response(self._copies.get(topic_key(topic)))
             case ReadOffers():
-                return self._response(self._copies.get_together(partial(cached_offers, payload)))
+                return self._response(read_together(self._copies, partial(cached_offers, payload)))
             case PutCache():
                 return self.put(payload)
             case DropCopies(item=item):

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import ClassVar
 
 from emporium.contracts._extended import attributes_of
-from emporium.contracts.cache_requests import item_key
+from emporium.contracts.cache_requests import LeasedCopies, item_key
 from emporium.contracts.catalog_requests import ItemFound, ItemList
 from emporium.replication.wire import Int64, Record
 
@@ -36,6 +36,13 @@ def offers_of(found: Sequence[ItemFound], stamp: int = 0) -> Offers:
     index = max([each.view.commit_index for each in found], default=0)
     views, traded = tuple([each.view for each in found]), tuple([each.traded for each in found])
     return Offers("", views, index, "", traded, stamp)
+
+
+def read_together(
+    copies: LeasedCopies, read: Callable[[Callable[[str], object]], object]
+) -> object:
+    """Call `read` on the entries of one instant. Copies without `get_together` always miss."""
+    return copies.get_together(read) if hasattr(copies, "get_together") else None
 
 
 def cached_offers(query: ReadOffers, get: Callable[[str], object]) -> Offers | None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Protocol
 
 from emporium.contracts.catalog_requests import ItemList
@@ -89,9 +89,6 @@ class LeasedCopies(Protocol):
 
     def get(self, key: str) -> object | None:
         """Return the copy of `key`; None without one that may be used."""
-
-    def get_together(self, read: Callable[[Callable[[str], object]], object]) -> object:
-        """Call `read` with a `get` whose results are all current at the same instant."""
 
     def session(self) -> str:
         """Return the session that a fill must name; empty without a lease."""

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from emporium.contracts._offers import Offers, ReadOffers, cached_offers
+from emporium.contracts._offers import Offers, ReadOffers, cached_offers, read_together
 from emporium.contracts.cache_requests import (
     CacheHit,
     CacheMiss,
@@ -118,8 +118,9 @@ class OwnCopies:
     def find(self, key: str, question: LookupCache | SearchCache | ReadOffers) -> FoundCopy:
         """Look into this process's memory."""
         if isinstance(question, ReadOffers):
-            offers = self._cache_client.get_together(
-                lambda get: cached_offers(question, lambda each: getattr(get(each), "value", None))
+            offers = read_together(
+                self._cache_client,
+                lambda get: cached_offers(question, lambda name: getattr(get(name), "value", None)),
             )
             answer: object = CachedAnswer(offers) if isinstance(offers, Offers) else None
         else:

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 import pytest
 
 from emporium.cache.service import CacheService
+from emporium.contracts._offers import ReadOffers
 from emporium.contracts.cache_requests import (
     CacheHit,
     CacheMiss,
@@ -159,3 +160,10 @@ def test_an_operator_drops_every_copy_that_shows_an_item() -> None:
     assert written == ["invalidate_cache,7"]
     assert service.answer(LookupCache("7")) == CacheMiss("s", lease=True)
     assert service.answer(SearchCache("b")) == CacheHit(other)
+
+
+def test_offers_miss_without_an_atomic_read():
+    """Copies that implement only `LeasedCopies` leave availability to the catalog."""
+    service = CacheService(Shelf("s"), lambda _: None)
+    assert service.answer(PutCache("item:7", FOUND, "s")) == Stored(stored=True)
+    assert isinstance(service.answer(ReadOffers(("7",))), CacheMiss)
