@@ -293,7 +293,8 @@ class Replica:
         self._watch_spinning(events, effects)
         self.store.watch.nominated(self, stale, effects)
         for report in effects.events:
-            assert report.name != "request_failed", report.detail
+            if report.name == "request_failed":
+                raise SimulationFailure(f"a request to {self.name} raised {report.detail}")
             self.store.watch.reported(self, report)
         self.store.watch.stepped(self)
         for replica, message in effects.send_early:
