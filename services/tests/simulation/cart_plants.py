@@ -14,6 +14,7 @@ NOT_SHOWN = {
 FIRST_SEEDS = {
     "length-only log sync": 42,
     "no no-op": 17,
+    "equal timeouts": 258,
     "a new order leader answers before it has registered": 56,
     "decide when proposing": 47,
     "refusal not recorded": 123,
