@@ -198,10 +198,12 @@ def test_without_a_thread_for_a_stream_the_port_stays(monkeypatch: pytest.Monkey
     shortage = NoThreads(monkeypatch, "read-")
     with listening() as listener, dialling(listener.server.port) as connections:
         eventually(lambda: shortage.refused > 1, "two refused threads")
-        assert listener.server.streams() == ()
+        eventually(lambda: not listener.server.streams(), "the removal of the refused streams")
         shortage.lasts = False
-        eventually(lambda: connections.send("catalog", 0, RENEW), "a stream")
-        eventually(lambda: listener.records == [RENEW], "a record")
+        # A record is lost if the peer has not yet noticed that its stream was refused.
+        eventually(
+            lambda: connections.send("catalog", 0, RENEW) and RENEW in listener.records, "a record"
+        )
 
 
 def test_without_a_thread_to_write_a_sender_lives(monkeypatch: pytest.MonkeyPatch) -> None:
