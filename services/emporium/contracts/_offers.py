@@ -7,7 +7,7 @@ from typing import ClassVar
 
 from emporium.contracts._extended import attributes_of
 from emporium.contracts.cache_requests import LeasedCopies, item_key
-from emporium.contracts.catalog_requests import ItemFound, ItemList
+from emporium.contracts.catalog_requests import ItemDetails, ItemFound, ItemList
 from emporium.replication.wire import Int64, Record
 
 
@@ -46,13 +46,13 @@ def read_together(
 
 
 def cached_offers(query: ReadOffers, get: Callable[[str], object]) -> Offers | None:
-    """The response from cache entries, or None if any is missing."""
+    """The response from cache entries, or None if any is missing or predates feature level 3."""
     found: dict[str, ItemFound] = {}
     names = list(query.items)
     while names:
         if (name := names.pop()) not in found:
             entry = get(item_key(name))
-            if not isinstance(entry, ItemFound):
+            if not isinstance(entry, ItemFound) or not isinstance(entry.view, ItemDetails):
                 return None
             found[name] = entry
             names += [used for used, _ in attributes_of(entry.view).uses]

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 import pytest
 
 from emporium.cache.service import CacheService
-from emporium.contracts._offers import ReadOffers
+from emporium.contracts._offers import ReadOffers, cached_offers
 from emporium.contracts.cache_requests import (
     CacheHit,
     CacheMiss,
@@ -18,7 +18,13 @@ from emporium.contracts.cache_requests import (
     SearchCache,
     Stored,
 )
-from emporium.contracts.catalog_requests import ItemFound, ItemList, ItemMissing, ItemView
+from emporium.contracts.catalog_requests import (
+    ItemDetails,
+    ItemFound,
+    ItemList,
+    ItemMissing,
+    ItemView,
+)
 from emporium.contracts.failures import Malformed
 from emporium.editions.activity import line_of
 from emporium.replication.messages import Invalidate
@@ -167,3 +173,10 @@ def test_offers_miss_without_an_atomic_read():
     service = CacheService(Shelf("s"), lambda _: None)
     assert service.answer(PutCache("item:7", FOUND, "s")) == Stored(stored=True)
     assert isinstance(service.answer(ReadOffers(("7",))), CacheMiss)
+
+
+def test_offers_miss_on_an_entry_from_before_level_3():
+    """Such an entry outlives an upgrade, and lacks the fields that availability needs."""
+    query, details = ReadOffers(("7",)), ItemDetails("7", "Seven", "a", 700, 3, 12)
+    assert cached_offers(query, {"item:7": FOUND}.get) is None
+    assert cached_offers(query, {"item:7": ItemFound(details)}.get).items == (details,)
