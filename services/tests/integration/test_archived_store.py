@@ -137,7 +137,7 @@ def test_sales_go_on_without_the_bucket_and_the_leader(tmp_path, run, monkeypatc
                 )
                 assert lag(run, *where)["archive_problem"] in run("status", *where, code=None)
             leader = plan.of("catalog")[lag(run, "--data", data)["id"]].health_address
-            assert read_metrics(leader)["emporium_archive_lag_seconds"] > 5
+            eventually(lambda: read_metrics(leader)["emporium_archive_lag_seconds"] > 5, "lag")
             assert restore_replica(target, tmp_path / "new-volume", peers=leader) == 0
             assert placed_backup(tmp_path / "new-volume", "catalog") is None
             server.start()
