@@ -130,7 +130,9 @@ def test_a_released_environment_is_adopted(checkout, stand_in, tmp_path, release
         changes = checkout.changes("plan")
         assert [address for address, each in changes.items() if "delete" in each["actions"]] == []
         assert "module.cluster.aws_eks_cluster.this" not in changes
-        assert [address for address in changes if re.search("backup|archive", address)] == []
+        assert [address for address in changes if re.search("backup|archive", address)] == [
+            "module.store[0].terraform_data.archive_check"  # does nothing without an archive
+        ]
     if release == "b93e8d8":  # the other state is destroyed exactly as its release wrote it
         checkout.make("aws-up", "YES=1")
         checkout.terraform(
