@@ -35,6 +35,7 @@ FORMATS: Final = {
     4: Formats(journal=10, backup=6, messages=7),
     5: Formats(journal=11, backup=7, messages=9),
     6: Formats(journal=12, backup=8, messages=10),
+    7: Formats(journal=13, backup=9, messages=11),
 }
 BASE: Final = min(FORMATS)
 NEWEST: Final = max(FORMATS)

@@ -11,7 +11,7 @@ from typing import Annotated, Any, ClassVar
 
 import msgspec
 
-NEWEST_MESSAGE_VERSION = 10
+NEWEST_MESSAGE_VERSION = 11
 """Raised when records are added. Existing records never change, and a new record is sent only to
 peers that know it. Two processes agree on the newest version that both know (`net/frames.py`)."""
 OLDEST_MESSAGE_VERSION = 3
