@@ -24,6 +24,7 @@ from emporium_e2e.cluster import (
     CONTEXT,
     NEWEST_RELEASE,
     PREVIOUS_RELEASE,
+    RELEASE_WITHOUT_HTTPS,
     SHOP_RELEASE,
     Cluster,
     build_release_images,
@@ -233,7 +234,7 @@ def upgrades(
                 upgrade_and_fence(store, steps)
             else:
                 roll_back = not pytestconfig.getoption("--quick")
-                upgrade_with_open_holds(release, 5, store, steps, roll_back=roll_back)
+                upgrade_with_open_holds(release, 6, store, steps, roll_back=roll_back)
             with store.evidence_of_failure():
                 expect_holds_and_feed(store)
 
@@ -253,11 +254,14 @@ def test_rolling_upgrade_and_rollback(
 
 
 @pytest.mark.usefixtures("full")
-def test_rolling_upgrade_that_skips_a_release(cluster: Cluster, steps: Steps) -> None:
+@pytest.mark.parametrize(("older", "level"), [(SHOP_RELEASE, 4), (RELEASE_WITHOUT_HTTPS, 5)])
+def test_rolling_upgrade_that_skips_a_release(
+    cluster: Cluster, steps: Steps, older: str, level: int
+) -> None:
     """The upgrade from 0.2.0 also adds the manage token."""
-    import_images(SHOP_RELEASE, cluster, steps)
-    with installed(SHOP_RELEASE, cluster, steps) as store:
-        upgrade_with_open_holds(SHOP_RELEASE, 4, store, steps)
+    import_images(older, cluster, steps)
+    with installed(older, cluster, steps) as store:
+        upgrade_with_open_holds(older, level, store, steps)
         with store.evidence_of_failure():
             expect_holds_and_feed(store)
 

@@ -24,7 +24,7 @@ from emporium_e2e._s3 import Bucket
 from emporium_e2e.checked_load import HELD_ITEM
 from emporium_e2e.checker import LONGEST_GAP_S
 from emporium_e2e.client import ASK_S, wait_until
-from emporium_e2e.cluster import NEWEST_RELEASE, build_release_images
+from emporium_e2e.cluster import RELEASE_WITHOUT_HTTPS, build_release_images
 from emporium_e2e.customers import checked_load
 from emporium_e2e.fault_agent import ROLL_S
 from emporium_e2e.steps import Steps, report
@@ -265,9 +265,9 @@ def test_sync_jobs_resize_a_group_with_closed_plain_ports(site: Site) -> None:
 def test_a_release_with_internal_tls_gets_https_and_can_go_back(site: Site) -> None:
     """Its values and certificate stay. It also sells during rollbacks that skip steps."""
     shop = site.shop
-    shop.cluster.import_images(build_release_images(NEWEST_RELEASE))
-    shop.helm = replace(shop.helm, chart=checkout(NEWEST_RELEASE) / "charts" / "emporium")
-    site.install(f"{TLS},image.tag={NEWEST_RELEASE},image.tags.client={VERSION}")
+    shop.cluster.import_images(build_release_images(RELEASE_WITHOUT_HTTPS))
+    shop.helm = replace(shop.helm, chart=checkout(RELEASE_WITHOUT_HTTPS) / "charts" / "emporium")
+    site.install(f"{TLS},image.tag={RELEASE_WITHOUT_HTTPS},image.tags.client={VERSION}")
     shop.helm = replace(shop.helm, chart=CHART)
     with shop.evidence_of_failure():
         with checked_load(shop, "--set=tls.existingSecret="):

@@ -21,12 +21,13 @@ from emporium.storage.backup import read_journal
 from emporium_tools.releases import checkout
 from tests.support import level_3
 from tests.support.in_process import run_here
+from tests.support.sampling import sampled
 from tests.support.up_process import run_apart
 
 pytestmark = pytest.mark.timeout(600)
 
 WAIT_S = 60.0
-LEVELS = {"92a41824": 4, "5968580d": 5}
+LEVELS = {"5ca4d97d": 6, "5968580d": 5, "92a41824": 4}
 
 
 def released(commit):
@@ -191,7 +192,7 @@ def verify(store):
 
 
 @pytest.mark.acceptance
-@pytest.mark.parametrize("release", ["5968580d", pytest.param("92a41824", marks=pytest.mark.long)])
+@pytest.mark.parametrize("release", sampled(LEVELS, 1))
 def test_a_shop_upgrades_and_rolls_back_under_load(old_store, release, tmp_path, capsys):
     """Holds, limits and a feed cursor survive, and every mixture of processes settles carts. The
     second upgrade is finalized with a hold open, which locks the old code out."""
