@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final, Generic, Literal, TypeVar
 
 from emporium.ops.files import PATH_BYTES, fits
 
@@ -222,7 +222,16 @@ DATA_DIR: Final = Kind(
 @dataclass(frozen=True, slots=True)
 class Setting(Generic[T]):
     """How a field is read. `default` is the text that stands in for a missing value; where it is
-    empty, `derived` works the value out from the fields before it."""
+    empty, `derived` works the value out from the fields before it.
+
+    `scope` says how `emporium up` treats the setting:
+
+        store     from its option, its variable or the last run; backups carry it
+        machine   the same, but backups omit it
+        data      fixed when the store is created
+        run       from its option, for one run
+        launcher  set by `up` itself, or of no use on one machine
+    """
 
     kind: Kind[T]
     default: str
@@ -230,6 +239,7 @@ class Setting(Generic[T]):
     derived: Callable[[Mapping[str, Any]], T] | None = None
     name: str = ""
     default_text: str = ""
+    scope: Literal["store", "machine", "data", "run", "launcher"] = "store"
 
     @property
     def shown_default(self) -> str:

@@ -1,12 +1,15 @@
 """The table of all settings: one frozen record per role.
 
-A new setting needs a field here, a line in the chart and `make docs`.
+A new setting needs a field here, a line in the chart and `make docs`. `emporium up` accepts and
+remembers it, unless `_SCOPES` says otherwise.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import MISSING, dataclass, field, fields, replace
+from fnmatch import fnmatchcase
+from functools import cache
 from typing import Any, Final, TypeVar, cast
 
 from emporium.contracts._price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS
@@ -54,6 +57,13 @@ CONNECTED_TO: Final = ("catalog", "order", "cache")  # the roles that others ope
 LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
 AS_THE_EDITION: Final = -1
 WAITERS_KEPT_FREE: Final = 2  # PROTOCOL 5.1: threads that answer while all others wait
+_SCOPES: Final = {  # name patterns; the first match applies, and the default is "store"
+    "machine": "ARCHIVE HTTPS_CERT_FILE HTTPS_KEY_FILE HTTPS_OFFSET",
+    "data": "EDITION DIALECT PRICE_DECIMALS MODE CATALOG_MODE ORDER_MODE ITEMS_*",
+    "run": "FAULTS FAIL_STORE STORE_DELAY_MS",
+    "launcher": "ROLE ID HOST PORT CATALOG ORDER CACHE FRONTEND FRONTEND_MINIMUM SUPERVISOR"
+    " REVISION LOCK_WAIT_MS PLAIN_HTTP TLS_MODE *_OFFSET *_DIR *_FILE",
+}
 
 T = TypeVar("T")
 
@@ -108,8 +118,17 @@ def settings_of(record: type) -> dict[str, Setting[object]]:
     found = {}
     for each in fields(record):
         setting = each.metadata["setting"]
-        found[each.name] = replace(setting, name=setting.name or each.name.upper())
+        name = setting.name or each.name.upper()
+        found[each.name] = replace(setting, name=name, scope=_scope_of(name))
     return found
+
+
+@cache
+def _scope_of(name: str) -> str:
+    for scope, patterns in _SCOPES.items():
+        if any(fnmatchcase(name, pattern) for pattern in patterns.split()):
+            return scope
+    return "store"
 
 
 # --- the records ---
