@@ -1,8 +1,7 @@
 """`python -m emporium.admin.smoke`: is this store healthy? It only reads.
 
-It waits until each frontend shows a leader in both groups, every replica that it shows is a voter
-and caught up, and an item can be read, by `/v1` and by the edition's own route. No frontend may
-report a problem that needs an operator. Settings come from the environment.
+It waits until no frontend shows a problem that blocks a rollout, and an item can be read, by `/v1`
+and by the edition's own route. Settings come from the environment.
 It then waits until the archive, if there is one, is up to date and verified.
 Exit code 0: yes; 1: no, with the remaining problems.
 """
@@ -22,9 +21,11 @@ from emporium.admin._public_ports import PublicPorts
 from emporium.client._tls import trusting
 from emporium.client.addresses import direct_request
 from emporium.client.shops import shop_of
-from emporium.contracts._archive import LATE_S
-from emporium.contracts._operator_problems import NEEDS_OPERATOR
+from emporium.contracts._health.kinds import BLOCKS_ROLLOUT
+from emporium.contracts._health.processes import current_facts, process_of
+from emporium.contracts._health.verdict import diagnose
 from emporium.contracts.edition import SHOP
+from emporium.contracts.store_health import FrontendHealth, HealthProblem
 from emporium.ops.config import settings
 from emporium.ops.errors import SettingsError
 from emporium.ops.telemetry.scrape import read_status
@@ -32,6 +33,7 @@ from emporium.ops.telemetry.scrape import read_status
 DEADLINE_S: Final = 120.0
 ANSWER_S: Final = 6.0
 POLL_S: Final = 0.5
+_ARCHIVE_KINDS: Final = ("archive", "archive_lag")
 
 Get = Callable[[str], Any]
 """The JSON at a path of a frontend. Raises OSError or ValueError."""
@@ -46,6 +48,7 @@ def never_outside(_role: str, _replica: int) -> bool:
 
 def find_problems(get: Get, outside: IsOutside = never_outside) -> list[str]:
     """The reasons why a store isn't healthy; empty when it is."""
+    problems: list[str] = []
     try:
         cluster = get("/v1/cluster")
         problems = problems_in(cluster, outside)
@@ -60,7 +63,7 @@ def find_problems(get: Get, outside: IsOutside = never_outside) -> list[str]:
         if "error" in get(path):  # the toy stores of the course designs put errors into a 200
             problems.append(f"{path} did not return the item")
     except (OSError, ValueError, KeyError, TypeError) as error:
-        return [f"frontend request failed: {error}"]
+        return [*problems, f"frontend request failed: {error}"]
     return problems
 
 
@@ -70,23 +73,40 @@ def item_route(edition: str) -> str:
 
 
 def problems_in(cluster: Mapping[str, Any], outside: IsOutside = never_outside) -> list[str]:
-    """The reasons that a document of `/v1/cluster` shows."""
-    problems = [
-        f"{role} has no leader" for role, leader in cluster["leaders"].items() if not leader
-    ]
-    for replica in cluster["replicas"]:
-        name = f"{replica['role']}-{replica['id']}"
-        if not replica["healthy"]:
-            problems.append(f"{name} is not sending heartbeats")
-        elif replica["role"] in cluster["leaders"]:
-            problems += [
-                f"{name} is not {state}"
-                for field, state in (("voter", "a voter"), ("caught_up", "caught up"))
-                if not replica.get(field)
-                and not (field == "voter" and outside(replica["role"], replica["id"]))
-            ]
-    reported = cluster.get("health", {}).get("problems", ())
-    return problems + [each["text"] for each in reported if each["kind"] in NEEDS_OPERATOR]
+    """The reasons that a document of `/v1/cluster` shows. The archive is checked separately."""
+    found = _blocking(cluster, outside)
+    return [_describe(each) for each in found if each.kind not in _ARCHIVE_KINDS]
+
+
+def _blocking(
+    cluster: Mapping[str, Any], outside: IsOutside = never_outside
+) -> list[HealthProblem]:
+    """The rows are diagnosed again, because older frontends report few problems or none."""
+    leaders, health = cluster["leaders"], cluster.get("health", {})
+    leaderless = [f"the {role} group has no leader" for role in leaders if not leaders[role]]
+    obstacle = "; ".join(leaderless) or health.get("reason", "")
+    reported = tuple(
+        HealthProblem(
+            *(each["kind"], tuple(each.get("processes", ())), None, each["text"]),
+            *(each.get("severity", ""), each.get("remedy", "")),
+        )
+        for each in health.get("problems", ())
+        if each["kind"] != "replica_behind"  # which depends on `outside`
+    )
+    seen = FrontendHealth(not obstacle, obstacle, reported, health.get("via", {}))
+    processes = []
+    for row in cluster["replicas"]:
+        leads = (leaders.get(row["role"]) or {}).get("id") == row["id"]
+        facts = current_facts({"leading": leads, **row}, seen)
+        if facts.get("voter") is False and outside(row["role"], row["id"]):
+            del facts["voter"]
+        processes.append(process_of(facts))
+    _, problems = diagnose(processes, reported, obstacle)
+    return [each for each in problems if each.severity in BLOCKS_ROLLOUT]
+
+
+def _describe(problem: HealthProblem) -> str:
+    return f"{problem.text}. {problem.remedy}".rstrip()
 
 
 def wait_until_healthy(get: Get, seconds: float, outside: IsOutside = never_outside) -> list[str]:
@@ -97,26 +117,26 @@ def wait_until_healthy(get: Get, seconds: float, outside: IsOutside = never_outs
     return problems
 
 
-def _archive_gauges(get: Get) -> Mapping[str, Any]:
-    """The catalog leader's report, which is empty for a store without an archive."""
+def _archive_state(get: Get) -> tuple[str, int | None] | None:
+    """The archive's problem and the time of its verification; None without an archive."""
     try:
-        for replica in get("/v1/cluster")["replicas"]:
+        cluster = get("/v1/cluster")
+        for replica in cluster["replicas"]:
             if replica.get("leading") and "archive_problem" in replica:
-                return dict(replica)
+                found = " ".join(map(_describe, _blocking(cluster)))
+                return found, replica.get("archive_verified_at")
     except (OSError, ValueError, KeyError, TypeError) as error:
-        return {"archive_problem": f"frontend request failed: {error}"}
+        return f"frontend request failed: {error}", None
     if os.environ.get("STORE_HAS_ARCHIVE"):  # from the chart: a new leader's gauges arrive late
-        return {"archive_problem": "the catalog's leader does not report it"}
-    return {}
+        return "the catalog's leader does not report it", None
+    return None
 
 
 def _check_archive(get: Get, until: float) -> bool:
     """Wait for a verified archive, and print the result. An unfinished verification is no failure,
     because it can take longer than any deadline."""
-    while gauges := _archive_gauges(get):
-        problem, verified_ms = gauges["archive_problem"], gauges.get("archive_verified_at")
-        if not problem and (lag_s := gauges["archive_lag_seconds"]) > LATE_S:
-            problem = f"it lags by {lag_s:,.0f} s; missing rows: {gauges['archive_lag_rows']:,}"
+    while state := _archive_state(get):
+        problem, verified_ms = state
         if verified_ms and not problem:
             verified = datetime.fromtimestamp(verified_ms / 1000, UTC)
             print(f"archive: up to date, verified at {verified:%Y-%m-%dT%H:%M:%SZ}")
@@ -158,7 +178,8 @@ def _check(found: settings.CommonSettings, ports: PublicPorts, until: float) -> 
     for address in found.frontend:
         left_s = max(0.0, until - time.monotonic())
         problems = wait_until_healthy(getter(ports.url(address)), left_s)
-        print(f"{address}: {'; '.join(problems) or 'the store is healthy'}")
+        for line in problems or ["the store is healthy"]:
+            print(f"{address}: {line}")
         healthy = healthy and not problems
     if healthy and found.frontend:
         healthy = _check_archive(getter(ports.url(found.frontend[0])), until)

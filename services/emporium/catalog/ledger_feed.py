@@ -36,6 +36,11 @@ class LedgerFeed:
     def __init__(self) -> None:
         self._followers: dict[tuple[str, int], LedgerReader] = {}
 
+    @property
+    def followed(self) -> bool:
+        """Whether an order leader is asking for the ledger, as it does while it can sell."""
+        return bool(self._followers)
+
     def follow(self, context: Context, follower: tuple[str, int], request: FollowLedger) -> None:
         """Send the sales after `request.after` from now on."""
         if follower in self._followers or len(self._followers) < FOLLOWERS_LIMIT:

@@ -234,6 +234,7 @@ class CatalogService:
             "ledger_rows": ledger.length,
             "items": len(self.state.inventory),
             "overfull_items": len(self.state.inventory.overfull),
+            "unlinked": not self._feed.followed,
             "open_holds": len(self.state.holds),
             "holds_confirmed": self._settled[CONFIRMED],
             "holds_expired": self._settled[EXPIRED] + self._expirer.expired,

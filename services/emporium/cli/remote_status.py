@@ -7,8 +7,8 @@ from typing import Any
 
 from emporium.cli.status import ProcessReport, divergence_note, frontend_health
 from emporium.client.http_client import Client, StoreError
-from emporium.contracts._operator_problems import NEEDS_OPERATOR
-from emporium.contracts._replica_gauges import ReplicaGauges, catalog_fields
+from emporium.contracts._health.processes import current_facts
+from emporium.contracts._replica_gauges import ReplicaGauges, catalog_fields, condition_fields
 from emporium.contracts.roles import GROUPS
 from emporium.contracts.store_health import FrontendHealth
 from emporium.local.errors import CommandLineError, LocalError
@@ -44,14 +44,12 @@ def read_reports(url: str) -> list[ProcessReport]:
 def _report(
     row: dict[str, Any], modes: dict[str, str], health: FrontendHealth | None
 ) -> ProcessReport:
-    state = "up" if row["healthy"] else "silent"
+    row = current_facts(row, health)
+    state = "up" if row["state"] == "up" else "silent"
     report = ProcessReport(row["role"], row["id"], row["address"], None, state)
     if row.get("self"):
         return replace(report, health=health)
-    if health and not row["healthy"] and (note := _unreachable_note(row, health)):
-        mode = modes.get(report.role)
-        return replace(report, state="up", leading=row.get("leading"), mode=mode, note=note)
-    if report.role not in GROUPS or not row["healthy"]:
+    if report.role not in GROUPS or state != "up":
         return report
     names = ("leading", "epoch", "voter", "caught_up", "serving", "lag", "incarnation", "group")
     fields: dict[str, Any] = {
@@ -63,17 +61,15 @@ def _report(
         **fields,
         commit=row.get("commit_index"),
         mode=modes.get(report.role),
-        note=divergence_note(row),
-        gauges=catalog_fields(row),
+        note=divergence_note(row) or _silence_note(row, health),
+        gauges=catalog_fields(row) | condition_fields(row),
     )
 
 
-def _unreachable_note(row: dict[str, Any], health: FrontendHealth) -> str:
-    """The note for a process that the frontend cannot reach, if other processes show that it runs.
-    Only running processes appear in the problems of links and disks."""
-    role, via = row["role"], health.via.get(row["role"])
-    if row.get("leading") and via is not None:
-        return f"reached through {role}-{via}"
-    problems = (each for each in health.problems if each.kind not in NEEDS_OPERATOR)
-    running = any(f"{role}-{row['id']}" in problem.processes for problem in problems)
-    return "unreachable from this frontend" if running else ""
+def _silence_note(row: dict[str, Any], health: FrontendHealth | None) -> str:
+    """Why the frontend gets no heartbeats from a running replica."""
+    if row.get("healthy"):
+        return ""
+    if row.get("leading") and health and (via := health.via.get(row["role"])) is not None:
+        return f"reached through {row['role']}-{via}"
+    return row.get("starting") or "unreachable from this frontend"

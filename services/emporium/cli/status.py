@@ -11,10 +11,14 @@ from typing import Any
 import msgspec
 
 from emporium.cli.console import Console
-from emporium.contracts._archive import LATE_S
 from emporium.contracts._attribute_kinds import time_text
 from emporium.contracts._bugs import CANNOT_APPLY
-from emporium.contracts._replica_gauges import ReplicaGauges, archive_fields, catalog_fields
+from emporium.contracts._replica_gauges import (
+    ReplicaGauges,
+    archive_fields,
+    catalog_fields,
+    condition_fields,
+)
 from emporium.contracts.leaders import NO_REPLICA
 from emporium.contracts.roles import GROUPS
 from emporium.contracts.store_health import FrontendHealth
@@ -32,9 +36,6 @@ HEAD = (
 """In the column `replica`: primary or backup (in other modes leader or follower), or learner."""
 SHORT = ("role", "id", "address", "pid", "replica")
 NOTE = "note"
-_LOW_FRACTION, _LOW_BYTES = 0.15, 10 * 2**30
-"""Disk space is low below both. The fraction is the default of the chart's alert."""
-_MAX_CLOCK_OFFSET_S = 10
 _LASTING_EXITS = (unsupported.TITLE, CANNOT_APPLY)
 
 
@@ -66,7 +67,7 @@ class ProcessReport:
     disk_free_bytes: int | None = None  # on the file system of its data directory
     disk_size_bytes: int | None = None
     clock_offset_seconds: float | None = None  # wall clock minus cluster time, at a leader
-    gauges: dict[str, Any] | None = None  # see `catalog_fields`
+    gauges: dict[str, Any] | None = None  # further fields of its status
 
 
 def read_reports(launcher: Launcher) -> list[ProcessReport]:
@@ -123,9 +124,12 @@ def _report(
         why = "cannot reach a majority"
     why = divergence_note(status) or why
     gauges: dict[str, Any] = {name: status.get(name) for name in ReplicaGauges.__struct_fields__}
+    more = {name: status[name] for name in ("starting", "active_faults") if name in status}
+    gauges["gauges"] = catalog_fields(status) | condition_fields(status) | more
     report = replace(report, note=", ".join(filter(None, [endpoint.note, why])), **gauges)
     if stopped:
-        return report
+        explained = status.get("halted") or status.get("starting")
+        return report if explained else replace(report, state="silent")
     applied = _number(status, "applied")
     return replace(
         report,
@@ -143,7 +147,6 @@ def _report(
         ledger_mismatch=_flag(status, "ledger_mismatch"),
         diverged=_flag(status, "diverged"),
         feature_level=_number(status, "feature_level"),
-        gauges=catalog_fields(status),
     )
 
 
@@ -157,8 +160,9 @@ def frontend_health(reported: object, leaderless: Iterable[str]) -> FrontendHeal
 
 
 def divergence_note(status: dict[str, Any]) -> str:
-    """The note for a replica that has diverged from its group or from the catalog, if it has."""
+    """The note for a replica that has halted, or diverged from its group or from the catalog."""
     notes = {
+        "halted": "halted",
         "diverged": "diverged from its group",
         "ledger_mismatch": "ledger mismatch: purchases are rejected",
     }
@@ -183,41 +187,16 @@ def _flag(status: dict[str, Any], name: str) -> bool | None:
 def show(console: Console, reports: list[ProcessReport]) -> None:
     """Print the table of `emporium status`."""
     _show_columns(console, reports, HEAD)
-    if names := ", ".join(diverged_names(reports)):
-        console.line(
-            f'Diverged: {names}. See "Diverged replicas" in docs/operating/recovery.md.', "red"
-        )
-    if names := ", ".join(f"{each.role}-{each.id}" for each in reports if _low_on_space(each)):
-        console.line(f"Low disk space: {names}. A replica stops when its disk is full.", "yellow")
     for each in reports:
-        gauges = (each.leading and each.gauges) or {}
-        if archive := archive_fields(gauges):
+        if archive := archive_fields((each.leading and each.gauges) or {}):
             _show_archive(console, archive)
-        if overfull := gauges.get("overfull_items"):
-            console.line(
-                f"Overfull: {plural(overfull, 'item')} cannot cover earlier orders."
-                " See uncounted_units in `emporium items`.",
-                "red",
-            )
-        offset = each.clock_offset_seconds or 0
-        if each.role == "catalog" and abs(offset) > _MAX_CLOCK_OFFSET_S:
-            console.line(
-                f"Cluster time is {abs(offset):,.0f} s {'behind' if offset > 0 else 'ahead of'} the"
-                ' wall clocks. See "Clock steps" in docs/operating/recovery.md.',
-                "yellow",
-            )
 
 
 def _show_archive(console: Console, archive: dict[str, Any]) -> None:
     lag_s, verified = archive["archive_lag_seconds"], archive.get("archive_verified_at")
     text = f"Archive lag: {lag_s:,.1f} s, {plural(archive['archive_lag_rows'], 'ledger row')}"
     check = f"last verified at {time_text(verified)}" if verified else "not verified yet"
-    console.line(f"{text}; {check}.", "yellow" * (lag_s > LATE_S or not verified))
-
-
-def _low_on_space(report: ProcessReport) -> bool:
-    free, size = report.disk_free_bytes, report.disk_size_bytes or 0
-    return free is not None and free < min(_LOW_FRACTION * size, _LOW_BYTES)
+    console.line(f"{text}; {check}.", "yellow" * (not verified))
 
 
 def show_short(console: Console, reports: list[ProcessReport]) -> None:

@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import asdict, dataclass, replace
 from typing import Final
 
 from emporium.cli.console import Console
 from emporium.cli.status import ProcessReport
-from emporium.contracts._operator_problems import NEEDS_OPERATOR
-from emporium.contracts.roles import GROUPS
-from emporium.contracts.store_health import FrontendHealth, HealthProblem, mismatch_reason
+from emporium.contracts._bugs import CANNOT_APPLY
+from emporium.contracts._health.kinds import NEEDS_OPERATOR, SEEN_BY_FRONTENDS, SEVERITY
+from emporium.contracts._health.processes import process_of
+from emporium.contracts._health.verdict import diagnose
+from emporium.contracts.store_health import FrontendHealth, HealthProblem
 
 NOT_SELLING: Final = "not_selling"
 """The kind of problem for a frontend that cannot sell while another frontend can."""
-_ARCHIVE: Final = "archive"
+_COMMAND: Final = re.compile(r"`emporium ([^`]+)`")
 _MAY_RUN: Final = ("up", "silent")
 
 
@@ -29,71 +32,77 @@ class StoreHealth:
     @property
     def failed(self) -> bool:
         """Whether the store cannot sell, or has a problem that needs an operator."""
-        kinds = (_ARCHIVE, *NEEDS_OPERATOR)
-        return self.selling is False or any(each.kind in kinds for each in self.problems)
+        severities = (each.severity or SEVERITY.get(each.kind) for each in self.problems)
+        return self.selling is False or any(each in NEEDS_OPERATOR for each in severities)
 
 
-def assess(reports: list[ProcessReport]) -> StoreHealth:
-    """Merge the frontends' reports. The store sells if any frontend does, unless the replicas
-    contradict it: a frontend notices a lost leader or a ledger mismatch only after a delay."""
+def assess(
+    reports: list[ProcessReport], command: Callable[[str], str] | None = None
+) -> StoreHealth:
+    """Merge the reports. The store sells if any frontend does, unless the replicas contradict it.
+    `command` completes the commands for a local store, whose processes were all asked directly."""
     frontends = [each for each in reports if each.role == "frontend" and each.state in _MAY_RUN]
     views = {f"frontend-{each.id}": each.health for each in frontends if each.health}
-    merged = {(each.kind, each.processes): each for v in views.values() for each in v.problems}
-    problems = tuple(merged.values()) + _archive_problems(reports)
-    reasons = _replica_reasons(reports) + ([] if frontends else ["no frontend is running"])
-    if reasons:
-        return StoreHealth(selling=False, reason="; ".join(reasons), problems=problems)
-    if not views:
-        responding = any(each.state == "up" for each in frontends)
-        reason = (
-            "the frontends do not report their health" if responding else "no frontend responds"
+    reported = [*_failed_entries(reports), *(p for view in views.values() for p in view.problems)]
+    if sells := any(view.selling for view in views.values()):
+        reported = [each for each in reported if each.kind != "cannot_sell"] + _not_selling(views)
+    if command:
+        reported = [replace(each, remedy="") for each in reported if each.kind in SEEN_BY_FRONTENDS]
+    processes = [process_of(asdict(each) | (each.gauges or {})) for each in reports]
+    obstacle = "" if sells else _obstacle(views, len(frontends))
+    reason, problems = diagnose(processes, reported, obstacle, local=command is not None)
+    if command:
+        problems = tuple(
+            replace(each, remedy=_COMMAND.sub(lambda found: command(found[1]), each.remedy))
+            for each in problems
         )
-        return StoreHealth(selling=None, reason=reason, problems=problems)
-    if any(view.selling for view in views.values()):
-        return StoreHealth(selling=True, reason="", problems=problems + _not_selling(views))
+    if reason or views:
+        return StoreHealth(not reason, reason, problems)
+    responding = any(each.state == "up" for each in frontends)
+    reason = "the frontends do not report their health" if responding else "no frontend responds"
+    return StoreHealth(selling=None, reason=reason, problems=problems)
+
+
+def _failed_entries(reports: list[ProcessReport]) -> Iterator[HealthProblem]:
+    """From the logs of a stopped group, since no frontend may have seen it stop."""
+    led = {each.role for each in reports if each.leading}
+    for each in reports:
+        if each.role not in led and each.note.startswith(CANNOT_APPLY):
+            text = f"the {each.role} group cannot apply a log entry"
+            yield HealthProblem("failed_entry", (each.role,), None, text)
+
+
+def _obstacle(views: dict[str, FrontendHealth], frontends: int) -> str:
     distinct = {view.reason for view in views.values()}
-    if len(distinct) == 1 and len(views) == len(frontends):
-        return StoreHealth(selling=False, reason=distinct.pop(), problems=problems)
-    reason = "; ".join(f"{view.reason} (seen by {name})" for name, view in views.items())
-    return StoreHealth(selling=False, reason=reason, problems=problems)
+    if len(distinct) == 1 and len(views) == frontends:
+        return distinct.pop()
+    return "; ".join(f"{view.reason} (seen by {name})" for name, view in views.items())
 
 
-def _replica_reasons(reports: list[ProcessReport]) -> list[str]:
-    """Why the replicas cannot sell. A running replica that does not report its role may lead."""
-    candidates = [each for each in reports if each.state in _MAY_RUN and each.leading is not False]
-    led = {each.role for each in candidates}
+def _not_selling(views: dict[str, FrontendHealth]) -> list[HealthProblem]:
     return [
-        *(f"the {role} group has no leader" for role in GROUPS if role not in led),
-        *(mismatch_reason(f"order-{each.id}") for each in candidates if each.ledger_mismatch),
-    ]
-
-
-def _archive_problems(reports: list[ProcessReport]) -> tuple[HealthProblem, ...]:
-    return tuple(
-        HealthProblem(_ARCHIVE, (f"catalog-{each.id}",), None, f"the archive has a problem: {text}")
-        for each in reports
-        if each.leading and each.gauges and (text := each.gauges.get("archive_problem"))
-    )
-
-
-def _not_selling(views: Mapping[str, FrontendHealth]) -> tuple[HealthProblem, ...]:
-    return tuple(
         HealthProblem(NOT_SELLING, (name,), None, f"{name} cannot sell: {view.reason}")
         for name, view in views.items()
         if not view.selling
-    )
+    ]
 
 
 def show(console: Console, health: StoreHealth) -> None:
-    """Print the verdict, and one line for each problem."""
+    """Print the verdict and the problems. Problems with the same remedy are listed together."""
     console.line()
     if health.selling is None:
         console.line(f"It is unknown whether the store can sell: {health.reason}.", "yellow")
     elif not health.selling:
         console.line(f"The store cannot sell: {health.reason}.", "red")
+    elif health.failed:
+        console.line("The store can sell, but needs attention:", "red")
     elif health.problems:
         console.line("The store can sell, but is degraded:", "yellow")
     else:
         console.line("The store can sell.", "green")
-    for problem in health.problems:
-        console.line(f"  - {problem.text}")
+    for remedy in dict.fromkeys(each.remedy for each in health.problems):
+        for each in health.problems:
+            if each.remedy == remedy:
+                console.line(f"  - {each.severity or 'problem'}: {each.text}")
+        if remedy:
+            console.line(f"    {remedy}", "bold")

@@ -264,12 +264,10 @@ def _stop(launcher: Launcher, console: Console, ending: str = DATA_STAYS) -> Non
 
 
 def show_status(arguments: argparse.Namespace, console: Console) -> int:
-    """Print the table once, or every second until an interrupt. Exit code 1 when the store cannot
-    sell, a problem needs an operator, or a process is dead or silent, has diverged, or reports a
-    ledger mismatch."""
+    """Print the table once, or every second until an interrupt. Exit code 1 when a problem needs an
+    operator."""
     while True:
-        store, reports = _read_status(arguments)
-        health = status_health.assess(reports)
+        store, reports, health = _read_status(arguments)
         if arguments.watch and not arguments.json:
             console.clear()
             console.line(f"{store}  {time.strftime('%H:%M:%S')}", "dim")
@@ -284,21 +282,23 @@ def show_status(arguments: argparse.Namespace, console: Console) -> int:
             status.show(console, reports)
             status_health.show(console, health)
         if not arguments.watch:
-            all_up = all(report.state == "up" for report in reports)
-            failed = health.failed or not all_up or status.diverged_names(reports)
-            return 1 if failed else 0
+            return 1 if health.failed else 0
         time.sleep(REFRESH_S)
 
 
-def _read_status(arguments: argparse.Namespace) -> tuple[str, list[status.ProcessReport]]:
-    """The store's URL or directory, and its processes."""
+def _read_status(
+    arguments: argparse.Namespace,
+) -> tuple[str, list[status.ProcessReport], status_health.StoreHealth]:
+    """The store's URL or directory, its processes and its health."""
     url = getattr(arguments, "url", "")
     if not url:
         launcher = Launcher.running(folder_of(arguments))
-        return str(launcher.folder.root), status.read_reports(launcher)
+        folder, reports = launcher.folder, status.read_reports(launcher)
+        return str(folder.root), reports, status_health.assess(reports, folder.command)
     if arguments.data:
         raise CommandLineError("--url and --data cannot be combined")
-    return url, remote_status.read_reports(url)
+    reports = remote_status.read_reports(url)
+    return url, reports, status_health.assess(reports)
 
 
 def down_store(arguments: argparse.Namespace, console: Console) -> int:

@@ -10,7 +10,9 @@ from emporium.replication.wire import Int64, Record
 GAUGES_VERSION: Final = 8
 """The first message version that knows `ReplicaGauges`. It can be sent at any feature level."""
 CAPACITY_VERSION: Final = 10
-"""The same for `VerifiedArchiveGauges` and the records below it."""
+"""The same for `VerifiedArchiveGauges` and the three records below it."""
+CONDITION_VERSION: Final = 11
+"""The same for `ReplicaCondition`."""
 PERIOD_MS: Final = 250.0
 """Short, because the store's health depends on the gauges of a new leader."""
 COPYING_LEDGER: Final = "the order group is still copying the ledger"
@@ -60,6 +62,25 @@ class ReplicaConfiguration(Record, frozen=True):
     connected: tuple[Int64, ...]
     caught_up: bool
     failed_reloads: tuple[str, ...]
+
+
+class ReplicaCondition(Record, frozen=True):
+    """The fields of the replica's status with these names; `can_commit` is None unless it leads.
+    `copying_peers` are the ids of the peers that copy its rows, and cannot report meanwhile."""
+
+    halted: str = ""
+    halted_reason: str = ""
+    can_commit: bool | None = None
+    stalled: bool = False
+    unlinked: bool = False
+    group_voters: Int64 = 0
+    copying_peers: tuple[Int64, ...] = ()
+
+
+def condition_fields(status: Mapping[str, Any]) -> dict[str, Any]:
+    """The fields of `ReplicaCondition` that a status has."""
+    names = ReplicaCondition.__struct_fields__
+    return {name: status[name] for name in names if status.get(name) is not None}
 
 
 def archive_fields(status: Mapping[str, Any]) -> dict[str, Any] | None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from emporium.contracts._bugs import PROCEDURE, EntryFailed
+from emporium.contracts._bugs import EntryFailed
 from emporium.contracts.store_health import HealthProblem
 from emporium.replication.messages import Heartbeat
 
@@ -16,7 +16,7 @@ class StoppedGroups:
     def observe(self, role: str, message: object) -> None:
         """A report lasts until the group has a leader that has applied its log."""
         if isinstance(message, EntryFailed):
-            text = f"the {role} group {message}; {PROCEDURE}"
+            text = f"the {role} group {message}"
             self._problems[role] = HealthProblem("failed_entry", (role,), None, text)
         elif isinstance(message, Heartbeat) and message.leading and message.caught_up:
             self._problems.pop(role, None)

@@ -7,13 +7,16 @@ from dataclasses import dataclass, field
 
 @dataclass(frozen=True, slots=True)
 class HealthProblem:
-    """A lasting fault. `processes` has both ends of a link, or the owner of a disk. `ms` is the
-    round-trip or sync time of a slow link or disk, and `text` describes the fault."""
+    """A fault that `text` describes. `processes` names a link's ends, processes or a group. `ms` is
+    the round-trip or sync time of a slow link or disk. Frontends before 0.5.0 report no `severity`
+    and `remedy`."""
 
     kind: str
     processes: tuple[str, ...]
     ms: int | None
     text: str
+    severity: str = ""
+    remedy: str = ""
 
 
 @dataclass(frozen=True, slots=True)

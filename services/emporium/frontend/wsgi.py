@@ -8,6 +8,7 @@ from dataclasses import asdict
 from flask import Flask
 
 from emporium.contracts.edition import Edition
+from emporium.frontend.api import cluster_document
 from emporium.frontend.api.live import Live
 from emporium.frontend.api.response_cache import ResponseCache
 from emporium.frontend.app import create_app
@@ -19,7 +20,6 @@ from emporium.frontend.monitor.checks import Checks
 from emporium.frontend.monitor.controls import Controls
 from emporium.frontend.monitor.divergence import DivergenceMonitor
 from emporium.frontend.monitor.fault_watch import FaultWatch
-from emporium.frontend.monitor.health import assess
 from emporium.frontend.monitor.observer import ClusterObserver, NoPeers
 from emporium.frontend.monitor.peer_link import PeerStreams
 from emporium.frontend.monitor.peers import Peers
@@ -94,12 +94,6 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
     observer = _observer(settings, connections, cluster, feed, meter, checks)
     events = _event_feed(settings, cluster)
     faults = FaultWatch(observer.observe, float(settings.failure_timeout_ms))
-    status = _status(settings, observer, cache_client, feed, divergence, events, faults)
-    metrics.registry.register(
-        ProblemCollector(
-            lambda: assess(cluster, divergence.found, faults).problems, settings.replica
-        )
-    )
     connections.on_message(faults.received)
     connections.on_message(cluster.received)
     supervisor = None
@@ -136,6 +130,10 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         supported_levels=lambda: supported_levels(connections.streams()),
         divergence=lambda: divergence.found,
         events=events,
+    )
+    status = _status(settings, dependencies, cache_client, events)
+    metrics.registry.register(
+        ProblemCollector(lambda: cluster_document.health(dependencies).problems, settings.replica)
     )
     app = create_app(dependencies)
     app.extensions[ON_LOOP_START] = lambda loop: gathering.gather_until(loop.call_soon)
@@ -248,17 +246,14 @@ def _copies(
 
 def _status(
     settings: FrontendSettings,
-    observer: ClusterObserver,
+    dependencies: FrontendDependencies,
     cache_client: CacheClient | None,
-    feed: Feed,
-    divergence: DivergenceMonitor,
     events: EventFeed,
-    faults: FaultWatch,
 ) -> Status:
-    cluster = observer.cluster
+    cluster, observer, feed = dependencies.cluster, dependencies.observer, dependencies.feed
 
     def status() -> dict[str, object]:
-        health = assess(cluster, divergence.found, faults, settings.replica)
+        health = cluster_document.health(dependencies)
         found: dict[str, object] = {
             "role": settings.role,
             "replica": settings.replica,
@@ -269,7 +264,7 @@ def _status(
             "unsendable_messages": outgoing.PROCESS.unsendable,
             "viewers": feed.viewers,
             "waiting_polls": events.watcher.waiting,
-            "diverged_replicas": list(divergence.found.diverged),
+            "diverged_replicas": list(dependencies.divergence().diverged),
             **observer.gap_seconds(),
         }
         for role, leader in cluster.leaders().items():

@@ -167,6 +167,7 @@ class Stream:
         self.closed = False
         self.reason = ""
         self.dropped = 0
+        self.rows_requested_at = -math.inf  # by a peer that is copying the row table
         self._socket = sock
         self._name = str(peer)
         self._incoming, self._outgoing = authenticators

@@ -275,6 +275,7 @@ class StreamTransport:
                 self._fault_control.change(stream, record, wanted)
             case Ask(payload=CopyRows() as wanted) if stream.peer.role == self._role:
                 asked = StreamCorrelationId(stream, record, self._clock.now_ms(), self._clock)
+                stream.rows_requested_at = asked.started_ms
                 self._copy_rows(wanted, partial(asked.answer, timings=()))
             case Ask():
                 self._request(stream, record)

@@ -8,17 +8,22 @@ from typing import Any
 
 from emporium.contracts._replica_gauges import (
     CAPACITY_VERSION,
+    CONDITION_VERSION,
     GAUGES_VERSION,
     ArchiveGauges,
     CapacityGauges,
     LedgerCopy,
+    ReplicaCondition,
     ReplicaConfiguration,
     ReplicaGauges,
     VerifiedArchiveGauges,
     archive_fields,
+    condition_fields,
 )
 from emporium.net.streams import Stream
+from emporium.node.row_copying import PATIENCE_MS
 from emporium.ops import _watched_files
+from emporium.ops.clock import SYSTEM
 
 
 def disk_space(directory: str) -> dict[str, int]:
@@ -35,8 +40,8 @@ def disk_space(directory: str) -> dict[str, int]:
 
 def report(status: Mapping[str, Any], streams: Sequence[Stream]) -> None:
     """Send the gauges of `status` to the frontends that know the record."""
-    if status.get("up") is False:  # the driver is busy, and the previous report remains valid
-        return
+    if status.get("up") is False and not status.get("halted"):
+        return  # the driver is busy, and the previous report remains valid
     # A restored catalog is `starting` even before the order group learns that it is behind.
     copy = LedgerCopy(bool(status.get("starting") or status.get("copying_ledger")))
     for stream in streams:
@@ -50,6 +55,16 @@ def report(status: Mapping[str, Any], streams: Sequence[Stream]) -> None:
                     stream.send(CapacityGauges(status["overfull_items"]))
                 if "voters" in status:
                     stream.send(_configuration(status, streams))
+            if stream.version >= CONDITION_VERSION:
+                stream.send(_condition(status, streams))
+
+
+def _condition(status: Mapping[str, Any], streams: Sequence[Stream]) -> ReplicaCondition:
+    fields, recently = condition_fields(status), SYSTEM.now_ms() - PATIENCE_MS
+    if not status.get("leading"):  # the report may still be in use after an election
+        fields["can_commit"] = None
+    peers = tuple(each.peer.replica for each in streams if each.rows_requested_at > recently)
+    return ReplicaCondition(**fields, copying_peers=peers)
 
 
 def _configuration(status: Mapping[str, Any], streams: Sequence[Stream]) -> ReplicaConfiguration:

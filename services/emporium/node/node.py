@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from typing import Any, Protocol
 
 from emporium.contracts.failures import LevelTooLow
+from emporium.node._stalls import Stalls
 from emporium.replication import effects as fx
 from emporium.replication import levels
 from emporium.replication.core import Core
@@ -156,6 +157,7 @@ class Node(Timed):
         # waits, and the services refuse more requests than they can hold: that bounds it.
         self._held: list[tuple[int, int, fx.Reply | HeldMessage]] = []
         self._order = 0
+        self._stalls = Stalls()
         self._to_core: list[fx.Propose | fx.Read] = []
         self._service_events: dict[type, Callable[[Context, Any], None]] = {
             fx.Request: self._request,
@@ -254,7 +256,8 @@ class Node(Timed):
         """Return the core's status, the role's, and how many replies are held."""
         held = {"held_replies": len(self._held)}
         offset = {"clock_offset_seconds": round(self.core.time.offset_ms / 1000, 3)}
-        return {**self.core.status(), **self.service.status(), **held, **offset}
+        status = {**self.core.status(), **self.service.status(), **held, **offset}
+        return status | self._stalls.fields(self.core.replica, status)
 
     # --- the context of the service ---
 

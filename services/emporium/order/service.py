@@ -202,6 +202,8 @@ class OrderService(Prefetching):
             - orders.orders_at(orders.visible(first - 1)),
             "ledger_mismatch": bool(self._follower.mismatch),
             "copying_ledger": self._follower.copying,
+            "unlinked": self._watch.leader >= 0
+            and not (self._follower.registered or self._follower.copying),
         }
 
     def wake_at(self) -> float:

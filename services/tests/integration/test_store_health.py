@@ -26,7 +26,7 @@ def test_status_names_a_cut_link_and_fails_only_when_sales_stop(capsys):
             capsys.readouterr()
             code = cli.main(["status", "--json", *source])
             health = json.loads(capsys.readouterr().out)[0]["store_health"]
-            links = [each["processes"] for each in health["problems"] if each["ms"] is None]
+            links = [each["processes"] for each in health["problems"] if each["kind"] == "link_down"]
             return code == 0, health["selling"], sorted(map(tuple, links))
 
         def scraped():

@@ -7,7 +7,9 @@ from dataclasses import asdict
 from datetime import UTC, datetime
 
 from emporium.contracts.frontend_reports import HistoryChange, SalesSecond
+from emporium.contracts.store_health import FrontendHealth
 from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.monitor._rows import replica_rows
 from emporium.frontend.monitor.health import assess
 from emporium.frontend.monitor.latencies import percentile
 from emporium.frontend.monitor.peers import FRONTEND
@@ -23,23 +25,15 @@ def cluster(dependencies: FrontendDependencies) -> Document:
         role: None if leader is None else {"id": leader.replica, "epoch": leader.epoch}
         for role, leader in client.leaders().items()
     }
-    divergence = dependencies.divergence()
-    gauges = dependencies.faults.gauges
-    replicas = [
-        {**row, **divergence.flags(row), **gauges(str(row["role"]), int(str(row["id"])))}
-        for row in client.rows()
-    ]
+    replicas, frontends = _replicas(dependencies), _frontends(dependencies)
     limits = dependencies.limits
     clients = dependencies.controls.clients() if limits.controls else None
     now = datetime.fromtimestamp(dependencies.clock.stamp_ms() / 1000, UTC)
     return {
-        "replicas": [
-            {**row, "faults": dependencies.faults.of(str(row["role"]), int(str(row["id"])))}
-            for row in (*replicas, *_caches(dependencies))
-        ],
-        "frontends": _frontends(dependencies),
+        "replicas": replicas,
+        "frontends": frontends,
         "leaders": leaders,
-        "health": asdict(assess(client, divergence, dependencies.faults, observer.peers.own)),
+        "health": asdict(_health(dependencies, replicas, frontends)),
         "nominated": client.nominations(),
         "modes": dict(dependencies.modes),
         "feature_level": dependencies.upgrade.level(),
@@ -66,6 +60,24 @@ def cluster(dependencies: FrontendDependencies) -> Document:
     }
 
 
+def health(dependencies: FrontendDependencies) -> FrontendHealth:
+    """The `health` of `/v1/cluster`, for the health port."""
+    return _health(dependencies, _replicas(dependencies), _frontends(dependencies))
+
+
+def _health(
+    dependencies: FrontendDependencies, replicas: list[Document], frontends: list[Document]
+) -> FrontendHealth:
+    rows = [*({**row, "role": FRONTEND} for row in frontends), *replicas]
+    own = dependencies.observer.peers.own
+    return assess(dependencies.cluster, dependencies.divergence(), dependencies.faults, own, rows)
+
+
+def _replicas(dependencies: FrontendDependencies) -> list[Document]:
+    rows = replica_rows(dependencies.cluster, dependencies.divergence(), dependencies.faults)
+    return rows + _caches(dependencies)
+
+
 def _caches(dependencies: FrontendDependencies) -> list[Document]:
     """Rows of the caches. They send no heartbeats and count as healthy while there is a stream."""
     return [
@@ -76,6 +88,7 @@ def _caches(dependencies: FrontendDependencies) -> list[Document]:
             "healthy": dependencies.cluster.connected("cache", number),
             "leading": False,
             "last_heartbeat_ms": None,
+            "faults": dependencies.faults.of("cache", number),
         }
         for number, address in enumerate(dependencies.caches)
     ]

@@ -10,6 +10,7 @@ from typing import Annotated, Any, Literal
 
 from msgspec import UNSET, Meta, Struct, UnsetType, field
 
+from emporium.contracts._health.kinds import SEVERITIES, SEVERITY
 from emporium.frontend.api.responses import Conclusion
 
 Timestamp = Annotated[int, Meta(description="Unix time in ms")]
@@ -81,6 +82,30 @@ class Replica(Struct):
         Annotated[int | None, Meta(description="Unix time in ms; null if not verified yet")]
         | UnsetType
     ) = field(default=UNSET, name="archive_verified_at")
+    _halted: (
+        Annotated[str, Meta(description="`untrusted_journal`, `conflicting_history` or empty")]
+        | UnsetType
+    ) = field(default=UNSET, name="halted")
+    _halted_reason: Annotated[str, Meta(description="Why it has halted")] | UnsetType = field(
+        default=UNSET, name="halted_reason"
+    )
+    _starting: (
+        Annotated[str, Meta(description="What it does before it sends heartbeats")] | UnsetType
+    ) = field(default=UNSET, name="starting")
+    _can_commit: Annotated[bool | None, Meta(description="Null unless it leads")] | UnsetType = (
+        field(default=UNSET, name="can_commit")
+    )
+    _stalled: (
+        Annotated[bool, Meta(description="It lacks entries or a leader, without progress")]
+        | UnsetType
+    ) = field(default=UNSET, name="stalled")
+    _unlinked: (
+        Annotated[bool, Meta(description="It leads, but is not linked to the other group")]
+        | UnsetType
+    ) = field(default=UNSET, name="unlinked")
+    _group_voters: (
+        Annotated[int, Meta(description="The number of voters in its log")] | UnsetType
+    ) = field(default=UNSET, name="group_voters")
 
 
 class Frontend(Struct):
@@ -134,21 +159,14 @@ class Access(Struct):
 
 
 class LastingFault(Struct):
-    """A fault of a link, a disk, a log entry, a group's membership or a configuration file."""
+    """A problem of the store. Later releases may add kinds, so act on `severity`."""
 
-    kind: Literal[
-        "link_down",
-        "slow_link",
-        "slow_disk",
-        "failed_entry",
-        "voter_without_address",
-        "voter_down",
-        "replica_without_vote",
-        "reload_failed",
-    ]
-    processes: Annotated[list[str], Meta(description="A link's ends, a process, or a group")]
+    kind: Annotated[str, Meta(extra_json_schema={"enum": list(SEVERITY)})]
+    processes: Annotated[list[str], Meta(description="A link's ends, processes, or a group")]
     ms: Annotated[int | None, Meta(description="The round-trip or sync time, or null")]
     text: Annotated[str, Meta(description="A description for people, which may change")]
+    severity: Annotated[str, Meta(extra_json_schema={"enum": list(SEVERITIES)})] | UnsetType = UNSET
+    remedy: Annotated[str, Meta(description="What an operator should do")] | UnsetType = UNSET
 
 
 class ClusterHealth(Struct):

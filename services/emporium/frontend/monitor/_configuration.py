@@ -6,7 +6,6 @@ import threading
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from emporium.contracts import _operator_problems as kinds
 from emporium.contracts._replica_gauges import ReplicaConfiguration
 from emporium.contracts.store_health import HealthProblem
 from emporium.ops.clock import Clock
@@ -17,7 +16,6 @@ UNLISTED_MS: Final = 10_000
 not have the addresses of new voters."""
 SETTLE_MS: Final = 120_000
 """How long a restart may take, and how long after the last restart a resize must be complete."""
-_MATCH: Final = "run a full sync, or see 'Changing the voters' in docs/operating/kubernetes.md"
 
 
 class GroupWatch:
@@ -59,15 +57,15 @@ class GroupWatch:
             return
         for replica, since in sorted(absent.items()):
             if replica >= size and now - since >= UNLISTED_MS:
-                text = f"is a voter without a pod or address, and counts as failed; {_MATCH}"
-                yield _problem(kinds.VOTER_WITHOUT_ADDRESS, f"{role}-{replica}", text)
+                text = "is a voter without a pod or address, and counts as failed"
+                yield _problem("voter_without_address", f"{role}-{replica}", text)
             elif now - since >= SETTLE_MS:
-                text = "is a voter, but has been absent for minutes; start it, or read its log"
-                yield _problem(kinds.VOTER_DOWN, f"{role}-{replica}", text)
+                text = "is a voter, but has been absent for minutes"
+                yield _problem("voter_down", f"{role}-{replica}", text)
         for replica, since in sorted(outside.items()):
             if now - since >= SETTLE_MS:
-                text = f"runs but does not vote; locally, use `emporium group add`, else {_MATCH}"
-                yield _problem(kinds.REPLICA_WITHOUT_VOTE, f"{role}-{replica}", text)
+                text = "runs but does not vote"
+                yield _problem("replica_without_vote", f"{role}-{replica}", text)
         for replica in sorted(reports):
             yield from reload_problems(f"{role}-{replica}", reports[replica].failed_reloads)
 
@@ -75,8 +73,8 @@ class GroupWatch:
 def reload_problems(process: str, files: Iterable[str]) -> Iterator[HealthProblem]:
     """Health is public, so the causes, which may quote a file, stay in the log."""
     if names := ", ".join(sorted(files)):
-        text = f"cannot reload a file ({names}) and ignores its changes; its log has the cause"
-        yield _problem(kinds.RELOAD_FAILED, process, text)
+        text = f"cannot reload a file ({names}) and ignores its changes"
+        yield _problem("reload_failed", process, text)
 
 
 def _problem(kind: str, process: str, text: str) -> HealthProblem:

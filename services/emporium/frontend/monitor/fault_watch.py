@@ -16,6 +16,7 @@ from msgspec.structs import asdict
 from emporium.contracts._replica_gauges import (
     CapacityGauges,
     LedgerCopy,
+    ReplicaCondition,
     ReplicaConfiguration,
     ReplicaGauges,
 )
@@ -29,6 +30,7 @@ EVERYBODY = "*"
 WRITES_PER_REPORT = 2
 """Reports accompany heartbeats, which wait for the disk."""
 _GAUGES_VALID_MS = 10_000
+_CONDITION_VALID_MS = 3_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +62,7 @@ class FaultWatch:
         self._gauges: dict[tuple[str, int], tuple[ReplicaGauges, float]] = {}  # and when received
         self._capacity: dict[tuple[str, int], dict[str, object]] = {}
         self._copying_until: dict[tuple[str, int], float] = {}
+        self._conditions: dict[tuple[str, int], tuple[ReplicaCondition, float]] = {}
         self.groups = {role: GroupWatch(role, clock) for role in GROUPS}
 
     def received(self, _role: str, _replica: int, record: object) -> None:
@@ -70,6 +73,8 @@ class FaultWatch:
             self._capacity[_role, _replica] = asdict(record)
         elif isinstance(record, ReplicaConfiguration):
             self.groups[_role].received(_replica, record)
+        elif isinstance(record, ReplicaCondition):
+            self._conditions[_role, _replica] = record, self._clock.now_ms()
         elif isinstance(record, LedgerCopy):
             valid_ms = _GAUGES_VALID_MS if record.unfinished else 0
             self._copying_until[_role, _replica] = self._clock.now_ms() + valid_ms
@@ -116,6 +121,28 @@ class FaultWatch:
         if not gauges.disk_size_bytes:
             del fields["disk_free_bytes"], fields["disk_size_bytes"]
         return fields
+
+    def condition(self, role: str, replica: int, *, healthy: bool) -> dict[str, object]:
+        """Further fields of the row. A `healthy` replica sends heartbeats, so it is neither halted
+        nor starting, whatever the last reports say."""
+        now = self._clock.now_ms()
+        group = {
+            number: report
+            for (of, number), (report, at) in self._conditions.copy().items()
+            if of == role and now - at <= _CONDITION_VALID_MS
+        }
+        if not healthy and any(replica in each.copying_peers for each in group.values()):
+            return {"starting": "copying rows from a peer"}
+        if (own := group.get(replica)) is None or healthy == bool(own.halted):
+            return {}
+        fields = asdict(own)
+        del fields["copying_peers"]
+        return fields | ({"caught_up": False} if own.stalled or own.halted else {})
+
+    @property
+    def supervised(self) -> bool:
+        """Whether the store runs under `emporium up`."""
+        return bool(self._states)
 
     def awaits_ledger_copy(self, role: str, replica: int) -> bool:
         """Whether a replica has recently reported an unfinished `LedgerCopy`."""

@@ -1,11 +1,17 @@
-"""Whether the store sells through this frontend, and which lasting faults it has."""
+"""Whether the store sells through this frontend, and which problems it has."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from emporium.contracts._health.processes import current_facts, process_of
+from emporium.contracts._health.verdict import diagnose
 from emporium.contracts._replica_gauges import COPYING_LEDGER
 from emporium.contracts.leaders import NO_REPLICA
-from emporium.contracts.store_health import FrontendHealth, HealthProblem, mismatch_reason
+from emporium.contracts.store_health import FrontendHealth, HealthProblem
 from emporium.frontend.monitor._configuration import reload_problems
+from emporium.frontend.monitor._rows import replica_rows
 from emporium.frontend.monitor.divergence import Divergence
 from emporium.frontend.monitor.fault_watch import FaultWatch
 from emporium.frontend.routing.cluster_client import ClusterClient
@@ -17,13 +23,12 @@ def assess(
     divergence: Divergence,
     faults: FaultWatch | None = None,
     frontend: int = 0,
+    rows: Sequence[Mapping[str, Any]] = (),
 ) -> FrontendHealth:
     """Combine the cluster view with the divergence check and the gauges. Makes no network calls.
-    `frontend` is the id of this process."""
+    `frontend` is the id of this process. `rows` are those of `/v1/cluster`, by default only the
+    replicas'."""
     leaders, reason = cluster.leaders(), cluster.why_not_selling()
-    order = leaders["order"]
-    if order is not None and (name := f"order-{order.replica}") in divergence.ledger_mismatch:
-        reason = reason or mismatch_reason(name)
     for role, leader in leaders.items():
         if faults and leader and faults.awaits_ledger_copy(role, leader.route):
             reason = reason or COPYING_LEDGER
@@ -38,4 +43,9 @@ def assess(
         role: None if leader is None or leader.via == NO_REPLICA else leader.via
         for role, leader in leaders.items()
     }
+    seen = FrontendHealth(not reason, reason, problems, via)
+    rows = rows or replica_rows(cluster, divergence, faults)
+    processes = [process_of(current_facts(row, seen)) for row in rows]
+    local = faults is not None and faults.supervised
+    reason, problems = diagnose(processes, problems, reason, local=local)
     return FrontendHealth(not reason, reason, problems, via)

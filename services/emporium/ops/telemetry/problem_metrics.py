@@ -1,4 +1,4 @@
-"""Exports one series for each current problem of a link, a disk or a group's membership."""
+"""Exports the current problems of the store."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ from typing import Final, Protocol
 
 from prometheus_client.metrics_core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
+
+from emporium.contracts._health.kinds import NOTICE, SEVERITY
 
 _ENDS: Final = ("member", "peer")
 _GAUGES: Final = {
@@ -36,7 +38,7 @@ class Problem(Protocol):
 
     @property
     def kind(self) -> str:
-        """Such as `link_down`. A kind without a gauge is not exported."""
+        """Such as `link_down`."""
 
     @property
     def processes(self) -> tuple[str, ...]:
@@ -55,8 +57,18 @@ class ProblemCollector(Collector):
         self._problems, self._replica = problems, replica
 
     def collect(self) -> Iterator[Metric]:
-        """One gauge for each kind of problem."""
+        """One gauge for all problems, and one for each kind that has further labels or a time."""
         problems = self._problems()
+        gauge = GaugeMetricFamily(
+            "emporium_problem",
+            "1 for each current problem, and each process or group that it names",
+            labels=("role", "id", "kind", "severity", "member"),
+        )
+        named = {(each.kind, member) for each in problems for member in each.processes or ("",)}
+        for kind, member in sorted(named):
+            severity = SEVERITY.get(kind, NOTICE)
+            gauge.add_metric(("frontend", str(self._replica), kind, severity, member), 1)
+        yield gauge
         for kind, (name, text, labels) in _GAUGES.items():
             gauge = GaugeMetricFamily(name, text, labels=("role", "id", *labels))
             for problem in problems:

@@ -76,7 +76,8 @@ def test_a_voter_without_a_pod_fails_the_test() -> None:
     """It has no row. A slow disk may recover by itself."""
     problems = [{"kind": kind, "text": kind} for kind in ("slow_disk", "voter_without_address")]
     document = cluster() | {"health": {"problems": problems}}
-    assert smoke.problems_in(document) == ["voter_without_address"]
+    [problem] = smoke.problems_in(document)
+    assert "voter_without_address" in problem
 
 
 def test_a_learner_outside_of_the_voter_set_has_to_be_caught_up() -> None:

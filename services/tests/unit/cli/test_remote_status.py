@@ -71,7 +71,7 @@ def test_a_leader_behind_a_broken_link_is_up(cluster, run, diagnosed):
     cluster["replicas"][3]["healthy"] = False
     cluster["health"] |= {"problems": [link] * diagnosed, "via": {"order": 1, "catalog": None}}
     code, health, rows = run()
-    assert (code, health["selling"], health["problems"]) == (0, True, [link] * diagnosed)
+    assert (code, health["selling"], len(health["problems"])) == (0, True, diagnosed)
     assert (rows["order-0"]["state"], rows["order-0"]["leading"]) == ("up", True)
     assert "order-1" in rows["order-0"]["note"]
 

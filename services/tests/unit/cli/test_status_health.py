@@ -37,7 +37,7 @@ def statuses(monkeypatch):
                 for name in NAMES
             ]
         ),
-        folder=SimpleNamespace(root="store"),
+        folder=SimpleNamespace(root="store", command="`emporium {}`".format),
         state=lambda name: "up" if name in found else "dead",
         keys=lambda: dict.fromkeys(NAMES, SimpleNamespace(pid=1)),
         exit_message=lambda *_: "",
@@ -144,17 +144,16 @@ def test_frontends_that_report_no_health_are_not_said_to_sell(statuses, run, rep
     assert health.reason
 
 
-def test_low_space_and_a_clock_offset_are_shown_without_failing(statuses, capsys, tmp_path):
-    """A replica of an older release reports neither."""
+def test_low_space_is_shown_without_failing(statuses, capsys, tmp_path):
+    """A replica of an older release reports none."""
     statuses["order-1"] |= {"disk_free_bytes": 100 * 2**20, "disk_size_bytes": 2**30}
     statuses["order-0"] |= {"disk_free_bytes": 100 * 2**30, "disk_size_bytes": 2**40}
-    statuses["catalog-0"] |= {"clock_offset_seconds": 750.2}
     assert cli.main(["status", "--json", "--data", str(tmp_path)]) == 0
     rows = json.loads(capsys.readouterr().out)
     assert [row["disk_free_bytes"] for row in rows[3:]] == [None, 100 * 2**30, 100 * 2**20]
     assert cli.main(["status", "--data", str(tmp_path)]) == 0
     text = capsys.readouterr().out
-    assert all(each in text for each in ("100 MiB (9%)", "100.0 GiB (9%)", "750 s"))
+    assert all(each in text for each in ("100 MiB (9%)", "100.0 GiB (9%)"))
     assert ("order-1" in text, "order-0" in text) == (True, False)
 
 

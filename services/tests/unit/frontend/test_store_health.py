@@ -75,7 +75,7 @@ def test_a_problem_has_a_series_only_while_it_lasts():
         return {
             (each.name, each.labels["id"], each.labels["member"], each.labels.get("peer")): each[2]
             for each in samples
-            if "member" in each.labels
+            if "member" in each.labels and "kind" not in each.labels
         }
 
     assert series() == {

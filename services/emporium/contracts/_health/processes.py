@@ -1,0 +1,87 @@
+"""The facts about a process from which problems follow."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, fields
+from typing import Any, Final
+
+from emporium.contracts._health.kinds import LINKS_AND_DISKS
+from emporium.contracts.store_health import FrontendHealth
+
+
+@dataclass(frozen=True, slots=True)
+class Process:
+    """The fields are named as in a replica's status. Older releases lack some, and the defaults
+    raise no problem."""
+
+    role: str
+    id: int
+    state: str  # up, dead, paused or silent
+    leading: bool | None = None
+    voter: bool | None = None
+    caught_up: bool | None = None
+    can_commit: bool | None = None
+    group_voters: int = 0
+    starting: str = ""
+    halted: str = ""
+    halted_reason: str = ""
+    stalled: bool = False
+    unlinked: bool = False
+    diverged: bool = False
+    ledger_mismatch: bool = False
+    active_faults: int = 0
+    disk_free_bytes: int = 0
+    disk_size_bytes: int = 0
+    clock_offset_seconds: float = 0.0
+    overfull_items: int = 0
+    archive_problem: str = ""
+    archive_lag_seconds: float = 0.0
+
+    @property
+    def name(self) -> str:
+        """Such as `order-1`."""
+        return f"{self.role}-{self.id}"
+
+    @property
+    def down(self) -> bool:
+        """Whether it is stopped or does not respond."""
+        return self.state != "up"
+
+    @property
+    def may_lead(self) -> bool:
+        """Whether it leads, or may run without reporting its role."""
+        runs = self.state in ("up", "silent") and not self.halted
+        return runs and (not self.starting if self.leading is None else self.leading)
+
+
+_FIELDS: Final = tuple(each.name for each in fields(Process))
+
+
+def process_of(facts: Mapping[str, Any]) -> Process:
+    """Unknown and null fields are ignored."""
+    return Process(**{name: facts[name] for name in _FIELDS if facts.get(name) is not None})
+
+
+def current_facts(row: Mapping[str, Any], health: FrontendHealth | None) -> dict[str, Any]:
+    """A row of `/v1/cluster` with its `state`, and without what a silent process last reported."""
+    faults = {each["kind"] for each in row.get("faults", ())}
+    stopped = faults & {"dead", "paused"}
+    facts = {"state": "up", "active_faults": len(faults - stopped)}
+    if row["healthy"]:
+        return {**row, **facts}
+    facts |= {name: row.get(name) for name in ("role", "id", "address")}
+    if stopped:
+        return facts | {"state": stopped.pop()}
+    if row.get("halted") or row.get("starting"):
+        return facts | {name: row.get(name) for name in ("halted", "halted_reason", "starting")}
+    if health and _runs_out_of_reach(row, health):
+        return facts | {"leading": row.get("leading") or None}
+    return facts | {"state": "silent"}
+
+
+def _runs_out_of_reach(row: Mapping[str, Any], health: FrontendHealth) -> bool:
+    name = f"{row['role']}-{row['id']}"
+    if row.get("leading") and health.via.get(row["role"]) is not None:
+        return True
+    return any(name in each.processes for each in health.problems if each.kind in LINKS_AND_DISKS)

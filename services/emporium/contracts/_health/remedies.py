@@ -1,0 +1,181 @@
+"""What an operator should do about each problem.
+
+A command in backquotes is complete, and safe to run as printed. A new group is advised only when
+starting a stopped replica cannot help.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from emporium.contracts._health.processes import Process
+from emporium.contracts._replica_gauges import COPYING_LEDGER
+from emporium.contracts.roles import GROUPS
+from emporium.contracts.store_health import HealthProblem
+
+
+def _manual(section: str, page: str = "recovery") -> str:
+    return f'"{section}" in docs/operating/{page}.md'
+
+
+_MATCH_VOTERS: Final = f"Run a full sync, or follow {_manual('Changing the voters', 'kubernetes')}."
+_LOST_MAJORITY: Final = _manual("Loss of a majority")
+_FIXED: Final = {
+    "failed_entry": f"Keep all data, and follow {_manual('An entry that cannot be applied')}.",
+    "diverged": f"Stop any rollout, and rebuild the replica: see {_manual('Diverged replicas')}.",
+    "voter_without_address": _MATCH_VOTERS,
+    "replica_without_vote": _MATCH_VOTERS,
+    "reload_failed": "Correct the file before the process restarts. Its log has the cause.",
+    "archive": "Check that an archiver runs, and that it can read and write its target.",
+    "archive_lag": "Wait. If the lag keeps growing, check the archiver's link to its target.",
+    "overfull": "Restock the items that have more uncounted units than stock, or cancel orders.",
+    "low_disk": "Free space or enlarge the volume. A replica stops when its disk is full.",
+    "replica_behind": "Wait for it before you stop another replica.",
+}
+_COMMANDS: Final = {"paused": "resume", "dead": "start", "silent": "restart"}
+
+
+class Remedies:
+    """The advice for one state of a store. `local` is true for a store of `emporium up`."""
+
+    def __init__(
+        self, processes: Sequence[Process], problems: Sequence[HealthProblem], *, local: bool
+    ) -> None:
+        self._processes, self._local = processes, local
+        self._kinds = {each.kind for each in problems}
+        self._groups = {role: [each for each in processes if each.role == role] for role in GROUPS}
+        self._leaderless = {
+            role: group
+            for role, group in self._groups.items()
+            if not any(each.leading for each in group)
+        }
+
+    def of(self, problem: HealthProblem) -> str:
+        """Empty for a kind that this release does not know."""
+        name = "".join(problem.processes[:1])
+        match problem.kind:
+            case "cannot_sell":
+                remedy = self._resume_sales(problem.text)
+            case "conflicting_history":
+                remedy = self._force_new("catalog")
+            case "ledger_mismatch":
+                remedy = self._match_ledger()
+            case "process_down" | "voter_down":
+                remedy = self._start()
+            case "replica_halted":
+                remedy = self._elect() or self._rejoin(name)
+            case "replica_stuck":
+                remedy = self._heal() or self._restart(name)
+            case "clock_offset":
+                remedy = self._reset_clock()
+            case "replica_without_vote" if self._local:
+                remedy = f"Run `emporium group add {name.replace('-', ' ')}`."
+            case "slow_disk":
+                remedy = self._heal() or "Move other work off the disk, or use a faster disk."
+            case "link_down" | "slow_link" | "not_selling":
+                remedy = self._repair_links()
+            case _:
+                remedy = _FIXED.get(problem.kind, "")
+        return remedy
+
+    def _resume_sales(self, reason: str) -> str:
+        if self._leaderless:
+            return self._elect()
+        if "ledger_mismatch" in self._kinds:
+            return self._match_ledger()
+        if COPYING_LEDGER in reason:
+            return "Wait. Sales resume when the copy is complete."
+        if "process_down" in self._kinds and "link_down" not in self._kinds:
+            return self._start()
+        return self._heal() or "Check the logs, disks and network links of both leaders."
+
+    def _elect(self) -> str:
+        """How every group gets a leader; empty if each has one."""
+        if not (replicas := [each for group in self._leaderless.values() for each in group]):
+            return ""
+        if "failed_entry" in self._kinds:
+            return _FIXED["failed_entry"]
+        if any(each.down for each in replicas):
+            return self._start()
+        if heal := self._heal():
+            return heal
+        if any(map(_has_lost_majority, self._leaderless.values())):
+            return self._force_new()
+        if any(each.stalled for each in replicas):
+            return f"{self._repair_links()} If all links work, see {_LOST_MAJORITY}."
+        return "Wait for the election. If no leader emerges, check the links between the replicas."
+
+    def _match_ledger(self) -> str:
+        if any(each.leading and each.diverged for each in self._processes):
+            return _FIXED["diverged"]
+        if any(each.down for each in self._groups["catalog"]):
+            return self._start()
+        return self._force_new("catalog")
+
+    def _force_new(self, *also: str) -> str:
+        """One procedure for all groups that need it, because the store starts only with both."""
+        lost = (role for role, group in self._leaderless.items() if _has_lost_majority(group))
+        roles = sorted({*also, *lost})
+        if not self._local:
+            return (
+                "Keep every volume. If the replicas can reach each other, form a new"
+                f" {' and a new '.join(roles)} group from their journals: see {_LOST_MAJORITY}."
+            )
+        commands = " and ".join(f"`emporium group force-new {role}`" for role in roles)
+        return (
+            f"Keep every replica's directory. Run `emporium down`, then {commands} (which shows"
+            " its plan and how to confirm it), then `emporium up`."
+        )
+
+    def _start(self) -> str:
+        """All processes in one command, because it waits for a majority."""
+        down = [each for each in self._processes if each.down]
+        if not self._local or not down:
+            return (
+                "Start the missing processes or pods with their existing data."
+                " If they already run, check their logs and network links."
+            )
+        if any(each.state == "silent" for each in down) and (heal := self._heal()):
+            return heal
+        commands = [
+            f"`emporium {command} {names}`"
+            for state, command in _COMMANDS.items()
+            if (names := " ".join(each.name for each in down if each.state == state))
+        ]
+        return f"Run {', then '.join(commands)}. If a process stops again, its log has the cause."
+
+    def _rejoin(self, name: str) -> str:
+        wait = f"Check the disk of {name}, and keep its files. It rejoins when it hears its leader."
+        return self._heal() or wait
+
+    def _restart(self, name: str) -> str:
+        how = f"run `emporium restart {name}`" if self._local else "restart it with its volume"
+        return f"Check the log and the network links of {name}. If the links work, {how}."
+
+    def _reset_clock(self) -> str:
+        where = "" if self._local else " with the --url of a frontend"
+        return (
+            "Correct the clocks of the catalog's machines. If the offset remains, run"
+            f" `emporium reset-clock --yes`{where}."
+        )
+
+    def _repair_links(self) -> str:
+        causes = "firewall and CPU load" if self._local else "network, NetworkPolicies and DNS"
+        return self._heal() or f"Check the {causes} where the processes run."
+
+    def _heal(self) -> str:
+        """Empty unless faults were injected."""
+        if not any(each.active_faults for each in self._processes):
+            return ""
+        how = "`emporium heal`" if self._local else "the heal action of /v1/cluster/faults"
+        return f"Remove the injected faults with {how}."
+
+
+def _has_lost_majority(group: Sequence[Process]) -> bool:
+    """Whether every replica runs, and too few can vote. The replicas of a group that is forming
+    cannot vote either, but are neither halted nor stalled."""
+    if any(each.down for each in group) or not any(each.halted or each.stalled for each in group):
+        return False
+    size = max(each.group_voters for each in group) or len(group)
+    return 2 * sum(not each.halted and each.voter is not False for each in group) <= size

@@ -1,0 +1,135 @@
+"""Turns the facts about a store into its problems. Frontends, `emporium status` and the smoke test
+all call `diagnose`, and the metric, the alerts and the web UI show a frontend's result."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+from emporium.contracts._archive import LATE_S
+from emporium.contracts._health.kinds import NOTICE, SEVERITY
+from emporium.contracts._health.processes import Process
+from emporium.contracts._health.remedies import Remedies
+from emporium.contracts.roles import GROUPS
+from emporium.contracts.store_health import HealthProblem, mismatch_reason
+
+MAX_CLOCK_OFFSET_S: Final = 10
+LOW_FRACTION: Final = 0.5
+"""A rebuild keeps the old journal beside the new one."""
+LOW_BYTES: Final = 10 * 2**30
+"""More free space is never low, because other files may fill most of a laptop's disk."""
+_DOWN: Final = {
+    "dead": "is not running",
+    "paused": "is paused",
+    "silent": "is not responding or sending heartbeats",
+}
+_RANK: Final = {kind: rank for rank, kind in enumerate(SEVERITY)}
+
+
+def diagnose(
+    processes: Sequence[Process],
+    reported: Iterable[HealthProblem] = (),
+    obstacle: str = "",
+    *,
+    local: bool = False,
+) -> tuple[str, tuple[HealthProblem, ...]]:
+    """Why the store cannot sell (empty if nothing prevents it), and its problems, worst first.
+
+    `reported` are the problems that frontends have found, which keep their remedies. `obstacle` is
+    why they cannot sell. `local` selects the remedies for a store of `emporium up`."""
+    reason = "; ".join(_outages(processes)) or obstacle or _leaders_obstacle(processes)
+    found = [_problem("cannot_sell", f"the store cannot sell: {reason}")] if reason else []
+    led = {each.role for each in processes if each.leading}
+    for process in processes:
+        found += _process_problems(process, has_leader=process.role in led)
+        if process.leading and process.role == "catalog":
+            found += _catalog_problems(process)
+    if low := [each.name for each in processes if _is_low_on_space(each)]:
+        found.append(_problem("low_disk", f"disk space is low at {', '.join(low)}", *low))
+    # A halted replica looks absent to its peers, but starting it is no remedy.
+    running = {("voter_down", (each.name,)) for each in processes if each.halted or each.starting}
+    merged = {(each.kind, each.processes): each for each in (*found, *reported)}
+    found = [each for key, each in merged.items() if key not in running]
+    remedies = Remedies(processes, found, local=local)
+    return reason, tuple(
+        replace(
+            each,
+            severity=each.severity or SEVERITY.get(each.kind, NOTICE),
+            remedy=each.remedy or remedies.of(each),
+        )
+        for each in sorted(found, key=lambda each: _RANK.get(each.kind, len(_RANK)))
+    )
+
+
+def _outages(processes: Sequence[Process]) -> Iterator[str]:
+    """These overrule a frontend, which notices them only after a delay."""
+    candidates = [each for each in processes if each.may_lead]
+    for role in GROUPS:
+        if all(each.role != role for each in candidates):
+            yield f"the {role} group has no leader"
+    yield from (mismatch_reason(each.name) for each in candidates if each.ledger_mismatch)
+    frontends = {each.state for each in processes if each.role == "frontend"}
+    if frontends and frontends <= {"dead", "paused"}:
+        yield "no frontend is running"
+
+
+def _leaders_obstacle(processes: Sequence[Process]) -> str:
+    """A deposed leader may not know it yet, so all leaders of a group must agree."""
+    catalog, order = (
+        [each for each in processes if each.leading and each.role == role]
+        for role in ("catalog", "order")
+    )
+    for leaders in (catalog, order):
+        if leaders and all(each.can_commit is False for each in leaders):
+            return f"the leader {leaders[0].name} cannot commit"
+    # An order leader that is reached through a follower reports nothing.
+    witnesses = [each for each in order if each.voter is not None] or catalog
+    if witnesses and all(each.unlinked for each in witnesses):
+        return "the catalog does not accept orders from the order leader"
+    return ""
+
+
+def _process_problems(process: Process, *, has_leader: bool) -> Iterator[HealthProblem]:
+    def named(kind: str, text: str) -> HealthProblem:
+        return _problem(kind, f"{process.name} {text}", process.name)
+
+    if process.down:
+        yield named("process_down", _DOWN[process.state])
+    elif process.halted:
+        kind = process.halted if process.halted == "conflicting_history" else "replica_halted"
+        yield named(kind, f"has halted: {process.halted_reason.rstrip('.')}")
+    elif process.starting and process.leading is None:
+        yield named("replica_behind", f"is {process.starting}")
+    elif has_leader and process.stalled:
+        yield named("replica_stuck", "is not catching up, although its group has a leader")
+    elif has_leader and process.caught_up is False:
+        yield named("replica_behind", "is not caught up")
+    elif has_leader and process.voter is False:
+        yield named("replica_behind", "is not a voter")
+    if process.diverged:
+        yield named("diverged", "has diverged from its group")
+    if process.ledger_mismatch:
+        yield named("ledger_mismatch", "has orders that contradict the catalog's ledger")
+
+
+def _catalog_problems(leader: Process) -> Iterator[HealthProblem]:
+    if abs(offset := leader.clock_offset_seconds) > MAX_CLOCK_OFFSET_S:
+        side, effect = ("behind", "late") if offset > 0 else ("ahead of", "early")
+        text = f"cluster time is {abs(offset):,.0f} s {side} the wall clocks"
+        yield _problem("clock_offset", f"{text}, so sales start and end {effect}", "catalog")
+    if count := leader.overfull_items:
+        items = "1 item is" if count == 1 else f"{count:,} items are"
+        yield _problem("overfull", f"{items} overfull, and cannot cover earlier orders", "catalog")
+    if cause := leader.archive_problem:
+        yield _problem("archive", f"the archive has a problem: {cause}", leader.name)
+    elif (lag_s := leader.archive_lag_seconds) > LATE_S:
+        yield _problem("archive_lag", f"the archive is late by {lag_s:,.0f} s", leader.name)
+
+
+def _is_low_on_space(process: Process) -> bool:
+    return process.disk_free_bytes < min(LOW_FRACTION * process.disk_size_bytes, LOW_BYTES)
+
+
+def _problem(kind: str, text: str, *processes: str) -> HealthProblem:
+    return HealthProblem(kind, processes, None, text)

@@ -1,0 +1,21 @@
+"""Everything that a frontend knows about each replica."""
+
+from __future__ import annotations
+
+from emporium.frontend.monitor.divergence import Divergence
+from emporium.frontend.monitor.fault_watch import FaultWatch
+from emporium.frontend.routing.cluster_client import ClusterClient
+
+
+def replica_rows(
+    cluster: ClusterClient, divergence: Divergence, faults: FaultWatch | None
+) -> list[dict[str, object]]:
+    """The replicas' rows of `/v1/cluster`."""
+    rows = cluster.rows()
+    for row in rows:
+        row.update(divergence.flags(row))
+        if faults:
+            who = str(row["role"]), int(str(row["id"]))
+            condition = faults.condition(*who, healthy=bool(row["healthy"]))
+            row.update(faults.gauges(*who), **condition, faults=faults.of(*who))
+    return rows

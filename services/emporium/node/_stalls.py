@@ -1,0 +1,39 @@
+"""Finds the conditions of a replica that are normal for a moment, and faults when they last."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from emporium.replication.state import ReplicaState
+
+STALLED_TIMEOUTS: Final = 10
+UNLINKED_TIMEOUTS: Final = 3
+
+
+class Stalls:
+    """Compares successive statuses, which the gauges request four times per second."""
+
+    def __init__(self) -> None:
+        self._since: dict[object, float] = {}
+
+    def fields(self, replica: ReplicaState, status: Mapping[str, object]) -> dict[str, bool]:
+        """`stalled`: a follower lacks entries or a leader, and makes no progress. `unlinked`: a
+        leader does not work with the other group's leader."""
+        position = (replica.applied, replica.log.last_index, replica.state_received)
+        conditions = {
+            position: not status["leading"] and (status["lag_entries"] or not status["serving"]),
+            "unlinked": status["leading"] and status.get("unlinked"),
+        }
+        now = replica.now
+        self._since = {key: self._since.get(key, now) for key, holds in conditions.items() if holds}
+
+        def lasts(condition: object, timeouts: int) -> bool:
+            return now - self._since.get(condition, now) > timeouts * replica.timeout
+
+        stalled = lasts(position, STALLED_TIMEOUTS)
+        return {
+            "stalled": stalled,
+            "caught_up": bool(status["caught_up"]) and not stalled,
+            "unlinked": lasts("unlinked", UNLINKED_TIMEOUTS),
+        }
