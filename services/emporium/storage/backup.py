@@ -201,22 +201,28 @@ def verify_journal(path: Path) -> JournalReport:
 
 
 def read_journal(
-    path: Path, show_rows: Progress | None = None, keys_of: KeysOf = lambda _previous, _texts: ()
+    path: Path,
+    show_rows: Progress | None = None,
+    keys_of: KeysOf = lambda _previous, _texts: (),
+    *,
+    untrusted: bool = False,
 ) -> tuple[JournalReport, rows.Contents | None]:
     """Check the entries, their chain, the format version and the high-water mark of a journal; of
     the state's rows only the last one, or every row, with `show_rows` for the progress: `keys_of`
     checks that they follow one another. Returns what it found, and of an intact journal the
-    contents, but for the rows.
+    contents, but for the rows. With `untrusted`, a journal that is only poisoned or behind its
+    marker has contents too.
 
     `path` is the data folder or the journal in it. It only reads, as of one moment, and a process
     that uses the journal doesn't notice; but never call it inside that process.
     """
     try:
         path = path / JOURNAL if path.is_dir() else path
-        return _check_journal(path, show_rows, keys_of)
+        report, contents = _check_journal(path, show_rows, keys_of)
     except (sqlite3.Error, OSError) as error:
         problem = unavailable("read", error, path).detail
         return JournalReport(str(path), (problem,), inaccessible=True), None
+    return report, contents if report.whole or untrusted else None
 
 
 def _check_journal(
@@ -251,8 +257,7 @@ def _check_journal(
     if reason := behind(slots, contents.state):
         problems.append(reason)
     high_water_mark = max((slot.counter for slot in slots), default=-1)
-    report = _report(path, problems, contents, high_water_mark)
-    return report, contents if report.whole else None
+    return _report(path, problems, contents, high_water_mark), contents
 
 
 def _read(path: Path, show_rows: Progress | None, keys_of: KeysOf) -> rows.Contents:

@@ -113,16 +113,22 @@ class OrderHistory:
 
 
 def detail_lines(
-    orders: Iterable[Order], later: Sequence[Attribute] = (), decimals: int = 2
+    orders: Iterable[Order],
+    later: Sequence[Attribute] = (),
+    decimals: int = 2,
+    *,
+    keys: bool = False,
 ) -> str:
     """A row of `DETAILS` for each line of each order, followed by the attributes `later`.
-    Idempotency keys are secret and omitted."""
+    Idempotency keys are secret, so they follow only with `keys`."""
     rows = []
     for order in orders:
         expiry = time_text(order.expires_at) if order.state in (HELD, EXPIRED) else ""
         customer = for_spreadsheet(order.customer)
         shared = (order.side, order.state, customer, time_text(order.stamp), expiry)
         cells = [each.kind.cell(order_values(order)[each.name]) for each in later]
+        if keys:
+            cells.append(for_spreadsheet(order.request_id))
         rows += [
             (order.number, line.item, line.quantity, price, *shared, *cells)
             for line in order.lines
