@@ -202,7 +202,7 @@ class OrderService(Prefetching):
             - orders.orders_at(orders.visible(first - 1)),
             "ledger_mismatch": bool(self._follower.mismatch),
             "copying_ledger": self._follower.copying,
-            "unlinked": self._watch.leader >= 0
+            "unlinked": self.watch.leader >= 0
             and not (self._follower.registered or self._follower.copying),
         }
 
