@@ -25,7 +25,6 @@ from unittest import mock
 from emporium.cli._usage import arguments, subcommands
 from emporium.cli.commands import GROUPS
 from emporium.cli.main import build_parser
-from emporium.cli.up_settings import ignored_settings
 from emporium.ops.config.setting_kinds import PREFIX, Kind
 from emporium.ops.config.setting_records import TABLE
 from emporium.ops.telemetry.meanings import COUNTERS, GAUGES
@@ -69,6 +68,13 @@ def spelling(action: argparse.Action) -> list[str]:
     return [f"{option} {value}".strip() for option in action.option_strings] or [value]
 
 
+def _repeats_setting(action: argparse.Action) -> bool:
+    """Whether its group lists the option, and the settings reference has the same description."""
+    return bool(vars(action)["container"].description) and any(
+        action.help == f"{each.meaning} (default: {each.shown_default})" for each in TABLE
+    )
+
+
 def command(parser: argparse.ArgumentParser) -> Iterator[str]:
     """The paragraphs about a command and its subcommands."""
     shown = [a for a in arguments(parser) if a.dest != "help" and a.help != argparse.SUPPRESS]
@@ -85,6 +91,7 @@ def command(parser: argparse.ArgumentParser) -> Iterator[str]:
         yield header("Argument", "Description") + "".join(
             row(f"`{'`, `'.join(spelling(action))}`", sentence((action.help or "") % vars(action)))
             for action in own
+            if not _repeats_setting(action)
         )
     if mirrored:
         names = ", ".join(sorted(" or ".join(action.option_strings) for action in mirrored))
@@ -124,7 +131,7 @@ def settings() -> tuple[str, dict[str, str]]:
     """The table header, and the row of each setting."""
     return header("Setting", "Description", "Default", "Allowed values"), {
         each.name: row(
-            f"`{each.variable}`" + ("" if ignored_settings({each.variable: "set"}) else " †"),
+            f"`{each.variable}`",
             sentence(each.meaning),
             markdown(each.shown_default),
             allowed(each.kind),

@@ -12,6 +12,7 @@ from dataclasses import asdict
 from emporium.admin._ca_option import add_ca_file
 from emporium.admin._inspect.replay import has_sales
 from emporium.cli import remote_status, status, status_health
+from emporium.cli._lossy_output import lossy_output
 from emporium.cli.console import Console
 from emporium.cli.item_files import add_item_options
 from emporium.cli.options import Commands, add_data, folder_of
@@ -32,7 +33,6 @@ from emporium.local import _https, processes
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.launcher import GRACE_S, KILL_WAIT_S, Launcher
-from emporium.local.layout import CACHE_MODES
 from emporium.local.modes import add_mode
 from emporium.local.readiness import status_of, wait_until_answers
 from emporium.ops.config.arguments import whole_number
@@ -91,31 +91,7 @@ def _register_up(parser: argparse.ArgumentParser) -> None:
             help=f"number of {role} replicas: 1, 3 or 5; 2 is raised to 3 (default: the existing"
             " store's, or 3)",
         )
-    parser.add_argument(
-        "--frontend",
-        type=whole_number(1, 9),
-        metavar="N",
-        help="number of frontends, from 1 to 9 (default: 2)",
-    )
-    parser.add_argument(
-        "--cache",
-        choices=CACHE_MODES,
-        help=f"{SETTINGS['cache_mode'].meaning} (default: set by the edition)",
-    )
-    parser.add_argument(
-        "--cache-items",
-        type=whole_number(1, 10_000_000),
-        metavar="N",
-        help="maximum number of entries in each cache (default: set by the edition)",
-    )
-    _add_group_options(parser)
-    parser.add_argument(
-        "--config",
-        metavar="FILE",
-        help="file with one `role,ip:port` line per process, on loopback only; overrides"
-        " --catalog, --order and"
-        " --frontend (default: ports from 8000)",
-    )
+    add_mode(parser, "the existing store's, or primary-backup")
     parser.add_argument(
         "--items",
         metavar="FILE",
@@ -129,12 +105,6 @@ def _register_up(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help=SETTINGS["faults"].meaning,
     )
-    parser.add_argument(
-        "--heartbeat-ms",
-        type=whole_number(10, 60_000),
-        metavar="N",
-        help="heartbeat interval in ms (default: 250)",
-    )
     _add_simulations(parser)
     parser.add_argument(
         "--restart",
@@ -146,26 +116,8 @@ def _register_up(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(run=up)
 
 
-def _add_group_options(parser: argparse.ArgumentParser) -> None:
-    """Add how the groups choose their leaders, and what a customer waits for."""
-    add_mode(parser, "the existing store's, or primary-backup")
-    acknowledge = SETTINGS["order_acknowledge"]
-    parser.add_argument(
-        "--acknowledge",
-        choices=("sold", "recorded"),
-        help=f"{acknowledge.meaning} (default: {acknowledge.shown_default})",
-    )
-
-
 def _add_simulations(parser: argparse.ArgumentParser) -> None:
-    """Add what the course designs simulate: deliveries, slow disks and failing ones."""
-    parser.add_argument(
-        "--restock",
-        type=whole_number(0, 3_600_000),
-        metavar="MS",
-        help="interval in ms for restocking sold-out items; 0 disables it (default: set by the"
-        " edition)",
-    )
+    """Add what the course designs simulate: slow disks and failing ones."""
     parser.add_argument(
         "--store-delay-ms",
         type=whole_number(0, 60_000),
@@ -186,7 +138,11 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
     folder = folder_of(arguments)
     requested = requested_store(arguments, folder)
     launcher = Launcher(folder, requested.plan)
-    with stop_signals_interrupt(), folder.removed_on_failure(keep=lambda: has_sales(folder)):
+    with (
+        contextlib.ExitStack() as output,
+        stop_signals_interrupt(),
+        folder.removed_on_failure(keep=lambda: has_sales(folder)),
+    ):
         launcher.prepare(restart=arguments.restart)
         control = Control(launcher)
         server = ControlServer(control, folder.token())
@@ -197,8 +153,10 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
             server.start()
             for line in (*record_store(folder, requested), *requested.notes):
                 console.line(line)
-            for line in record_settings(folder, dict(requested.plan.settings)):
+            # Only now, so that a change that could not be printed is reported by the next run.
+            for line in record_settings(folder, requested.remembered, requested.run):
                 console.line(line)
+            output.enter_context(lossy_output(console))
             _start(launcher, console, requested)
             archiving.enter_context(_archive.while_up(launcher, requested.design, console))
             console.line(f"Ctrl-C or {folder.command('down')} stops the store.")

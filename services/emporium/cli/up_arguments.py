@@ -9,10 +9,12 @@ from __future__ import annotations
 import argparse
 import os
 import time
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from emporium.cli._last_run import Run, next_run
+from emporium.cli._up_options import CONFIG, FRONTENDS, OPTIONS, chosen_text
 from emporium.cli.item_files import read_item_file, write_new
 from emporium.cli.options import check_settings
 from emporium.cli.up_settings import chosen_settings, ignored_settings
@@ -25,12 +27,13 @@ from emporium.editions.files import (
     FileError,
     items_as_lines,
     items_as_table,
+    parse_config,
     parse_items,
     read_config,
 )
 from emporium.local import _https, lost_data, modes, ports
 from emporium.local.errors import CommandLineError, LocalError
-from emporium.local.folder import StoreFolder, read_store, write_json, write_private
+from emporium.local.folder import StoreFolder, read_json, read_store, write_json, write_private
 from emporium.local.layout import (
     DEFAULT_COUNTS,
     Endpoint,
@@ -39,6 +42,8 @@ from emporium.local.layout import (
     check_counts,
     config_endpoints,
     default_endpoints,
+    in_order,
+    next_endpoint,
     with_cache,
     with_third_voters,
 )
@@ -65,6 +70,8 @@ class RequestedStore:
     notes: tuple[str, ...] = ()  # what a user should know before it starts
     design: str = ""  # the course design that it is like
     missing_table: str = ""  # the `--items` file to create once the store runs
+    remembered: dict[str, str] = field(default_factory=dict, compare=False)  # for the next run
+    run: Run | None = field(default=None, compare=False)
 
 
 def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> RequestedStore:
@@ -80,16 +87,17 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
         designed = edition.defaults.dialect if arguments.like else before.get("dialect")
         dialect = arguments.dialect or designed
         find_edition(name, dialect=dialect or COURSE)
-        endpoints, has_cache = _endpoints(arguments, edition.processes, existing)
+        chosen = chosen_settings(arguments, os.environ, folder)
+        remembered = chosen | _chosen_layout(arguments, folder)
+        endpoints, has_cache = _endpoints(arguments, remembered, edition.processes, existing)
     except FileError as error:
         raise LocalError(str(error)) from None
     except ValueError as error:  # no such edition, design or dialect
         raise CommandLineError(str(error)) from None
-    chosen = chosen_settings(arguments, os.environ, folder)
     decimals = _decimals(chosen.pop(_DECIMALS, ""), existing, folder)
     items, notes = _items(arguments, edition, decimals, is_new=existing is None)
     usual_mode = edition.defaults.cache_mode or ("server" if has_cache else "off")
-    cache_mode = arguments.cache or usual_mode
+    cache_mode = chosen.pop("CACHE_MODE", usual_mode)
     endpoints = with_third_voters(endpoints, ports.is_free)
     usual = {"order_mode": edition.defaults.order_mode}
     settings = dict(modes.settings_of(modes.recorded(existing or usual) | arguments.mode))
@@ -117,7 +125,16 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
     _check_same_store(existing, describe(plan) | _like(arguments.like), folder)
     missing = arguments.items if not existing and _is_missing_table(arguments, edition) else ""
     text = items_as_lines(items, decimals)
-    return RequestedStore(plan, text, existing, tuple(notes), design, missing)
+    run, changes = next_run(
+        folder,
+        plan,
+        restart=getattr(arguments, "restart", True),
+        names_archive=bool(getattr(arguments, "archive", "")),
+        is_new=existing is None,
+    )
+    return RequestedStore(
+        plan, text, existing, (*notes, *changes), design, missing, remembered, run
+    )
 
 
 def _decimals(chosen: str, existing: dict[str, Any] | None, folder: StoreFolder) -> int:
@@ -135,13 +152,10 @@ def _decimals(chosen: str, existing: dict[str, Any] | None, folder: StoreFolder)
 def _settings(
     arguments: argparse.Namespace, defaults: StoreDefaults, dialect: str
 ) -> dict[str, str]:
-    """The settings of the processes that aren't the usual ones, by their short names."""
+    """The settings that come from the edition or last for one run, by their short names."""
     found = {
         "DIALECT": dialect or None,
-        "CACHE_ITEMS": arguments.cache_items or defaults.cache_items or None,
-        "HEARTBEAT_INTERVAL_MS": arguments.heartbeat_ms,
-        "ORDER_ACKNOWLEDGE": arguments.acknowledge,
-        "RESTOCK_INTERVAL_MS": arguments.restock,  # 0: never
+        "CACHE_ITEMS": defaults.cache_items or None,
         "STORE_DELAY_MS": arguments.store_delay_ms,
         "FAIL_STORE": arguments.fail_store,
     }
@@ -194,27 +208,56 @@ def create_missing_table(requested: RequestedStore) -> None:
 
 
 def _check_settings(plan: Plan, folder: StoreFolder) -> None:
-    """Raise CommandLineError for an option that an order replica would refuse."""
+    """Raise CommandLineError for an option that a replica would reject."""
     settings = dict(plan.settings) | _https.files(plan, folder)
     environ = {f"{PREFIX}{name}": text for name, text in settings.items()}
     addresses = ",".join(endpoint.address for endpoint in plan.of("order"))
     environ |= {f"{PREFIX}ORDER": addresses, f"{PREFIX}DATA_DIR": str(folder.replica("order-0"))}
-    options = {f"{PREFIX}FAIL_STORE": "--fail-store", f"{PREFIX}{_DECIMALS}": "--price-decimals"}
-    check_settings(environ | {f"{PREFIX}EDITION": plan.edition}, "order", options)
+    for role in GROUPS:
+        check_settings(environ | {f"{PREFIX}EDITION": plan.edition}, role, OPTIONS)
+
+
+def _chosen_layout(arguments: argparse.Namespace, folder: StoreFolder) -> dict[str, str]:
+    """--frontend and --config, from the options or the last run. The lines of a config file are
+    remembered instead of its path, because it may be temporary. Raises FileError and LocalError."""
+    recorded = read_json(folder.settings_file) or {}
+    found = {each.name: chosen_text(each, arguments, {}, recorded) for each in (FRONTENDS, CONFIG)}
+    if arguments.config:
+        endpoints, _ = _from_lines(read_config(arguments.config), arguments.config)
+        found = {CONFIG.name: "\n".join(f"{each.role},{each.address}" for each in endpoints)}
+    return {name: text for name, text in found.items() if text}
+
+
+def _resized(endpoints: tuple[Endpoint, ...], counts: dict[str, int]) -> tuple[Endpoint, ...]:
+    """The endpoints with these numbers of processes. New ones get ports as in `group add`."""
+    result = list(with_third_voters(endpoints, ports.is_free))
+    for role, count in counts.items():
+        result = [each for each in result if each.role != role or each.replica < count]
+        for _ in range(sum(each.role == role for each in result), count):
+            result.append(next_endpoint(result, role, ports.is_free))
+    return in_order(result)
 
 
 def _endpoints(
     arguments: argparse.Namespace,
+    chosen: dict[str, str],
     designed: tuple[ConfiguredProcess, ...],
     existing: dict[str, Any] | None,
 ) -> tuple[tuple[Endpoint, ...], bool]:
     """The processes and whether a cache is one of them: from a config file, from the edition's
     design, or by numbers on the default ports."""
-    if arguments.config:
-        return _from_lines(read_config(arguments.config), arguments.config)
-    counts = {role: getattr(arguments, role) for role in DEFAULT_COUNTS}
+    counts = {role: getattr(arguments, role) for role in GROUPS}
+    counts["frontend"] = int(chosen.get(FRONTENDS.name, 0))
     defaults, has_cache = DEFAULT_COUNTS, True
     recorded = {role: int(existing[role]) for role in GROUPS} if existing else {}
+    if lines := chosen.get(CONFIG.name):
+        name = f"{CONFIG.name} in settings.json"
+        endpoints, has_cache = _from_lines(parse_config(lines, name), name)
+        if not arguments.config:  # `group add` or `restore` may have changed the sizes since
+            counts = recorded | {role: count for role, count in counts.items() if count}
+            check_counts(defaults | counts)
+            endpoints = _resized(endpoints, counts)
+        return endpoints, has_cache
     if designed:
         endpoints, has_cache = _from_lines(designed, "the preset")
         endpoints = with_third_voters(endpoints, ports.is_free)
@@ -225,7 +268,7 @@ def _endpoints(
         defaults = defaults | recorded
     counts = {role: counts[role] or defaults[role] for role in DEFAULT_COUNTS}
     check_counts(counts)
-    counts["cache"] = 1 if has_cache or arguments.cache == "server" else 0
+    counts["cache"] = 1 if has_cache or chosen.get("CACHE_MODE") == "server" else 0
     return default_endpoints(counts), has_cache
 
 

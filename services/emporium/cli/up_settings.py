@@ -1,6 +1,7 @@
 """The settings that `up` takes from an option or from its environment.
 
 The data directory remembers them, so that a plain restart does not make private orders public.
+The scope of each setting is in the settings table.
 """
 
 from __future__ import annotations
@@ -10,29 +11,15 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
-from emporium.cli.setting_options import checked, option_of
+from emporium.cli._last_run import Run
+from emporium.cli._up_options import CONFIG, FRONTENDS, OPTIONS, REMEMBERED, add_option, chosen_text
 from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder, read_json, write_json
 from emporium.ops.config._archive_target import TARGET, is_url
-from emporium.ops.config.setting_kinds import FLAG, PREFIX
+from emporium.ops.config.setting_kinds import PREFIX
 from emporium.ops.config.settings import SETTINGS
 
-_OPTIONS: Final = (
-    "orders_private",
-    "ordering_needs_token",
-    "purchase_rate",
-    "purchase_rate_by",
-    "currency",
-    "allowed_hosts",
-    "deprecated_metrics",
-    "archive",
-    "archive_retention_days",
-    "archive_base_interval_hours",
-    "https_cert_file",
-    "https_key_file",
-    "https_offset",
-)
-_FIXED: Final = ("price_decimals",)  # store.json has these, because the data depends on them
+_ACCEPTED: Final = (*REMEMBERED, SETTINGS["price_decimals"])  # which store.json keeps
 
 
 def add_setting_options(parser: argparse.ArgumentParser) -> None:
@@ -41,15 +28,10 @@ def add_setting_options(parser: argparse.ArgumentParser) -> None:
         "remembered options",
         "If one of these is omitted, its environment variable applies (EMPORIUM_CURRENCY for"
         " --currency, and so on), then its value from the last run, then the default. An empty"
-        " option value resets it.",
+        " option value resets it. --frontend and --config have no variable.",
     )
-    for field in _OPTIONS + _FIXED:
-        setting = SETTINGS[field]
-        text = f"{setting.meaning} (default: {setting.shown_default})"
-        if setting.kind is FLAG:
-            group.add_argument(option_of(setting), action=argparse.BooleanOptionalAction, help=text)
-        else:
-            group.add_argument(option_of(setting), metavar=setting.kind.metavar, help=text)
+    for setting in sorted((*_ACCEPTED, FRONTENDS, CONFIG), key=lambda each: OPTIONS[each.variable]):
+        add_option(group, setting)
 
 
 def chosen_settings(
@@ -57,22 +39,12 @@ def chosen_settings(
 ) -> dict[str, str]:
     """The values by short name: from the option, its variable or the last run. Raises
     LocalError."""
-    chosen, recorded = {}, read_json(folder.settings_file) or {}
-    for field in _OPTIONS + _FIXED:
-        setting = SETTINGS[field]
-        source, text = option_of(setting), getattr(arguments, field, None)
-        if text is None:
-            source, text = setting.variable, environ.get(setting.variable) or None
-        if text is None:
-            source, text = (
-                f"{setting.name} in {folder.settings_file}",
-                recorded.get(setting.name, ""),
-            )
-        if text := str(text).lower() if isinstance(text, bool) else str(text).strip():
-            try:
-                chosen[setting.name] = checked(setting, text)
-            except argparse.ArgumentTypeError as error:
-                raise CommandLineError(f"{source}: {error}") from None
+    recorded = read_json(folder.settings_file) or {}
+    chosen = {
+        setting.name: text
+        for setting in _ACCEPTED
+        if (text := chosen_text(setting, arguments, environ, recorded))
+    }
     for name in chosen.keys() & {"HTTPS_CERT_FILE", "HTTPS_KEY_FILE"}:
         chosen[name] = str(Path(chosen[name]).absolute())  # a renewal may replace a symbolic link
     if "ARCHIVE" in chosen:
@@ -88,20 +60,20 @@ def _archive_target(text: str, folder: StoreFolder) -> str:
     return target
 
 
-def record_settings(folder: StoreFolder, settings: Mapping[str, str]) -> list[str]:
-    """Remember these settings of a plan for the next run. Returns a line that shows them."""
-    names = [SETTINGS[field].name for field in _OPTIONS]
+def record_settings(
+    folder: StoreFolder, settings: Mapping[str, str], run: Run | None = None
+) -> list[str]:
+    """Remember these settings and this run for the next run. Returns a line that shows them."""
+    names = [each.name for each in (*REMEMBERED, FRONTENDS, CONFIG)]
     kept = {name: settings[name] for name in names if name in settings}
-    if not kept:
-        folder.settings_file.unlink(missing_ok=True)
-        return []
-    write_json(folder.settings_file, kept)
-    return ["Settings: " + " ".join(f"{PREFIX}{name}={text}" for name, text in kept.items())]
+    write_json(folder.settings_file, kept | (run.record(folder) if run else {}))
+    shown = [f"{each.variable}={kept[each.name]}" for each in REMEMBERED if each.name in kept]
+    return ["Settings: " + " ".join(shown)] if shown else []
 
 
 def ignored_settings(environ: Mapping[str, str]) -> list[str]:
     """A warning about the variables that `up` does not pass on, if any are set."""
-    used = {SETTINGS[field].variable for field in _OPTIONS + _FIXED}
+    used = {setting.variable for setting in _ACCEPTED}
     names = sorted(
         name for name in environ.keys() - used if name.startswith(PREFIX) and environ[name]
     )

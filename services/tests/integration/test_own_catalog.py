@@ -119,12 +119,12 @@ def test_check_items_converts_a_file_and_replaces_none(tmp_path):
 
 def test_up_uses_or_names_every_variable(tmp_path, monkeypatch):
     """An option overrides its variable, and an invalid value stops `up`."""
-    for name, value in (("ORDERS_PRIVATE", "true"), ("PURCHASE_RATE", "2"), ("THREADS", "8")):
+    for name, value in (("ORDERS_PRIVATE", "true"), ("PURCHASE_RATE", "2"), ("PORT", "8")):
         monkeypatch.setenv(f"EMPORIUM_{name}", value)
     found = requested(tmp_path, "--purchase-rate", "5", "--currency", "€")
     expected = {("ORDERS_PRIVATE", "true"), ("PURCHASE_RATE", "5"), ("CURRENCY", "€")}
     assert set(found.plan.settings) >= expected
     [warning] = found.notes
-    assert "EMPORIUM_THREADS" in warning and "EMPORIUM_ORDERS_PRIVATE" not in warning
+    assert "EMPORIUM_PORT" in warning and "EMPORIUM_ORDERS_PRIVATE" not in warning
     with pytest.raises(CommandLineError, match=r"--purchase-rate.*'many'"):
         requested(tmp_path, "--purchase-rate", "many")

@@ -53,6 +53,7 @@ from emporium.local.lost_data import record_formed
 from emporium.migrations import backups
 from emporium.migrations.states import MALFORMED
 from emporium.ops._paths import exists
+from emporium.ops.config.settings import SETTINGS
 from emporium.ops.errors import FatalError, JournalError
 from emporium.ops.files import JOURNAL, replace_lines, sync_file, sync_folder
 from emporium.ops.terminal import plural
@@ -224,12 +225,13 @@ def _settings(folder: StoreFolder) -> dict[str, str]:
 
 def portable_settings(folder: StoreFolder) -> dict[str, str]:
     """Without the archive's target, to which a copy that is restored for a drill must not write,
-    and without this machine's HTTPS files and ports."""
-    return {
-        name: value
-        for name, value in _settings(folder).items()
-        if name != "ARCHIVE" and not name.startswith("HTTPS_")
-    }
+    and without this machine's files and ports."""
+    return _portable(_settings(folder))
+
+
+def _portable(settings: dict[str, str]) -> dict[str, str]:
+    names = {each.name for each in SETTINGS.values() if each.scope == "store"}
+    return {name: value for name, value in settings.items() if name in names}
 
 
 def _apart(order: Backup, catalog: Backup) -> LocalError:
@@ -491,7 +493,7 @@ def restore(
     folder.make()
     store = {"edition": backup.edition, **backup.replicas, **_preset(folder, backup)}
     store |= modes.as_record(backup.modes | chosen) | decimals_record(backup.price_decimals)
-    settings = backup.settings | _settings(folder)
+    settings = _portable(backup.settings) | _settings(folder)
     try:
         done = _replace_groups(folder, backup, progress)
         write_json(folder.store_file, {**store, "made": f"the backup of {backup.made}"})

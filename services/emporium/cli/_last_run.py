@@ -1,0 +1,113 @@
+"""Compares a run of `up` with the last run: its settings, and the place of its data directory.
+
+The record is part of settings.json. An earlier release drops it there, so after a rollback the
+last run is unknown rather than outdated.
+"""
+
+from __future__ import annotations
+
+import shlex
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+import msgspec
+
+from emporium.contracts.roles import ROLES
+from emporium.local import _https
+from emporium.local._place import Place, may_be_copy, place_of
+from emporium.local.errors import CommandLineError
+from emporium.local.folder import StoreFolder, read_json
+from emporium.local.layout import Plan
+from emporium.ops.config.settings import PREFIX, SETTINGS, TABLE
+
+_KEY: Final = "last_run"
+_ACKNOWLEDGE: Final = SETTINGS["order_acknowledge"].variable
+_ARCHIVE: Final = SETTINGS["archive"].variable
+_LEASE: Final = SETTINGS["lease_ms"].variable
+_DEFAULTS: Final = {each.variable: each.default for each in TABLE if each.derived is None}
+
+
+@dataclass(frozen=True, slots=True)
+class Run:
+    """One run. `settings` has the values by the name that users see."""
+
+    settings: dict[str, str]
+    was_copied: bool  # before this run or any earlier one
+    place: Place | None = None
+
+    def record(self, folder: StoreFolder) -> dict[str, Any]:
+        """Its part of settings.json."""
+        return {_KEY: msgspec.to_builtins(replace(self, place=place_of(folder)))}
+
+
+def next_run(
+    folder: StoreFolder, plan: Plan, *, restart: bool, names_archive: bool, is_new: bool
+) -> tuple[Run, list[str]]:
+    """The run of this plan, and lines about how it differs from the last run. Raises
+    CommandLineError if a copy would archive to a target that no option has named."""
+    last = _read(folder)
+    before = last.settings if last else {}
+    now = _settings(folder, plan) | {"--restart": str(restart).lower()}
+    is_copy = may_be_copy(folder, last.place if last else None)
+    run = Run(now, is_copy or bool(last and last.was_copied))
+    # The original's variable may still be exported when a copy starts for the second time.
+    confirmed = "" if is_copy else before.get(_ARCHIVE, "")
+    if run.was_copied and not names_archive and now.get(_ARCHIVE, "") not in ("", confirmed):
+        raise CommandLineError(
+            f"{folder.root} seems to have been copied or moved, and the archive in"
+            f" {now[_ARCHIVE]} may belong to the original",
+            "for a copy, add --archive '' or a target of its own; if this directory replaces the"
+            f" original, add --archive {shlex.quote(now[_ARCHIVE])} once",
+        )
+    if is_new:
+        return run, []
+    return run, (_changes(before, now) if last else []) + _warnings(before, now)
+
+
+def _read(folder: StoreFolder) -> Run | None:
+    try:
+        return msgspec.convert((read_json(folder.settings_file) or {}).get(_KEY), Run)
+    except msgspec.ValidationError:
+        return None
+
+
+def _settings(folder: StoreFolder, plan: Plan) -> dict[str, str]:
+    values = dict(plan.settings) | _https.files(plan, folder)
+    values |= {"CACHE_MODE": plan.cache_mode, "FAULTS": str(plan.faults).lower()}
+    if plan.modes().get("order") == "raft":
+        values["ORDER_ACKNOWLEDGE"] = "recorded"
+    addresses = {
+        f"{role} addresses": ",".join(each.address for each in plan.of(role)) for role in ROLES
+    }
+    return {PREFIX + name: text for name, text in values.items()} | addresses
+
+
+def _changes(before: dict[str, str], now: dict[str, str]) -> list[str]:
+    lines = []
+    for name in sorted(before | now):
+        old, new = (
+            each.get(name, _DEFAULTS.get(name, "the default")) or "none" for each in (before, now)
+        )
+        if old != new:
+            lines.append(f"  {name}: {new} (was {old})")
+    return ["Changed since the last run:", *lines] if lines else []
+
+
+def _warnings(before: dict[str, str], now: dict[str, str]) -> list[str]:
+    lines = []
+    if not before and _ACKNOWLEDGE not in now:
+        lines.append(
+            "Warning: the options of the last run are unknown, so purchases are confirmed once"
+            " they are sold. If it had --acknowledge recorded, --cache, --config or another option"
+            " that is not shown here, restart with that option once; it is then remembered."
+        )
+    if before.get(_ACKNOWLEDGE) == "recorded" != now.get(_ACKNOWLEDGE):
+        lines.append(
+            "Warning: purchases are now confirmed before the order group has recorded them; to"
+            " undo that, restart with --acknowledge recorded."
+        )
+    if before.get(_LEASE) != now.get(_LEASE):
+        lines.append(
+            "Warning: a new lease duration takes effect only in the first run after a restore."
+        )
+    return lines
