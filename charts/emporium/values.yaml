@@ -196,8 +196,8 @@ requests:
   # -- Maximum queue wait; null means half of `timeoutMs`
   patienceMs: null
   # @schema {minimum: 256, maximum: 16777216}
-  # -- Maximum request body size; larger bodies get 413. At the default, carts and item batches may
-  # have 1 MiB
+  # -- Maximum request body size; larger bodies get 413. Unless it is lowered, carts and item
+  # batches may have at least 1 MiB
   maxBodyBytes: 65536
   # @schema {minimum: 0, maximum: 1000000}
   # -- Maximum purchases per client per minute; more get 429. 0 disables the limit
