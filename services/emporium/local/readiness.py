@@ -29,6 +29,7 @@ from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.lost_data import record_formed
 from emporium.ops.telemetry.scrape import read_status
+from emporium.replication._halting import CONFLICTING_HISTORY, UNTRUSTED_JOURNAL
 
 POLL_S = 0.1
 READ_TIMEOUT_S = 2.0
@@ -36,6 +37,7 @@ FETCHES_S = 5.0
 """A store that answers waits so long for replicas that fetch their rows: of a small one they are
 there by then."""
 REPORT_S = 10.0
+_RECOVER = "group force-new catalog"
 NOBODYS_ID = "is-the-store-ready"
 """The outcome of a request id is asked of the order group, which asks the catalog for one that it
 doesn't know; both answer as they do to a linearizable read."""
@@ -148,6 +150,18 @@ def _not_ready(launcher: Launcher) -> tuple[NotReady | None, dict[str, str]]:
     return found, fetching
 
 
+def _check_halted(launcher: Launcher, name: str, kind: str) -> None:
+    """Raise LocalError if the replica has halted for this kind of reason."""
+    endpoint = launcher.plan.endpoint(name)
+    status = (endpoint.role in GROUPS and status_of(endpoint)) or {}
+    if status.get("halted") != kind:
+        return
+    raise LocalError(
+        f"{name} has halted: {status['halted_reason']}",
+        f"keep its data; with the store stopped, run {launcher.folder.command(_RECOVER)}",
+    )
+
+
 def wait_until_answers(
     launcher: Launcher, seconds: float, report: Callable[[str], None] = lambda _: None
 ) -> dict[str, str]:
@@ -161,6 +175,7 @@ def wait_until_answers(
         for endpoint in launcher.plan.endpoints:
             if launcher.state(endpoint.name) == "dead":
                 raise LocalError(describe_exit(launcher, endpoint.name))
+            _check_halted(launcher, endpoint.name, CONFLICTING_HISTORY)
         found, fetching = _not_ready(launcher)
         now = time.monotonic()
         if found is None:
@@ -177,6 +192,8 @@ def wait_until_answers(
             report(str(reason))
             last = reason
         if found is not None and now > deadline:
+            for endpoint in launcher.plan.of("catalog"):
+                _check_halted(launcher, endpoint.name, UNTRUSTED_JOURNAL)
             end = _log_end(launcher, found.name)
             raise LocalError(f"the store is not ready after {seconds:g} s: {found}{end}")
         time.sleep(POLL_S)
@@ -196,6 +213,7 @@ def wait_until_serves(
             return
         if launcher.state(name) == "dead":
             raise LocalError(describe_exit(launcher, name))
+        _check_halted(launcher, name, CONFLICTING_HISTORY)
         if status and (how_far := fetches(status_of(endpoint))):
             deadline = time.monotonic() + seconds
             if time.monotonic() - reported >= REPORT_S:

@@ -32,6 +32,7 @@ from emporium.net.internal_server import InternalServer
 from emporium.net.streams import Stream
 from emporium.ops.clock import Clock
 from emporium.ops.telemetry import logs
+from emporium.replication._halting import CHECK_MATCH_VERSION, CheckMatch
 from emporium.replication.effects import (
     Connected,
     FromLeaseHolder,
@@ -202,6 +203,8 @@ class StreamTransport:
 
     def send(self, replica: int, message: object) -> None:
         """Send to a replica of the group, in an envelope."""
+        if type(message) is CheckMatch and self.message_version() < CHECK_MATCH_VERSION:
+            return  # an unknown record would close the stream
         envelope = self._identity.wrap(message)
         stream = self._unlisted.get(replica)
         if stream is None:

@@ -43,6 +43,7 @@ from emporium.ops.clock import Clock
 from emporium.ops.errors import FatalError
 from emporium.ops.telemetry import logs
 from emporium.replication import unsupported
+from emporium.replication._halting import Halt
 from emporium.replication.effects import (
     Call,
     CallReply,
@@ -165,9 +166,13 @@ class Driver:
         settings: DriverSettings = DEFAULTS,
         *,
         check_storage: Callable[[], None] = lambda: None,
+        mark_committed: Callable[[tuple[int, str]], None] = lambda _: None,
+        on_halt: Callable[[Halt], None] | None = None,
     ) -> None:
         """`on_fatal(sentence, exit code)` ends the process; in tests it only records.
-        `check_storage` raises FatalError, so that an idle replica also notices a lost journal."""
+        `check_storage` raises FatalError, so that an idle replica also notices a lost journal.
+        `on_halt` is called instead of `on_fatal` if the process can outlive the replica."""
+        self._mark_committed, self._on_halt = mark_committed, on_halt
         self._check_storage = check_storage
         self._storage_checked_at = clock.now_ms()
         self._node = node
@@ -337,6 +342,12 @@ class Driver:
                 if not self._pending():
                     self._due = self._next_due()
                     return
+        except Halt as halt:
+            self._stopping.set()
+            if self._on_halt is None:
+                self._end(str(halt), FatalError.exit_code)
+            else:
+                self._on_halt(halt)
         except Unsupported as error:
             self._end(unsupported.explain(error), FatalError.exit_code)
         except FatalError as error:
@@ -432,6 +443,8 @@ class Driver:
             self._write(effects.persist)
         for replica, message in effects.send:
             transport.send(replica, message)
+        if effects.committed is not None:
+            self._mark_committed(effects.committed)
         for replica in effects.probe:
             transport.probe(replica)
         if effects.heartbeat is not None:

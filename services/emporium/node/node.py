@@ -18,6 +18,7 @@ from emporium.node._stalls import Stalls
 from emporium.replication import effects as fx
 from emporium.replication import levels
 from emporium.replication.core import Core
+from emporium.replication.events import SteppedDown
 from emporium.replication.messages import ChangeVoters, ChooseLeader
 
 
@@ -130,6 +131,14 @@ class Prefetching(ABC):
         """Called before the events are handled, if there are several."""
 
 
+class Deposable(ABC):
+    """A context in which a service can end its replica's leadership."""
+
+    @abstractmethod
+    def step_down(self, why: str) -> None:
+        """The next election raises the epoch."""
+
+
 class Timed:
     """A context in which a service can measure its own work."""
 
@@ -144,7 +153,7 @@ class HeldMessage:
     message: object
 
 
-class Node(Timed):
+class Node(Timed, Deposable):
     """Core and service together, which a driver or a simulation steps. It is the `Context` of the
     service. A new one is made at every start of the process."""
 
@@ -158,7 +167,7 @@ class Node(Timed):
         self._held: list[tuple[int, int, fx.Reply | HeldMessage]] = []
         self._order = 0
         self._stalls = Stalls()
-        self._to_core: list[fx.Propose | fx.Read] = []
+        self._to_core: list[fx.Propose | fx.Read | SteppedDown] = []
         self._service_events: dict[type, Callable[[Context, Any], None]] = {
             fx.Request: self._request,
             fx.CallReply: service.called,
@@ -315,6 +324,10 @@ class Node(Timed):
     def read(self, correlation_id: object, level: str) -> None:
         """See `Context`."""
         self._to_core.append(fx.Read(correlation_id, level))
+
+    def step_down(self, why: str) -> None:
+        """See `Deposable`."""
+        self._to_core.append(SteppedDown(why))
 
     def call(
         self, role: str, replica: int, correlation_id: object, payload: object, deadline: float

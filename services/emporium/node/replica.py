@@ -23,6 +23,7 @@ from emporium.http._overload.request_queue import RequestPermits
 from emporium.http._process.health import Health, HealthServer
 from emporium.http._web import web
 from emporium.leases.manager import LeaseManager
+from emporium.ledger.sales import keys_of_rows
 from emporium.migrations.replica_directory import Migration
 from emporium.net import outgoing
 from emporium.net.connection_manager import build_connections
@@ -32,6 +33,7 @@ from emporium.net.transport import Identity, StreamTransport
 from emporium.node import _gauges
 from emporium.node._bugs import is_bug
 from emporium.node._failed_entries import announce
+from emporium.node._halted import HaltedReplica, Reopen
 from emporium.node.disk_delay import DelayedJournal
 from emporium.node.driver import DrivenNode, Driver, DriverSettings
 from emporium.node.node import Node, Service
@@ -50,6 +52,7 @@ from emporium.ops.telemetry.activity_log import ActivityLog, open_log
 from emporium.ops.telemetry.metrics import ReplicaMetrics
 from emporium.ops.ticker import Ticker
 from emporium.replication import unsupported
+from emporium.replication._halting import Halt
 from emporium.replication.core import Core
 from emporium.replication.effects import Nominated, Request, ShutDown
 from emporium.replication.messages import (
@@ -64,6 +67,7 @@ from emporium.replication.settings import CoreSettings
 from emporium.replication.state_machine import StateMachine
 from emporium.replication.wire import Unsupported
 from emporium.storage._decimals_file import keep_decimals
+from emporium.storage._poisoned import repair
 from emporium.storage.data_folder import AMNESIAC, DataFolder, Opened
 from emporium.storage.failing_journal import failing_journal
 from emporium.storage.journal import Journal
@@ -74,6 +78,7 @@ LEAVE_MS = 2_000.0
 RECOVER_MS = 10_000.0
 LOOK_AGAIN_MS = 10.0
 LOOK_FOR_ROWS_MS = 250.0
+_SYNC_MARKER_MS = 1_000.0
 ANSWER_GRACE_MS = 100.0
 """The service answers at the deadline by itself; the waiting thread gives that answer this time to
 arrive."""
@@ -91,7 +96,7 @@ class Running:
     transport: StreamTransport
 
 
-Assemble = Callable[[], Running]
+Assemble = Callable[[], Running | HaltedReplica]
 """Opens the journal and starts a replica on it. Raises FatalError."""
 
 
@@ -117,11 +122,13 @@ class ReplicaHandle:
         self._clock = clock
         self._lifecycle = lifecycle
         self._running: Running | None = None
+        self._halted: HaltedReplica | None = None
         self.starting = ""  # what is done before it runs
         self._changing = threading.Lock()
         self._waiters: set[Waiter] = set()
         self._disk_space: dict[str, int] = {}
         self.gauge_ticker = Ticker("gauges", self._update_gauges, clock)
+        self.marker_ticker = Ticker("marker", self._sync_marker, clock)
         self._permits = RequestPermits(
             settings.waiters, settings.patience_ms, settings.waiting_requests, clock
         ).line()
@@ -213,6 +220,8 @@ class ReplicaHandle:
             found["calls_in_flight"] = running.transport.connections.in_flight
             found["dropped_frames"] = running.transport.connections.dropped()
             found["message_version"] = running.transport.message_version()
+        elif (halted := self._halted) is not None:
+            found |= {"halted": halted.kind, "halted_reason": halted.reason}
         elif self.starting:
             found["starting"] = self.starting
         found["unsendable_messages"] = outgoing.PROCESS.unsendable
@@ -223,9 +232,14 @@ class ReplicaHandle:
 
     def _update_gauges(self) -> float:
         self._disk_space = _gauges.disk_space(self.settings.data_dir)
-        if (running := self._running) is not None:
-            _gauges.report(self.status(), running.transport.server.streams())
+        if (replica := self._running or self._halted) is not None:
+            _gauges.report(self.status(), replica.transport.server.streams())
         return PERIOD_MS
+
+    def _sync_marker(self) -> float:
+        if (running := self._running) is not None:
+            running.folder.sync_marker()
+        return _SYNC_MARKER_MS
 
     @property
     def serving(self) -> bool:
@@ -241,6 +255,8 @@ class ReplicaHandle:
         """Why this replica should get no requests; empty when it should."""
         if self._lifecycle.shutting_down:
             return "shutting down"
+        if (halted := self._halted) is not None:
+            return str(halted)
         status = self.status()
         if not status["up"]:
             stopped = self.starting or "shut down"
@@ -268,9 +284,12 @@ class ReplicaHandle:
             self._start()
 
     def _start(self) -> None:
-        if self._running is None:
+        if self._running is None and self._halted is None:
             try:
-                self._running = self._assemble()
+                if isinstance(replica := self._assemble(), HaltedReplica):
+                    self._halted = replica
+                else:
+                    self._running = replica
                 self._disk_space = _gauges.disk_space(self.settings.data_dir)
             finally:
                 self.starting = ""
@@ -287,13 +306,26 @@ class ReplicaHandle:
                 with self._changing:
                     if running is self._running:  # no fault hook was quicker
                         self.starting = "looking for a replica to copy rows from"
-                        self._shutdown(anew=True)
-                        self._start()
-                        gc.unfreeze()  # the old state goes, and the new one stays (`http.serve`)
-                        gc.collect()
-                        gc.freeze()
+                        self._restart(anew=True)
                 return
             self._clock.sleep_ms(LOOK_FOR_ROWS_MS)
+
+    def reopen(self, folder: DataFolder, change: Callable[[], None]) -> None:
+        """Make a change to `folder` and start again from it, unless it was closed meanwhile.
+        Raises FatalError and OSError."""
+        with self._changing:
+            if not any(each and each.folder is folder for each in (self._running, self._halted)):
+                return
+            change()
+            self._restart()
+        self.copy_what_it_lacks()
+
+    def _restart(self, *, anew: bool = False) -> None:
+        self._shutdown(anew=anew)
+        self._start()
+        gc.unfreeze()  # the old state goes, and the new one stays (`http.serve`)
+        gc.collect()
+        gc.freeze()
 
     def shutdown(self) -> None:
         """Fault hook: drop the core, all state in memory and the internal port, as a crash does.
@@ -302,6 +334,9 @@ class ReplicaHandle:
             self._shutdown()
 
     def _shutdown(self, *, anew: bool = False) -> None:
+        halted, self._halted = self._halted, None
+        if halted is not None:
+            halted.close()
         running, self._running = self._running, None
         if running is None:
             return
@@ -354,6 +389,7 @@ class ReplicaHandle:
     def close(self) -> None:
         """End the replica with its process."""
         self.gauge_ticker.stop()
+        self.marker_ticker.stop()
         self.shutdown()
         self._activity.close()
 
@@ -379,7 +415,7 @@ def build_replica(
     own = (settings.output_dir, settings.role, settings.replica, edition.activity_line)
     activity = open_log(*own, alone=len(settings.public(settings.role)) == 1)
 
-    def assemble() -> Running:
+    def assemble() -> Running | HaltedReplica:
         progress = partial(setattr, handle, "starting")
 
         def copy(path: Path) -> bool:
@@ -388,7 +424,16 @@ def build_replica(
 
         migration = Migration(Path(settings.data_dir), settings.role, machine, progress)
         folder = _data_folder(settings, copy, migration)
-        return _assemble(settings, machine, service, data, faults, metrics, activity, folder)
+
+        def reopen(change: Callable[[], None]) -> None:
+            _in_background(partial(handle.reopen, folder, change))
+
+        try:
+            return _assemble(
+                settings, machine, service, data, faults, metrics, activity, folder, reopen
+            )
+        except Halt as halt:
+            return HaltedReplica(halt, settings, faults, folder, reopen)
 
     handle = ReplicaHandle(settings, faults, metrics, activity, assemble, lifecycle=lifecycle)
     metrics.show(handle.status)
@@ -403,18 +448,23 @@ def build_replica(
     lifecycle.on_stop(health.stop)
     handle.gauge_ticker.start()  # first: copying rows may fill the disk
     handle.start()
-    threading.Thread(target=_copy_late, args=(handle,), name="late-rows", daemon=True).start()
+    handle.marker_ticker.start()
+    _in_background(handle.copy_what_it_lacks)
     lifecycle.on_leave(handle.leave)
     lifecycle.on_stop(handle.close)
     start_tables(handle, settings, edition, lifecycle)
     return handle
 
 
-def _copy_late(handle: ReplicaHandle) -> None:
+def _in_background(restart: Callable[[], None]) -> None:
+    threading.Thread(target=_or_exit, args=(restart,), name="restart", daemon=True).start()
+
+
+def _or_exit(restart: Callable[[], None]) -> None:
     """An error ends the process, as one at its start does: without a replica it would stay alive
     for nothing."""
     try:
-        handle.copy_what_it_lacks()
+        restart()
     except Unsupported as error:
         leave_at_once(unsupported.explain(error), errors.FatalError.exit_code)
     except Exception as error:  # noqa: BLE001 (logged; the process ends)
@@ -431,6 +481,7 @@ def _assemble(
     metrics: ReplicaMetrics,
     activity: ActivityLog,
     folder: DataFolder,
+    reopen: Reopen,
 ) -> Running:
     opened = folder.open()
     _log.log(logging.WARNING if opened.outcome == AMNESIAC else logging.INFO, opened.sentence)
@@ -471,6 +522,8 @@ def _assemble(
         on_fatal,
         DriverSettings(settings.step_events, own.heartbeat_interval_ms, own.failure_timeout_ms),
         check_storage=folder.check_files,
+        mark_committed=folder.mark_committed,
+        on_halt=lambda halt: reopen(partial(folder.record, halt.with_traceback(None))),
     )
     identity = Identity(
         Peer(settings.role, settings.replica),
@@ -504,6 +557,8 @@ def _data_folder(
         sole_voter=sole_voter,
         role=settings.role,
         open_journal=migration.open,
+        repair=partial(repair, keys_of=keys_of_rows, progress=migration.progress),
+        keep_untrusted=True,
     )
 
 
@@ -520,7 +575,7 @@ def _core_settings(
     if settings.role == "catalog" and folder.had_journal:  # orders are rebuilt from the ledger
         _log.warning(
             "this replica lost its journal and is waiting to rejoin its group; if no catalog"
-            " replica has a journal left, run `emporium restore FILE`"
+            " replica has a journal left, run `emporium group force-new catalog`"
         )
         return replace(own, join_only=True)
     return settings.core(data()) if callable(data) else own

@@ -51,6 +51,7 @@ class Applier:
         self._characters = 0  # applied since the last snapshot
         self._staged: set[str] = set()  # sections on disk for the next snapshot
         self._staging_steps = 0
+        self._marked = 0  # the commit index at the start: replay must not lower the marker
         self._largest_step = 0  # in characters, since rows were last written
         self.failure: Exception | None = None  # raised by the entry at `replica.applied`
         self.begin_step()
@@ -95,6 +96,8 @@ class Applier:
             self._update_level()
             if entry.index > replica.replayed:  # an operation is logged once, not on replay
                 self.outbox.effects.activity.extend(facts)
+            if entry.index > self._marked:
+                self.outbox.effects.committed = (entry.index, entry.chain)
             yield entry, outcome
 
     def _update_level(self) -> None:
@@ -259,6 +262,10 @@ class Applier:
                 replica.log.add(entry)
         replica.voters.rebase(voters, durable.entries)  # the last change of each id decides
         replica.durable = replica.replayed = replica.log.last_index
+        index, chain = durable.committed or (0, "")
+        if replica.commit < index <= replica.durable and replica.log.chain_at(index) == chain:
+            replica.commit = index
+        self._marked = replica.commit
 
     def _restore_snapshot(
         self, snapshot: m.Snapshot, entries: Sequence[m.Entry]

@@ -35,14 +35,16 @@ from emporium.replication import effects as fx
 from emporium.replication import events as ev
 from emporium.replication import messages as m
 from emporium.replication import status
+from emporium.replication._halting import CONFLICTING_HISTORY, CheckMatch, Halt
 from emporium.replication.applier import Applier
 from emporium.replication.bootstrap import OtherGroupError, other_group
 from emporium.replication.election import Election
 from emporium.replication.first_start import FirstStart
 from emporium.replication.fitness import Fitness
 from emporium.replication.follower import Follower
-from emporium.replication.leadership import NO_MAJORITY, Leadership
+from emporium.replication.leadership import NO_MAJORITY, NO_PROGRESS, Leadership
 from emporium.replication.level_change import LevelChange
+from emporium.replication.log import LogBroken
 from emporium.replication.log_sync import LogSync
 from emporium.replication.log_writer import LogWriter
 from emporium.replication.membership import Membership
@@ -125,6 +127,7 @@ class Core:
             fx.Read: self.reads.on_read,
             fx.FromLeaseHolder: lambda event: self.leases.on_message(event.message),
             fx.ShutDown: self.transfer.on_shut_down,
+            ev.SteppedDown: lambda event: event if self.replica.leading else None,
         }
 
     def _message_handlers(self) -> dict[type, Callable[[PeerState, Any], ev.Happened]]:
@@ -145,6 +148,7 @@ class Core:
             m.Append: self._on_append,
             m.EntriesDeleted: self._on_append,
             m.Appended: self.replicator.on_appended,
+            CheckMatch: self.follower.on_check_match,
             m.AskReadIndex: self.reads.on_ask,
             m.ReadIndex: self.reads.on_read_index,
             m.TimeoutNow: self.transfer.on_timeout_now,
@@ -181,8 +185,11 @@ class Core:
         self.state_transfer.take_waiting()
 
     def handle(self, event: object) -> None:
-        """Take one event of the step."""
-        self._follow(self._inputs[type(event)](event))
+        """Take one event of the step. Raises Halt."""
+        try:
+            self._follow(self._inputs[type(event)](event))
+        except LogBroken as error:  # a voter that forgot its vote lets an epoch have two leaders
+            raise Halt(CONFLICTING_HISTORY, str(error)) from error
 
     def advance(self) -> None:
         """Do what the time and the events so far demand: campaign, commit, apply, send. The service
@@ -242,7 +249,7 @@ class Core:
 
     def status(self) -> dict[str, object]:
         """What people and scenarios see of this replica."""
-        return status.status(self.replica)
+        return status.status(self.replica) | {"can_commit": self.leadership.can_commit()}
 
     def heartbeat(self) -> m.Heartbeat:
         """The heartbeat of this moment."""
@@ -338,7 +345,7 @@ class Core:
         self.outbox.report("leadership_began", f"epoch {won.epoch}")
 
     def _after_stepped_down(self, event: ev.SteppedDown) -> None:
-        if event.why == NO_MAJORITY:
+        if event.why in (NO_MAJORITY, NO_PROGRESS):
             self.election.timer.majority_lost()
         self._step_down(event.why)
 

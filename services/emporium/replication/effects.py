@@ -34,6 +34,7 @@ class Durable:
     snapshot: Snapshot | None = None
     entries: tuple[Entry, ...] = ()  # those after the snapshot that are kept, in order
     fence: int = 1  # the feature level of the journal's format
+    committed: tuple[int, str] | None = None  # the last `Effects.committed`, or an earlier one
 
 
 @dataclass(slots=True)
@@ -285,3 +286,5 @@ class Effects:
     replies: list[Reply] = field(default_factory=list)  # 9. to requests
     events: list[Event] = field(default_factory=list)  # 10. for the log and the metrics
     vitals: Vitals | None = None  # out of order: before 3, so that a slow disk does not delay them
+    committed: tuple[int, str] | None = None  # after 4: the index and chain hash of the last
+    #                                          applied entry, for the durability marker; no sync

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from emporium.replication import events as ev
 from emporium.replication import messages as m
+from emporium.replication._halting import UNTRUSTED_JOURNAL, CheckMatch, Halt, conflict
 from emporium.replication.effects import EntriesMissed
 from emporium.replication.log import LogBroken
 from emporium.replication.log_writer import LogWriter
@@ -40,9 +41,9 @@ class Follower:
         return True
 
     def _current(self, epoch: int) -> bool:
-        """Whether no newer epoch was seen: a replica never goes back to an older one (promise
-        2)."""
-        return epoch >= self.replica.epoch
+        """Whether no newer epoch was seen: a replica never goes back to an older one. A fetched
+        state can be of a later epoch than the last vote."""
+        return epoch >= self.replica.epoch and epoch >= self.replica.log.base_epoch
 
     def verify_anew(self, epoch: int) -> None:
         """Another leader: nothing is compared with its log yet."""
@@ -56,6 +57,9 @@ class Follower:
         if self._fits(append):
             self.writer.take(append.entries)
             match = append.previous_index + len(append.entries)
+            commit = self.replica.commit
+            if match < commit and append.epoch == self.replica.log.epoch_at(commit):
+                match = commit  # a second leader of this epoch would lack that entry
             self._verified = max(self._verified, match)
             self._observe(append.commit, append.visible_index)
             answer = m.Appended(append.epoch, accepted=True, match=match, round=append.round)
@@ -87,8 +91,13 @@ class Follower:
         """The log matching rule: the same epoch at the index before the new entries."""
         log, index = self.replica.log, append.previous_index
         if index < log.base_index:
+            covered = append.entries[: log.base_index - index]
+            if (covered[-1].epoch if covered else append.previous_epoch) > log.base_epoch:
+                raise conflict(f"entry {log.base_index}")
             return True  # up to the base everything is committed, here and there
         if index > log.last_index or log.epoch_at(index) != append.previous_epoch:
+            if index <= self.replica.commit:
+                raise conflict(f"entry {index}")
             return False
         if log.chain_at(index) != append.previous_chain:
             raise LogBroken(f"the logs differ at or before entry {index} of the same epoch")
@@ -101,6 +110,23 @@ class Follower:
             return log.last_index
         # A whole epoch of the own log is in the way.
         return max(log.first_of_epoch(previous) - 1, self.replica.commit)
+
+    def on_check_match(self, peer: PeerState, check: CheckMatch) -> None:
+        """Raise Halt if this log or the leader's lacks an entry that this replica acknowledged.
+        Only a later leader may remove such an entry."""
+        log, index = self.replica.log, check.index
+        if check.incarnation != self.replica.incarnation or not self._current(check.epoch):
+            return
+        if index > check.last_index:
+            raise conflict(f"entry {index}")
+        if index > log.last_index or (
+            index > self.replica.commit and check.chain not in ("", log.chain_at(index))
+        ):
+            raise Halt(
+                UNTRUSTED_JOURNAL,
+                f"it is an older copy, without entry {index} that it had acknowledged to replica"
+                f" {peer.id}",
+            )
 
     # --- what is committed ---
 

@@ -15,12 +15,14 @@ from emporium.replication.outbox import Outbox
 from emporium.replication.rounds import Rounds
 from emporium.replication.state import ReplicaState
 from emporium.replication.states import State
-from emporium.replication.tracker import Tracker
+from emporium.replication.tracker import Progress, Tracker
 
 REPLACED_TIMEOUTS: Final = 2
 """After so many the others have replaced a leader that stands still."""
 SELDOM_TIMEOUTS: Final = 10
 NO_MAJORITY: Final = "no majority answered for a timeout"
+NO_PROGRESS: Final = "a majority answers, but accepts no entries"
+_PROGRESS_TIMEOUTS: Final = 3
 
 
 class Leadership:
@@ -37,6 +39,8 @@ class Leadership:
         """This replica doesn't lead."""
         self.replica, self.outbox, self.writer = replica, outbox, writer
         self.tracker, self.rounds = tracker, rounds
+        self._reviewed = replica.now
+        self._waiting_at: int | None = None  # the majority's index then, if entries were waiting
 
     # --- begin and end ---
 
@@ -45,6 +49,7 @@ class Leadership:
         self.replica.noop_index = self._first_entry()
         self.tracker.clear()
         self.rounds.begin(self.replica.now)
+        self._waiting_at = None
 
     def _first_entry(self) -> int:
         """The index of the no-op. Every leadership begins with one: older entries can be committed
@@ -114,9 +119,35 @@ class Leadership:
         self.tracker.confirm_rounds()
         if replica.now - rounds.unheard_since > replica.timeout and not self._stood_still():
             return ev.SteppedDown(NO_MAJORITY)
+        if replica.now - self._reviewed > _PROGRESS_TIMEOUTS * replica.timeout and self._stuck():
+            return ev.SteppedDown(NO_PROGRESS)
         if replica.now >= rounds.next:
             rounds.want()
         return None
+
+    def _stuck(self) -> bool:
+        """Whether entries have waited since the last call, while no majority came closer to them.
+        A voter's state transfer counts as progress, because it needs a leader to finish."""
+        replica, before = self.replica, self._waiting_at
+        waiting = replica.commit < replica.durable and not any(
+            progress.fetches for progress in self._live_voters()
+        )
+        self._reviewed, self._waiting_at = replica.now, self._majority_index() if waiting else None
+        return waiting and self._waiting_at == before
+
+    def can_commit(self) -> bool:
+        """Whether this replica leads, and a majority of the voters accepts its entries."""
+        replica = self.replica
+        accepting = sum(not (each.refused or each.fetches) for each in self._live_voters())
+        return replica.open and accepting + replica.voter >= replica.voters.majority
+
+    def _live_voters(self) -> list[Progress]:
+        replica = self.replica
+        return [
+            progress
+            for peer, progress in self.tracker
+            if replica.counts(peer, progress.incarnation) and replica.alive(replica.peers[peer])
+        ]
 
     def _stood_still(self) -> bool:
         """Whether this replica has taken no echo because it stood still itself, as its disk did: a

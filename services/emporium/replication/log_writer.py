@@ -7,12 +7,12 @@ from collections.abc import Sequence
 
 from emporium.replication import levels
 from emporium.replication import messages as m
+from emporium.replication._halting import conflict
 from emporium.replication.bootstrap import voters_of
 from emporium.replication.effects import VotedFor
 from emporium.replication.log import Log, LogBroken
 from emporium.replication.outbox import Outbox
 from emporium.replication.state import ReplicaState
-from emporium.replication.states import InvariantError
 
 
 def raise_fence(replica: ReplicaState, outbox: Outbox, level: int) -> None:
@@ -61,7 +61,7 @@ class LogWriter:
 
     def take(self, entries: Sequence[m.Entry]) -> None:
         """Append entries of another replica's log. Entries of the own log that conflict with them
-        are truncated. Raises InvariantError where one of those is committed, and LogBroken where
+        are truncated. Raises Halt where one of those is committed, and LogBroken where
         two entries of one epoch and index differ."""
         log = self.replica.log
         for entry in entries:
@@ -85,7 +85,7 @@ class LogWriter:
     def _truncate_from(self, index: int) -> None:
         replica = self.replica
         if index <= replica.commit:
-            raise InvariantError(f"entry {index} is committed and can't be truncated")
+            raise conflict(f"entry {index}")
         replica.log.truncate_from(index)
         replica.voters.truncate_from(index)
         replica.durable = min(replica.durable, index - 1)

@@ -11,6 +11,7 @@ from operator import attrgetter
 from emporium.replication import effects as fx
 from emporium.replication import events as ev
 from emporium.replication import messages as m
+from emporium.replication._halting import CheckMatch
 from emporium.replication.outbox import Outbox
 from emporium.replication.rounds import Rounds
 from emporium.replication.state import PeerState, ReplicaState
@@ -191,8 +192,11 @@ class Replicator:
             progress.in_flight.clear()
             progress.refused = True
             progress.next = max(progress.match, min(progress.next - 1, answer.match)) + 1
+            if answer.match < progress.match:
+                self._doubt(peer, progress.match)
         elif answer.match > replica.log.last_index:
             self.outbox.report("match_beyond_log", f"replica {peer.id}: {answer.match}")
+            self._doubt(peer, answer.match)
         else:
             if answer.match > progress.match:
                 progress.spare = (
@@ -204,6 +208,15 @@ class Replicator:
                 progress.in_flight.popleft()  # an answer to an empty append ends nothing
             progress.refused = progress.fetches = False
         return None
+
+    def _doubt(self, peer: PeerState, index: int) -> None:
+        """Have a peer check an entry that it has acknowledged. Only the peer can tell a rollback
+        from a late response."""
+        replica, log = self.replica, self.replica.log
+        if replica.leading:
+            chain = log.chain_at(index) if log.base_index <= index <= log.last_index else ""
+            check = CheckMatch(replica.epoch, peer.incarnation, index, chain, log.last_index)
+            self.outbox.send(peer.id, check)
 
     def _report_resync(self, peer: int, progress: Progress) -> None:
         """This leader brings the log of a replica that was away up to date (seed: resync)."""

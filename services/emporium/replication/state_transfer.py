@@ -24,6 +24,7 @@ import math
 
 from emporium.replication import events as ev
 from emporium.replication import messages as m
+from emporium.replication._halting import conflict
 from emporium.replication.applier import Applier
 from emporium.replication.bootstrap import digest_of
 from emporium.replication.incoming_rows import IncomingRows
@@ -45,6 +46,7 @@ class StateTransfer:
         self.replica, self.outbox, self.applier = replica, outbox, applier
         self._bootstrap: m.Entry | None = None
         self._source = -1
+        self._covered_rows = 0  # the own rows when the source had compacted beyond them
         self._rows: IncomingRows
         self.waiting: m.StatePart | None = None  # its rows are taken in the next step
         self._head: tuple[int, str, int]  # (index, chain, total) of the one that is arriving
@@ -58,14 +60,16 @@ class StateTransfer:
 
     def fetch(self, missing: ev.StateMissing) -> None:
         """Fetch the state from this source, unless another one sends it already. Named again: ask
-        once more for what didn't come."""
+        once more for what didn't come. Committed entries are applied first, so that the source
+        compares their rows with its own."""
         replica = self.replica
         silent = replica.now - replica.state_received
         if (missing.source, missing.bootstrap) == (self._source, self._bootstrap):
             if silent > 2 * replica.settings.heartbeat_interval_ms and not self.writing:
                 self._ask()
-        elif silent > replica.timeout:
+        elif silent > replica.timeout and self.applier.behind <= 0:
             self._bootstrap, self._source = missing.bootstrap, missing.source
+            self._covered_rows = self.applier.machine.rows.length
             replica.state_received = replica.now
             self._go_on_after(self.applier.machine.rows.fetched_up_to())
             self.outbox.report("state_fetched", f"from replica {missing.source}")
@@ -167,9 +171,12 @@ class StateTransfer:
         """The source doesn't have the row where this replica goes on. If it has `length` rows,
         which are fewer, it lags, as after a restart: go on after the last one that both have.
         Otherwise the rows above the own state are left of another group: begin after that. (So does
-        a replica whose source is an older program, which names 0 rows.)"""
+        a replica whose source is an older program, which names 0 rows.) Raises Halt if the source
+        lacks a row of the own state that it must have."""
         rows = self.applier.machine.rows
         own, last = rows.length, self._rows.last
+        if last == own > 0 and length and (length >= own or own == self._covered_rows):
+            raise conflict(f"row {own}")
         if last == own:
             detail = f"replica {self._source} has another row {own}, or none"
             self.outbox.report("state_refused", detail)

@@ -3,6 +3,7 @@
     journal.sqlite (-wal, -shm)   the journal
     high-water-mark               how far the journal has been
     poisoned                      a note: a write or an fsync failed, don't trust the journal
+    conflict                      a note: the group has lost entries that are committed here
     restore                       a backup from which a new group is to begin (see `restore`);
                                   it is called restore.used as soon as the group has formed
     restored-7.sqlite             its rows, or those of another replica, until they become the
@@ -17,6 +18,7 @@
 | what is found                                                    | outcome   |
 |------------------------------------------------------------------|-----------|
 | a whole journal, not behind its high-water mark                  | intact    |
+| a poisoned journal whose copy verifies (`_poisoned`)             | intact    |
 | neither journal nor high-water mark                              | fresh     |
 | a journal that is broken, behind its high-water mark or poisoned | amnesiac  |
 | a high-water mark without a journal                              | amnesiac  |
@@ -24,6 +26,7 @@
 An amnesiac replica has forgotten its votes, so that it may not vote: the old files are set aside,
 and a new journal with a new incarnation makes it a learner (PROTOCOL 1.6). A sole voter has no
 peer to recover from, so its files stay in place and every start fails until an operator acts.
+Other replicas keep their files until a leader can replace them (`node/_halted.py`).
 """
 
 from __future__ import annotations
@@ -40,10 +43,12 @@ from emporium.ops import files
 from emporium.ops._paths import exists
 from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.errors import Corrupt, DataFolderInUse, DiskFull, FatalError, JournalError
-from emporium.ops.files import JOURNAL, REJOIN, sync_folder
+from emporium.ops.files import CONFLICT, JOURNAL, REJOIN, replace_file, sync_file, sync_folder
+from emporium.replication._halting import CONFLICTING_HISTORY, UNTRUSTED_JOURNAL, Halt
 from emporium.replication.effects import Durable, Persist
 from emporium.replication.rows import RowTable
 from emporium.replication.wire import Unsupported
+from emporium.storage._poisoned import reason_in
 from emporium.storage.failing_journal import SIMULATED
 from emporium.storage.journal import HIGH_WATER_MARK, RESTORED_ROWS, Journal, Storage
 from emporium.storage.journal_failures import POISONED, is_full
@@ -60,7 +65,7 @@ _RETRY_LOCK_MS = 50.0
 # The high-water mark goes last: a move that was cut short is then found as a high-water mark
 # without a journal.
 _MARKERS = (HIGH_WATER_MARK, files.FORMAT_1_MARKER)
-_TRUSTED_FILES = (JOURNAL, f"{JOURNAL}-wal", f"{JOURNAL}-shm", POISONED, *_MARKERS)
+_TRUSTED_FILES = (JOURNAL, f"{JOURNAL}-wal", f"{JOURNAL}-shm", POISONED, CONFLICT, *_MARKERS)
 
 _OF_A_JOURNAL = (JOURNAL, *_MARKERS, RESTORE, RESTORED_ROWS)
 """Without any of these files a journal begins with nothing."""
@@ -202,11 +207,17 @@ class DataFolder:
         sole_voter: bool = False,
         role: str = "catalog",
         open_journal: Callable[[Storage], Durable] = lambda journal: journal.open(),
+        repair: Callable[[Path], None] = lambda _: None,
+        keep_untrusted: bool = False,
     ) -> None:
         """No file is touched before `open`. `journal` makes the storage; tests give one whose disk
         fails. `copy_rows` copies the rows of another replica into a new file, for a new journal;
         whether it has. `sole_voter`: the group has no other replica. `role` selects the
-        advice in errors. `open_journal` may migrate the directory, which is locked by then."""
+        advice in errors. `open_journal` may migrate the directory, which is locked by then.
+        `repair` may make a poisoned journal usable. With `keep_untrusted`, `open` raises Halt
+        instead of quarantining a journal."""
+        self._repair, self._keep_untrusted = repair, keep_untrusted
+        self._marker_changed = False
         self._open_journal = open_journal
         self._role = role
         self._sole_voter = sole_voter
@@ -224,7 +235,7 @@ class DataFolder:
 
         Raises DataFolderInUse, DiskFull, JournalError for a newer format or a folder that can't be
         used, and what `copy_rows` raises. A broken journal is no error: it is set aside, unless
-        it is a sole voter's.
+        it is a sole voter's. After Halt, the folder stays locked.
         """
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
@@ -252,36 +263,54 @@ class DataFolder:
         if isinstance(self._journal, Journal):
             self._journal.check_files()
 
+    def mark_committed(self, committed: tuple[int, str]) -> None:
+        """Record `Effects.committed` in the durability marker. Raises JournalError."""
+        if isinstance(self._journal, Journal):
+            self._journal.mark_committed(committed)
+            self._marker_changed = True
+
+    def sync_marker(self) -> None:
+        """Let the recorded commit survive a power cut, if the disk allows. For any thread."""
+        if self._marker_changed:
+            self._marker_changed = False
+            with contextlib.suppress(OSError):
+                sync_file(self.folder / HIGH_WATER_MARK)
+
+    def record(self, halt: Halt) -> None:
+        """Make every later `open` reject the journal for this reason. Raises OSError."""
+        note = CONFLICT if halt.kind == CONFLICTING_HISTORY else POISONED
+        replace_file(self.folder / note, f"{halt}\n")
+
     def _needs_operator(self, reason: str) -> JournalError:
-        retry = ""
         remedy = (
             "To rebuild the orders from the catalog, move that directory away (on Kubernetes,"
             " delete the pod and its volume claim)."
             if self._role == "order"
-            else "To restore a backup, run `emporium restore FILE` (on Kubernetes, followed by"
-            " `emporium pods place`)."
+            else "To recover what the disks still have, stop the store and run `emporium group"
+            " force-new catalog` (on Kubernetes, between `emporium pods pull` and `emporium pods"
+            " place`). To return to a backup instead, run `emporium restore FILE`."
         )
-        if exists(self.folder / POISONED):
-            retry = (
-                " To check and reuse this journal, repair the disk, reboot to clear the page"
-                f" cache, and delete {self.folder / POISONED}."
-            )
         return JournalError(
             f"{reason}. This replica is the only voter of its group and cannot recover from a peer;"
-            f" its files stay in {self.folder}.{retry} {remedy}"
+            f" its files stay in {self.folder}. {remedy}"
         )
 
     def _open(self) -> Opened:
+        has_journal = exists(self.folder / JOURNAL)
+        if has_journal and exists(self.folder / CONFLICT):
+            raise Halt(CONFLICTING_HISTORY, reason_in(self.folder / CONFLICT))
+        (self.folder / CONFLICT).unlink(missing_ok=True)
+        if has_journal and exists(self.folder / POISONED):
+            self._repair(self.folder)
         reason = self._poisoned()
         if self._sole_voter and SIMULATED in reason:  # the transaction was only rolled back
             (self.folder / POISONED).unlink()
             reason = ""
         if not reason:
-            fresh = not exists(self.folder / JOURNAL)
-            if fresh and self._sole_voter and self.had_journal:
+            if not has_journal and self._sole_voter and self.had_journal:
                 raise self._needs_operator("the journal is missing")
             try:
-                return self._found(FRESH if fresh else INTACT)
+                return self._found(INTACT if has_journal else FRESH)
             except Corrupt as error:
                 reason = error.detail
                 # Else a move was cut short, and the journal begins from the rows now.
@@ -290,6 +319,8 @@ class DataFolder:
                     return self._found(FRESH)
         if self._sole_voter:
             raise self._needs_operator(reason)
+        if self._keep_untrusted and has_journal and not exists(self.folder / RESTORE):
+            raise Halt(UNTRUSTED_JOURNAL, reason)
         place = set_aside(self.folder)
         opened = self._found(AMNESIAC)
         sentence = f"{reason}: quarantined in {place.name}; {opened.sentence}"
@@ -304,10 +335,7 @@ class DataFolder:
 
     def _poisoned(self) -> str:
         note = self.folder / POISONED
-        if not exists(note):
-            return ""
-        text = note.read_text(encoding="utf-8", errors="replace").strip("\0 \n")  # or lost
-        return f"the journal is poisoned ({text or 'no reason recorded'})"
+        return f"the journal is poisoned ({reason_in(note)})" if exists(note) else ""
 
     def _found(self, outcome: str) -> Opened:
         for half in self.folder.glob(f"{RESTORED_ROWS}.*"):
@@ -376,7 +404,10 @@ def set_aside(folder: Path) -> Path:
 
 
 def _new_place(folder: Path) -> Path:
-    for number in range(1, _MOST_SET_ASIDE):
+    """The number is above all others, so that the numbers give the order of the quarantines."""
+    used = (each.name.removeprefix(_SET_ASIDE) for each in folder.glob(f"{_SET_ASIDE}*"))
+    numbers = [int(each) for each in used if each.isdecimal() and int(each) < _MOST_SET_ASIDE]
+    for number in range(max(numbers, default=0) + 1, _MOST_SET_ASIDE):
         with contextlib.suppress(FileExistsError):
             place = folder / f"{_SET_ASIDE}{number}"
             place.mkdir(mode=0o700)

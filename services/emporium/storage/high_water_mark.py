@@ -6,11 +6,15 @@ that way could elect a second leader. So after each commit (incarnation, counter
 one of two slots, in turn, each with a checksum, without an fsync: a torn write leaves the other
 slot, and a write that a power cut loses leaves an older high-water mark, which never rejects a good
 journal.
+
+A third slot has the last entry that the replica knew to be committed (PROTOCOL 1.17). Its chain
+hash shows whether it belongs to the journal, since releases before 0.5.0 leave the slot untouched.
 """
 
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import dataclass
@@ -21,6 +25,8 @@ from emporium.storage.journal_rows import JournalState, checksum
 
 SLOT_BYTES = 512  # a sector: the two slots never share one
 _PREFIX = "emporium-high-water-mark-1"
+_COMMIT_OFFSET = 2 * SLOT_BYTES
+_COMMIT = re.compile(rb"committed ([0-9]+) ([0-9a-f]+)\n")
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,6 +71,15 @@ def read_slots(path: Path) -> tuple[Slot, ...]:
     return tuple(slot for slot in slots if slot is not None)
 
 
+def read_commit(path: Path) -> tuple[int, str] | None:
+    """The index and chain hash of a committed entry, if the marker has one. Raises OSError."""
+    try:
+        found = _COMMIT.match(path.read_bytes(), _COMMIT_OFFSET)
+    except FileNotFoundError:
+        return None
+    return (int(found[1]), found[2].decode()) if found else None
+
+
 def behind(slots: Sequence[Slot], state: JournalState) -> str:
     """Why a journal in `state` is behind its high-water mark, in one sentence; empty when it is
     intact.
@@ -101,14 +116,18 @@ class HighWaterMark:
         """Open the file, or make it in its full length, and write the first slot, this once with an
         fsync. Later writes need no new space."""
         self._file = os.open(self._path, os.O_RDWR | os.O_CREAT, 0o600)
-        if os.fstat(self._file).st_size < 2 * SLOT_BYTES:
-            _write(self._file, b" " * 2 * SLOT_BYTES, 0)
+        if (size := os.fstat(self._file).st_size) < 3 * SLOT_BYTES:
+            _write(self._file, b" " * (3 * SLOT_BYTES - size), size)
         self.write(state)
         sync_file(self._path)
 
     def write(self, state: JournalState) -> None:
         """Write the older slot: consecutive counters use different slots."""
         _write(self._file, slot_of(state).encode(), state.counter % 2 * SLOT_BYTES)
+
+    def write_commit(self, index: int, chain: str) -> None:
+        """Write the third slot."""
+        _write(self._file, f"committed {index} {chain}\n".encode(), _COMMIT_OFFSET)
 
     def close(self) -> None:
         """Close the file; a second call does nothing."""

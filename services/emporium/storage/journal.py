@@ -25,9 +25,10 @@ from functools import partial
 from pathlib import Path
 from typing import Protocol
 
+from emporium.ops import files
 from emporium.ops._paths import exists
 from emporium.ops.clock import SYSTEM
-from emporium.ops.errors import Corrupt, JournalError
+from emporium.ops.errors import Corrupt, DiskFull, JournalError
 from emporium.ops.files import JOURNAL, sync_file, sync_folder
 from emporium.replication import levels
 from emporium.replication.effects import Durable, Persist, VotedFor
@@ -36,7 +37,13 @@ from emporium.replication.rows import RowTable
 from emporium.replication.wire import Unsupported
 from emporium.storage import journal_rows as rows
 from emporium.storage import row_table
-from emporium.storage.high_water_mark import HighWaterMark, behind, leave_mark, read_slots
+from emporium.storage.high_water_mark import (
+    HighWaterMark,
+    behind,
+    leave_mark,
+    read_commit,
+    read_slots,
+)
 from emporium.storage.journal_failures import (
     opening_failed,
     poisoned,
@@ -51,7 +58,7 @@ from emporium.storage.sqlite_access import (
     retry_busy,
 )
 
-HIGH_WATER_MARK, TEMPORARY = "high-water-mark", "journal.new"
+HIGH_WATER_MARK, TEMPORARY = files.HIGH_WATER_MARK, "journal.new"
 RESTORED_ROWS = f"restored-{rows.FORMAT_VERSION}.sqlite"
 """The rows of a backup, from which a new group begins (`restore`): a journal without a log, of this
 format."""
@@ -146,6 +153,7 @@ class Journal:
             if not self.path.stat().st_size:  # SQLite would delete its write-ahead log
                 raise Corrupt("the journal is corrupt: the file is empty")
             slots = read_slots(self._high_water_path)
+            committed = read_commit(self._high_water_path)
             self._sync()
             self._connection = self._connect(self.path)
             contents = retry_busy(partial(self._read, self._connection))
@@ -164,7 +172,7 @@ class Journal:
             self._close_unchanged()
             raise
         self._state = contents.state
-        return contents.durable()
+        return replace(contents.durable(), committed=committed)
 
     @property
     def _high_water_path(self) -> Path:
@@ -294,12 +302,25 @@ class Journal:
             if self._since_checkpoint >= _CHECKPOINT_PAGES:
                 self._checkpoint("PASSIVE")
         except (sqlite3.Error, OSError) as error:
-            failure = writing_failed(error, self.path)
-            self.close()
-            raise failure from error
+            raise self._failed(error) from error
         except JournalError:
             self.close()
             raise
+
+    def mark_committed(self, committed: tuple[int, str]) -> None:
+        """Record `Effects.committed`, without a sync. Raises as `write` does."""
+        try:
+            self._high_water.write_commit(*committed)
+        except OSError as error:
+            raise self._failed(error) from error
+
+    def _failed(self, error: Exception) -> JournalError:
+        failure = writing_failed(error, self.path)
+        if isinstance(failure, DiskFull):
+            self.close()
+        else:  # the write-ahead log may have the only durable copy of a page
+            self._close_unchanged()
+        return failure
 
     def _put_fetched(self, connection: sqlite3.Connection, persist: Persist) -> None:
         """Write rows that no state counts yet, without waiting for the disk: after a power cut the

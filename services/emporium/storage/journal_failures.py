@@ -8,8 +8,8 @@
 | anything else: locks, permissions, memory, a failed read       | kept        |
 
 A failed write or fsync is corruption that no check can see: the page cache still shows pages that
-never reached the disk. A note beside a poisoned journal keeps the next start from using it
-(PROTOCOL 1.7). After the other failures SQLite has the transaction entirely or not at all.
+never reached the disk. A note beside a poisoned journal keeps the next start from using its files
+(`_poisoned`). After the other failures SQLite has the transaction entirely or not at all.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ import sqlite3
 from pathlib import Path
 
 from emporium.ops.errors import Corrupt, DiskFull, JournalError
-from emporium.ops.files import sync_file, sync_folder
+from emporium.ops.files import HIGH_WATER_MARK, sync_file, sync_folder
 from emporium.storage.sqlite_access import access_problem, error_code
 
 POISONED = "poisoned"
@@ -124,13 +124,16 @@ def poison(path: Path, reason: str) -> None:
 
 
 def poisoned(action: str, error: Exception, path: Path) -> JournalError:
-    """Poison the journal, and return the fatal error."""
+    """Poison the journal, and return the fatal error. After a device error, the note repeats the
+    durability marker, whose own file may never reach the disk."""
     reason = f"{action} the journal failed: {error} ({_name(error)})"
-    poison(path, reason)
-    return JournalError(
-        f"{reason}; if the group has other replicas, this replica will rejoin as a learner with a"
-        " new journal"
-    )
+    lines = [reason]
+    if not is_corruption(error):
+        with contextlib.suppress(OSError):
+            marker = path.with_name(HIGH_WATER_MARK).read_text("ascii", "replace")
+            lines += map(str.strip, marker.strip().splitlines())
+    poison(path, "\n".join(lines))
+    return JournalError(f"{reason}; repair the disk, and the replica recovers at its next start")
 
 
 def unavailable(action: str, error: Exception, path: Path) -> JournalError:

@@ -195,6 +195,7 @@ class MemoryJournal:
     def _erase(self) -> None:
         self.made = False
         self._marked: tuple[int, VotedFor] | None = None
+        self._committed: tuple[int, str] | None = None
         self._poisoned = ""
         self._failure: JournalError | None = None
         self._oldest = _Contents()  # before the transactions in _recent
@@ -260,6 +261,10 @@ class MemoryJournal:
         elif len(self._recent) - self._unsynced > _HISTORY:
             self._oldest.apply(self._recent.popleft())
 
+    def mark_committed(self, committed: tuple[int, str]) -> None:
+        """Record `Effects.committed`."""
+        self._committed = committed
+
     def close(self) -> None:
         """The process ends gracefully: everything reaches the disk."""
         self.sync()
@@ -277,6 +282,7 @@ class MemoryJournal:
             bootstrap=contents.bootstrap,
             snapshot=contents.snapshot and with_sections(contents.snapshot, contents.sections),
             entries=tuple(contents.entries),
+            committed=self._committed,
         )
 
     @property
@@ -342,6 +348,10 @@ class MemoryJournal:
         self._failure = error
         if not isinstance(error, DiskFull):
             self._poisoned = error.detail
+
+    def repair(self) -> None:
+        """As a start does (`_poisoned`): `open` accepts a poisoned journal that lacks nothing."""
+        self._poisoned = ""
 
     def _contents(self) -> _Contents:
         contents = self._oldest.copy()

@@ -8,6 +8,7 @@ block are played, and the lines that they lead to are compared with those below 
     start ID ...               start processes on what their journals hold
     crash ID ...               kill them; what isn't persisted is lost
     erase ID                   empty the journal of a dead process: it starts as a new incarnation
+    copy ID / rollback ID      copy a journal / give that copy to the dead process
     pause ID / resume ID       stop a process / let it go on; its messages wait meanwhile
     run MS                     let virtual time pass; a message takes 1 ms
     propose ID WORD ...        propose words at a replica
@@ -36,12 +37,14 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterator
+from copy import deepcopy
 from dataclasses import dataclass, field
 from typing import Any
 
 from emporium.leases.manager import LeaseManager
 from emporium.replication import effects as fx
 from emporium.replication import messages as m
+from emporium.replication._halting import Halt
 from emporium.replication.core import Core
 from emporium.replication.settings import CoreSettings
 from emporium.storage.memory_journal import MemoryJournal, open_memory
@@ -72,6 +75,8 @@ class Group:
         self.now = 0.0
         self.lines: list[str] = []
         self.loud = True
+        self.halted: dict[int, str] = {}
+        self._copies: dict[str, MemoryJournal] = {}
         self._processes: list[Process] = []
         self._settings: dict[str, Any] = {}
         self._in_flight: list[tuple[int, int, object]] = []  # (source, target, event)
@@ -92,6 +97,15 @@ class Group:
             name, *arguments = command.split()
             self._commands[name](*arguments)
         return self.lines
+
+    @property
+    def leader(self) -> int | None:
+        """The replica that leads and has committed its no-op."""
+        return next((p.replica for p in self._processes if p.core and p.core.replica.open), None)
+
+    def durable(self, replica: int) -> fx.Durable:
+        """The contents of a journal."""
+        return self._processes[replica].journal.durable()
 
     # --- commands ---
 
@@ -138,6 +152,14 @@ class Group:
     def do_erase(self, name: str) -> None:
         """See the module."""
         self._processes[int(name)].journal.erase()
+
+    def do_copy(self, name: str) -> None:
+        """See the module."""
+        self._copies[name] = deepcopy(self._processes[int(name)].journal, {id(self): self})
+
+    def do_rollback(self, name: str) -> None:
+        """See the module."""
+        self._processes[int(name)].journal = self._copies.pop(name)
 
     def do_pause(self, name: str) -> None:
         """See the module."""
@@ -286,7 +308,13 @@ class Group:
         while True:
             core = process.core
             assert core is not None
-            effects = core.step(events, self.now, WALL_MS + int(self.now) + process.ahead_ms)
+            try:
+                effects = core.step(events, self.now, WALL_MS + int(self.now) + process.ahead_ms)
+            except Halt as halt:
+                self._line(f"{process.replica} halts: {halt}")
+                self.halted[process.replica] = halt.kind
+                self.do_crash(str(process.replica))
+                return
             self._show(process.replica, effects, core)
             for target, message in effects.send_early:
                 self._send(process, target, message)
@@ -298,6 +326,8 @@ class Group:
             events = [fx.Persisted()]
 
     def _apply(self, process: Process, effects: fx.Effects) -> None:
+        if effects.committed is not None:
+            process.journal.mark_committed(effects.committed)
         for target, message in effects.send:
             self._send(process, target, message)
         for target in effects.probe:

@@ -65,7 +65,7 @@ def test_a_replica_that_cant_begin_anew_ends_its_process(monkeypatch: pytest.Mon
             raise OSError("no certificate")
 
         monkeypatch.setattr(handle, "_assemble", fails)
-        replica._copy_late(handle)
+        replica._or_exit(handle.copy_what_it_lacks)
         assert ended == ["OSError: no certificate"]
 
 

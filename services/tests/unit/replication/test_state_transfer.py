@@ -219,6 +219,7 @@ def test_a_source_that_lags_costs_no_row_twice() -> None:
     rows = group.process(2).journal.table.last
     assert rows == len(group.words(0))
     group.parts.clear()
+    group.process(0).journal.mark_committed((0, ""))  # a power cut
     group.play(["crash 0", "start 0", "run 2000"])
     assert group.parts[:2] == [(rows + 1, 0, 0), (len(json.loads(WORDS)) + 1, 0, 0)]
     assert not any(count for _, count, _ in group.parts)
@@ -253,10 +254,10 @@ def test_nothing_is_applied_while_a_newer_state_comes() -> None:
     the whole state. When the source is silent it goes on with them."""
     parts = Parts(0)
     parts.log(1, 1)
-    parts.replica.commit = parts.replica.durable = 3
     applier = Applier(parts.replica, parts.outbox, Words())
     transfer = StateTransfer(parts.replica, parts.outbox, applier)
     transfer.fetch(ev.StateMissing(1, None))
+    parts.replica.commit = parts.replica.durable = 3
     assert not list(applier.apply_committed())
     parts.replica.now += parts.replica.timeout + 1
     assert len(list(applier.apply_committed())) == 2

@@ -36,7 +36,7 @@ def path(tmp_path: Path) -> Path:
 def test_slots_are_written_in_turn(path: Path) -> None:
     """The two newest transactions are in the file, which keeps its size."""
     assert {slot.counter for slot in read_slots(path)} == {7, 8}
-    assert path.stat().st_size == 2 * SLOT_BYTES
+    assert path.stat().st_size == 3 * SLOT_BYTES
 
 
 def test_slot_comes_back_as_it_was() -> None:
@@ -107,4 +107,4 @@ def test_start_makes_the_full_length_at_once(tmp_path: Path) -> None:
     mark.start(state(0))
     mark.close()
     mark.close()
-    assert (tmp_path / "high-water-mark").stat().st_size == 2 * SLOT_BYTES
+    assert (tmp_path / "high-water-mark").stat().st_size == 3 * SLOT_BYTES

@@ -1,0 +1,87 @@
+"""A replica that may not use its journal, and may not give it up yet (PROTOCOL 1.6, 1.17).
+
+It has no core, so it neither votes nor sends heartbeats. Its process stays alive to report the
+reason, which a crash loop would hide, and to listen for a leader.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable
+
+from emporium.contracts.failures import NotLeader
+from emporium.contracts.leaders import NO_REPLICA
+from emporium.net.connection_manager import build_connections
+from emporium.net.faults import FaultTable
+from emporium.net.frames import Peer
+from emporium.net.transport import Identity, StreamCorrelationId, StreamTransport
+from emporium.ops.clock import SYSTEM
+from emporium.ops.config.settings import ReplicaSettings
+from emporium.ops.telemetry import logs
+from emporium.replication._halting import UNTRUSTED_JOURNAL, Halt
+from emporium.replication.effects import Received, Request, Seen
+from emporium.replication.messages import Envelope, Heartbeat
+from emporium.storage.data_folder import DataFolder, set_aside
+
+Reopen = Callable[[Callable[[], None]], None]
+"""In another thread, makes a change to the data directory and starts the replica again."""
+
+_log = logs.logger("driver")
+
+
+class HaltedReplica:
+    """Holds the locked data directory and the internal port."""
+
+    def __init__(
+        self,
+        halt: Halt,
+        settings: ReplicaSettings,
+        faults: FaultTable,
+        folder: DataFolder,
+        reopen: Reopen,
+    ) -> None:
+        """Raises FatalError if the port cannot be opened."""
+        self.kind, self.reason, self.folder = halt.kind, str(halt), folder
+        self._reopen, self._replaced = reopen, threading.Lock()
+        self.transport = StreamTransport(
+            Identity(Peer(settings.role, settings.replica), "", str),
+            (settings.host, settings.internal_port),
+            build_connections(settings, faults),
+            SYSTEM,
+            self._deliver,
+        )
+        _log.error("%s", self)
+        self.transport.start()
+
+    def __str__(self) -> str:
+        """The reason and the remedy."""
+        if self.kind == UNTRUSTED_JOURNAL:
+            return (
+                f"halted until a leader can replace its journal: {self.reason}. If all replicas run"
+                " and none leads, stop the store and run `emporium group force-new catalog`"
+            )
+        return (
+            f"halted with a conflicting history: {self.reason}. Keep its data, which may have the"
+            " only copy of some orders. Stop the store and run `emporium group force-new catalog`"
+        )
+
+    def close(self) -> None:
+        """Release the port and the directory."""
+        self.transport.close()
+        self.folder.close()
+
+    def _deliver(self, event: object) -> bool:
+        match event:
+            # Only order replicas see the other group, and the catalog's ledger has every order.
+            case Received(Envelope(message=Heartbeat(leading=True))) | Seen(
+                Heartbeat(leading=True)
+            ):
+                if self.kind == UNTRUSTED_JOURNAL and self._replaced.acquire(blocking=False):
+                    self._reopen(self._quarantine)
+            case Request(StreamCorrelationId() as caller):
+                caller.answer(NotLeader(NO_REPLICA, 0), ())
+        return True
+
+    def _quarantine(self) -> None:
+        place = set_aside(self.folder.folder)
+        _log.warning("%s: quarantined in %s; rejoining as a learner", self.reason, place.name)

@@ -1,0 +1,89 @@
+"""Replicas that return with an older copy of their disk (PROTOCOL 1.17)."""
+
+import pytest
+
+from emporium.replication import messages as m
+from emporium.replication._halting import CONFLICTING_HISTORY, UNTRUSTED_JOURNAL
+from tests.support.core_script import Group
+from tests.support.sampling import sampled
+
+COMPACTING = "snapshot_entries=4 keep_entries=2"
+
+
+def formed(settings=""):
+    """Three voters with a leader."""
+    group = Group()
+    group.play([f"group 3 {settings}", "start 0 1 2", "run 3000"])
+    return group
+
+
+def sell(group, prefix, count):
+    """Commit words one by one."""
+    for number in range(count):
+        lines = group.play([f"propose {group.leader} {prefix}{number}", "run 50"])
+        assert any(f"answers {prefix}{number} done" in line for line in lines)
+    group.play(["run 300"])
+
+
+@pytest.mark.parametrize("settings", ["", COMPACTING])
+def test_a_rolled_back_follower_gives_up_its_vote(settings):
+    """The leader's doubt makes it halt, also if the leader has compacted its log."""
+    group = formed(settings)
+    group.play(["copy 1"])
+    sell(group, "a", 20)
+    group.play(["crash 1", "rollback 1", "start 1", "run 500"])
+    assert group.halted == {1: UNTRUSTED_JOURNAL}
+
+
+def test_a_rolled_back_follower_does_not_keep_a_leader_in_office():
+    """Its rejections confirm no round."""
+    group = formed()
+    group.play(["copy 1"])
+    sell(group, "a", 3)
+    group.play(["crash 1 2", "rollback 1", "start 1", "run 2000"])
+    assert group.leader is None
+
+
+@pytest.mark.parametrize("settings", ["", COMPACTING])
+def test_a_follower_that_only_lags_keeps_its_vote(settings):
+    """Missing entries that it never acknowledged are no rollback."""
+    group = formed(settings)
+    sell(group, "a", 3)
+    group.play(["crash 1"])
+    sell(group, "b", 20)
+    group.play(["start 1", "run 1000", "crash 2"])
+    sell(group, "c", 1)
+    assert not group.halted
+
+
+@pytest.mark.parametrize("settings", sampled([COMPACTING, "", "mode=raft"], 2))
+@pytest.mark.parametrize("elections", [0, 1, 2], ids=["later epoch", "same epoch", "earlier epoch"])
+@pytest.mark.parametrize(("lost", "resold"), [(1, 0), (1, 20), (20, 0), (20, 1), (20, 40)])
+def test_committed_entries_survive_a_majority_that_forgot_them(settings, elections, lost, resold):
+    """One side halts, and no replica deletes an entry, whichever side leads."""
+    group = formed(settings)
+    group.play(["copy 1", "crash 2", "run 3000"])
+    for _ in range(elections):
+        group.play(["crash 0 1", "start 0 1", "run 3000"])
+    sell(group, "a", lost)
+    group.play(["crash 0 1", "rollback 1", "start 1 2", "run 3000"])
+    sell(group, "b", resold)
+    before = [group.durable(replica).entries for replica in range(3)]
+    group.play(["start 0", "run 6000"])
+    continued = elections == 2 and not resold  # the intact log wins, and extends the other
+    assert set(group.halted.values()) == (set() if continued else {CONFLICTING_HISTORY})
+    for replica, entries in enumerate(before[:1] if continued else before):
+        assert entries[-1] in group.durable(replica).entries
+
+
+def test_a_leader_whose_entries_never_arrive_steps_down(monkeypatch):
+    """Confirmed rounds alone do not keep it in office."""
+    group, send = formed(), Group._send
+
+    def without_entries(self, process, target, message):
+        if not (isinstance(message, m.Append) and message.entries):
+            send(self, process, target, message)
+
+    monkeypatch.setattr(Group, "_send", without_entries)
+    assert "0 answers a unknown" in group.play(["propose 0 a", "run 3000"])
+    assert group.leader is None
