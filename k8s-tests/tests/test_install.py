@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import base64
+import json
+from pathlib import Path
+
 import pytest
 
-from emporium_e2e.workload import SELECTOR, Shop
+from emporium_e2e.workload import FRONTEND_PORT, SELECTOR, STORE, Shop
 from emporium_tools.errors import ToolError
 
 pytestmark = pytest.mark.acceptance
@@ -18,6 +22,17 @@ def test_every_pod_is_ready(shop: Shop) -> None:
 def test_helm_test_passes(shop: Shop) -> None:
     """Every replica is a voter and caught up, and items can be read."""
     assert "Phase:          Succeeded" in shop.smoke()
+
+
+def test_reset_clock_reaches_the_store(shop: Shop, tmp_path: Path) -> None:
+    """The nodes' clocks are right, so cluster time stays."""
+    secret, token = shop.kubectl.get("secret", f"{STORE}-secrets"), tmp_path / "operator-token"
+    token.write_bytes(base64.b64decode(secret["data"]["operator-token"]))
+    with shop.kubectl.forward(f"service/{STORE}-frontend", FRONTEND_PORT) as url:
+        reset = shop.emporium(
+            "reset-clock", "--yes", "--json", "--url", url, f"--token-file={token}"
+        )
+    assert json.loads(reset)["offset_seconds"] == 0
 
 
 def test_the_namespace_refuses_a_privileged_pod(shop: Shop) -> None:

@@ -57,7 +57,7 @@ class Frontends:
         """The response of the first frontend that runs this release or a later one."""
         problems = []
         for name, url in self.urls.items():
-            with self._client(url) as client:
+            with self.client(url) as client:
                 response, reason = client.attempt(method, path)
             if reason.startswith(connection_errors.TLS_FAILED) and len(self.urls) == 1:
                 raise NotReadyError(reason)  # a rollout may still replace the certificate
@@ -81,7 +81,8 @@ class Frontends:
             "retry when every process is upgraded and healthy; see `emporium status`",
         )
 
-    def _client(self, url: str) -> Client:
+    def client(self, url: str) -> Client:
+        """An operator's client of one frontend. Raises CommandLineError."""
         try:
             return Client([url], token=self.token, direct=True)
         except ValueError as error:

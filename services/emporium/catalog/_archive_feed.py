@@ -27,7 +27,8 @@ MAX_ARCHIVERS: Final = 16
 def page_of(
     state: CatalogState, query: ReadRows, group: str, now: int, store: StoreInfo
 ) -> RowPage:
-    """The response to `query`."""
+    """The response to `query` at the log time `now`."""
+    now += state.clock_shift
     ledger, within = state.ledger, state.sells_within_stock
     initial = ledger.visible(0)
     last_initial, first_own = ledger.sale(initial), ledger.sale(initial + 1)
@@ -38,8 +39,10 @@ def page_of(
         ledger.chain_at(query.after),
         state.rows.after(query.after, query.last, PAGE_ROWS, PAGE_CHARACTERS),
         inherited=initial if last_initial and last_initial.stamp else 0,
-        began=first_own.stamp if first_own and first_own.stamp else now,
+        began=min(first_own.stamp, now) if first_own and first_own.stamp else now,
         store=replace(store, level=state.level, base=ledger.base, sells_within_stock=within),
+        clock_shift=state.clock_shift,
+        reset_row=ledger.shifts.last_row,
     )
 
 
@@ -52,7 +55,7 @@ class ArchiveFeed:
         self._archived = 0  # rows; 0: unknown
         self._succeeded_at = 0.0
         self._reports: dict[str, tuple[ReadRows, float]] = {}  # by archiver, oldest first
-        self._began = self._verified = 0  # cluster times of the leadership and the latest check
+        self._began = self._verified = 0  # log times of the leadership and the latest check
         self._failures = 0
 
     def tick(self, context: Context) -> None:
@@ -108,7 +111,8 @@ class ArchiveFeed:
         problems = {each.problem for each, _ in self._recent(context.now).values()}
         lag_ms, problem = 0.0, "; ".join(sorted(problems - {""}))
         if oldest := ledger.sale(self._archived + 1):
-            lag_ms = context.clock - oldest.stamp if self._archived and oldest.stamp else silent_ms
+            age_ms = context.clock + ledger.shifts.at(oldest.number) - oldest.stamp
+            lag_ms = age_ms if self._archived and oldest.stamp else silent_ms
         if silent_ms > SILENT_MS:
             lag_ms, problem = max(lag_ms, silent_ms), problem or "no archiver is reporting"
         elif not self._reports:
@@ -120,7 +124,7 @@ class ArchiveFeed:
             "archive_lag_seconds": round(max(lag_ms, 0) / 1000, 3),
             "archive_lag_rows": max(ledger.length - self._archived, 0),
             "archive_problem": problem,
-            "archive_verified_at": verified or None,
+            "archive_verified_at": verified + self._state.clock_shift if verified else None,
             "archive_unverified_seconds": max(unverified_ms, 0) // 1000,
             "archive_failing": bool(problem),
             "archive_failures": self._failures,

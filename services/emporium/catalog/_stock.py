@@ -8,11 +8,12 @@ from emporium.contracts._transitions import stock_effect
 from emporium.contracts.events import OrderChange, _ExpiredBatch
 
 
-def move_stock(inventory: Inventory, holds: Holds, change: OrderChange) -> int:
-    """Returns what each unit has added to the available stock. Raises BrokenInventory."""
+def move_stock(inventory: Inventory, holds: Holds, change: OrderChange, shift: int = 0) -> int:
+    """Returns what each unit has added to the available stock. `shift` is the clock shift of the
+    event's row. Raises BrokenInventory."""
     bought, sold_back, held = stock_effect(change.previous, change.state, change.side)
     if held > 0:
-        holds.add(change.number, change.expires_at)
+        holds.add(change.number, change.expires_at - shift)
     elif held < 0:
         holds.remove(change.number)
     for line in change.lines:

@@ -1,4 +1,4 @@
-"""The expiry times of the open holds. Their lines stay in the ledger.
+"""The expiry times of the open holds, in log time. Their lines stay in the ledger.
 
 Holds end in any order, so they are paged by order number. A page's section is named by its digest,
 and a snapshot rewrites only the pages that changed.

@@ -1,6 +1,6 @@
 """The life cycle of every order, as `apply` decides it (PROTOCOL 6.2 and 6.3).
 
-Each transition of `contracts/_transitions.py` is one ledger record.
+Each transition of `contracts/_transitions.py` is one ledger record. Stamps here are cluster time.
 """
 
 from __future__ import annotations
@@ -166,7 +166,7 @@ class Ordering:
         placed = self._named(request)
         if placed is None:
             return Outcome(OrderMissing(request.number))
-        order = order_change_of(placed)
+        order = self._as_of_now(placed)
         previous: str = HELD
         if request.number not in self._holds or getattr(request, "if_state", HELD) != HELD:
             before = self.current(placed)
@@ -176,14 +176,19 @@ class Ordering:
         state = EXPIRED if previous == HELD and order.expires_at <= stamp else request.state
         event, updates = self._transition(index, stamp, placed, previous, state)
         keys = self.keys([line.item for line in order.lines])
-        return Outcome(_result(order_of(placed, state), event, repeated=False), keys, updates)
+        settled = self._ledger.shifts.moved(order_of(placed, state), placed.number)
+        return Outcome(_result(settled, event, repeated=False), keys, updates)
+
+    def _as_of_now(self, placed: LedgerRecord) -> OrderChange:
+        return self._ledger.shifts.moved(order_change_of(placed), placed.number)
 
     def expire(self, index: int, stamp: int, lines: int = 0) -> Outcome:
         """Expire a bounded number of the holds that have run out. The fact is their count. `lines`
         replaces both limits, and makes small holds share one row."""
         due: list[LedgerRecord] = []
         room = lines or MAX_EXPIRED_LINES
-        for placed in self.book.placements_of(self._holds.due(stamp, lines or MAX_EXPIRED_HOLDS)):
+        numbers = self._holds.due(stamp - self._ledger.shifts.current, lines or MAX_EXPIRED_HOLDS)
+        for placed in self.book.placements_of(numbers):
             due.append(placed)
             room -= len(order_change_of(placed).lines)
             if room <= 0:
@@ -238,7 +243,7 @@ class Ordering:
         state: OrderStatus,
         successor: int = 0,
     ) -> tuple[LedgerRecord, tuple[ItemUpdated, ...]]:
-        change, effect = order_change_of(placed), TRANSITIONS[previous, state]
+        change, effect = self._as_of_now(placed), TRANSITIONS[previous, state]
         lines = change.lines
         if effect.ordered:
             lines = self._with_customer_units(change.customer, list(lines), effect.ordered)
@@ -260,7 +265,7 @@ class Ordering:
         return tuple([replace(line, customer_units=units[line.item]) for line in lines])
 
     def _allocate(self, change: OrderChange) -> tuple[ItemUpdated, ...]:
-        added = move_stock(self._inventory, self._holds, change)
+        added = move_stock(self._inventory, self._holds, change, self._ledger.shifts.current)
         if not added:
             return ()
         if added > 0 or later_of(change).replaces:  # any other order has the current `uses`

@@ -17,6 +17,7 @@ from typing import Any
 
 from emporium.catalog import _overflow, audit_queries
 from emporium.catalog._archive_feed import ArchiveFeed
+from emporium.catalog._clock_reset import reset_clock
 from emporium.catalog._figures import figures_of
 from emporium.catalog.cache_keys import merged
 from emporium.catalog.expirer import Expirer
@@ -30,6 +31,7 @@ from emporium.catalog.state_machine import CatalogState
 from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
 from emporium.contracts._archive import ReadRows, StoreInfo
+from emporium.contracts._clock import ResetClock
 from emporium.contracts._extended import released_type
 from emporium.contracts._housekeeping import LimitRejections
 from emporium.contracts._ledger_rows import ROWS_LEVEL, RowTaken
@@ -142,6 +144,7 @@ class CatalogService:
             ChangeItem: self._change_or_forward,
             ForwardChange: self._forwarded_change,
             RegisterOrders: self._register,
+            ResetClock: self._reset_clock,
             shop.CreateItems: self._write_or_forward,
             shop.EditItems: self._write_or_forward,
             shop.ForwardItems: self._forwarded_write,
@@ -290,7 +293,7 @@ class CatalogService:
         """Commit a new order. Cache entries are invalidated early only if the stock suffices for
         all orders in flight, since a rejection invalidates nothing."""
         state, under_way = self.state, self._under_way
-        rule, stamp = state.ordering.rule, command.stamp
+        rule, stamp = state.ordering.rule, command.stamp + state.clock_shift
         basket = rule.basket(cart, stamp)
         rejected = rule.rejection(
             cart, basket, side, stamp, sells_within_stock=state.sells_within_stock
@@ -402,6 +405,12 @@ class CatalogService:
             (change.item,),
         )
 
+    def _reset_clock(self, context: Context, request: Request) -> Steps:
+        reset: ResetClock = request.payload
+        if _has_other_leader(context) and not reset.forwarded:
+            return self._forward(context, ResetClock(reset.dry_run, forwarded=True), "")
+        return reset_clock(self.state, context, reset)
+
     def _register(self, context: Context, request: Request) -> HeldReply | Steps:
         if not context.leading:
             return not_leader(context)
@@ -464,7 +473,7 @@ class CatalogService:
         return HeldReply(answer.fact, answer.index)
 
     def _stamp(self, context: Context) -> int:
-        """The stamped time of a command that is proposed now (PROTOCOL 3.3)."""
+        """The log time of a command that is proposed now (PROTOCOL 3.3)."""
         return max(self.state.stamp, self._push_clock or context.clock)
 
     def _repeat_index(self, context: Context) -> int:
@@ -557,7 +566,8 @@ class CatalogService:
         inventory = self.state.inventory
         names = dict.fromkeys(each for name in query.items for each in inventory.with_used(name))
         found = [self._item_found(inventory[name], context.applied) for name in names]
-        return HeldReply(offers_of(found, self._stamp(context)), context.applied)
+        time = self._stamp(context) + self.state.clock_shift
+        return HeldReply(offers_of(found, time), context.applied)
 
     def _item_found(self, item: Item, applied: int) -> ItemFound:
         return ItemFound(self.state.view(item, applied), item.bought - item.held + item.sold_back)

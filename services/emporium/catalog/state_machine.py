@@ -9,7 +9,7 @@ Invariants
 - The number of a new sale is the number of orders + 1: no gap, no duplicate.
 - A fenced take changes nothing but the stamp. Its request id stays free.
 - The pieces of every item balance after every command (`inventory.py`).
-- The stamp never goes back.
+- The stamp, which is log time, never goes back. Ledger rows and sale windows use `cluster_time`.
 """
 
 from __future__ import annotations
@@ -40,6 +40,7 @@ from emporium.catalog.outcomes import Outcomes
 from emporium.catalog.refusals import Refusals
 from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
+from emporium.contracts._clock import MIN_RESET_MS, ClockShifted, ShiftClock
 from emporium.contracts._housekeeping import ExpireBatch, LimitRejections
 from emporium.contracts._plain_purchases import as_cart, as_refusal
 from emporium.contracts.activity import InitialItem, ItemUpdated
@@ -90,7 +91,7 @@ class CatalogState:
     """The replicated state of the catalog: items, ledger, other outcomes, the registered order
     group. The sales are its rows, all else is its head."""
 
-    stamp: int  # newest stamped time, ms since 1970
+    stamp: int  # newest log time, in ms
     level: int  # the feature level
     inventory: Inventory
     sells_within_stock: bool  # a sale back of more pieces than the stock is refused, as in seed 002
@@ -120,6 +121,7 @@ class CatalogState:
             shop.ExpireHolds: self._apply_expiry,
             ExpireBatch: self._apply_expiry,
             LimitRejections: self._apply_limits,
+            ShiftClock: self._apply_shift,
             SetLevel: self._apply_level,
             MigratedCommand: self._apply_migrated,
         }
@@ -169,7 +171,7 @@ class CatalogState:
         if not self._capacity.pending:
             return outcome
         items = self._capacity.adjust()
-        self._item_writes.record_changes(index, self.stamp, items)
+        self._item_writes.record_changes(index, self.cluster_time, items)
         keys = tuple(dict.fromkeys((*outcome.keys, *cache_keys(items))))
         return Outcome(outcome.fact, keys, outcome.activity)
 
@@ -228,6 +230,16 @@ class CatalogState:
     def has_events(self) -> bool:
         """Whether the ledger's new rows are events."""
         return self.level >= EVENTS_LEVEL
+
+    @property
+    def clock_shift(self) -> int:
+        """Cluster time minus log time, in ms (PROTOCOL 3.3)."""
+        return self.ledger.shifts.current
+
+    @property
+    def cluster_time(self) -> int:
+        """The cluster time of the newest command."""
+        return self.stamp + self.ledger.shifts.current
 
     def view(self, item: Item, index: int) -> ItemView:
         """The item as readers of this feature level see it at log index `index`."""
@@ -296,11 +308,12 @@ class CatalogState:
     def refusal(self, request: TakeStock) -> TakeRefused | None:
         """The refusal that a take would get now; None: it would be a sale."""
         cart = as_cart(request)
-        return as_refusal(self._rejection(cart, self._rule.basket(cart, self.stamp), request.side))
+        basket = self._rule.basket(cart, self.cluster_time)
+        return as_refusal(self._rejection(cart, basket, request.side))
 
     def _rejection(self, cart: shop.PlaceOrder, basket: Basket, side: str) -> shop.Rejection | None:
-        within = self.sells_within_stock
-        found = self._rule.rejection(cart, basket, side, self.stamp, sells_within_stock=within)
+        within, time = self.sells_within_stock, self.cluster_time
+        found = self._rule.rejection(cart, basket, side, time, sells_within_stock=within)
         return None if found is None or self._earlier.waives(found.reason) else found
 
     def copies_of(self, name: str) -> tuple[str, ...]:
@@ -311,10 +324,19 @@ class CatalogState:
         had_events, had_counts = self.has_events, self._capacity.enabled
         self.level = max(self.level, levels.checked(command.level))
         if self.has_events and not had_events:
-            self._item_writes.record_baseline(index, self.stamp)
+            self._item_writes.record_baseline(index, self.cluster_time)
         if self._capacity.enabled and not had_counts:
             self._capacity.count_ledger(self.ledger, self.holds)
         return Outcome(command)
+
+    def _apply_shift(self, index: int, command: ShiftClock) -> Outcome:
+        """The fact is how far cluster time has moved."""
+        self._advance(command.stamp)
+        step = command.shift - self.clock_shift
+        if abs(step) < MIN_RESET_MS:
+            return Outcome(0)
+        self.ledger.add_event(index, self.stamp + command.shift, ClockShifted(command.shift))
+        return Outcome(step)
 
     def _apply_migrated(self, index: int, command: MigratedCommand) -> Outcome:
         record = commands.decode(command)
@@ -342,7 +364,7 @@ class CatalogState:
         if fenced := self._fenced(command.submitted):
             return Outcome(fenced)
         if isinstance(request, shop.SettleOrder):
-            return self.ordering.settle(index, self.stamp, request)
+            return self.ordering.settle(index, self.cluster_time, request)
         if known := self.known(request):
             return Outcome(known)
         return self._place(index, request, request, BUY)
@@ -352,13 +374,13 @@ class CatalogState:
     ) -> Outcome:
         """Decide a request under a new key. `cart` is the request as an order."""
         self.orders_seen += 1
-        basket = self._rule.basket(cart, self.stamp)
+        basket = self._rule.basket(cart, time := self.cluster_time)
         rejection = self._rejection(cart, basket, side)
         if rejection is None:
             # The row of a plain purchase is its own fingerprint.
             digest = fingerprint_digest(fingerprint_of(cart)).hex() if request is cart else ""
             append = None if self.has_events else self._earlier.add_sale
-            return self.ordering.place(index, self.stamp, cart, digest, side, append, basket)
+            return self.ordering.place(index, time, cart, digest, side, append, basket)
         if self._earlier.table_full:
             return Outcome(Overloaded(0))
         if self.overflow.table_with_room(early=is_early(rejection)) is None:
@@ -409,7 +431,7 @@ class CatalogState:
 
     def _apply_expiry(self, index: int, command: shop.ExpireHolds | ExpireBatch) -> Outcome:
         self._advance(command.stamp)
-        return self.ordering.expire(index, self.stamp, getattr(command, "lines", 0))
+        return self.ordering.expire(index, self.cluster_time, getattr(command, "lines", 0))
 
     # --- item batches ---
 
@@ -421,7 +443,7 @@ class CatalogState:
         fingerprint, rejection = fingerprint_of(request), self._item_writes.rejection(request)
         if rejection is None:
             digest = fingerprint_digest(fingerprint).hex()
-            return self._item_writes.write(index, self.stamp, request, digest)
+            return self._item_writes.write(index, self.cluster_time, request, digest)
         if self.outcomes.full:
             return Outcome(Overloaded(self.outcomes.next_free - self.stamp))
         self.outcomes.add(request.request_id, self.stamp, fingerprint, rejection)
@@ -455,7 +477,7 @@ class CatalogState:
         self._capacity.adjust([item])
         updated = ItemUpdated(item.item, request.price, request.restock)
         if self.has_events:
-            self._item_writes.record_changes(index, self.stamp, [item])
+            self._item_writes.record_changes(index, self.cluster_time, [item])
         return Outcome(ItemChanged(self.view(item, index)), cache_keys([item]), (updated,))
 
     # --- the automatic restock ---
@@ -470,7 +492,7 @@ class CatalogState:
             updates.append(ItemUpdated(item.item, None, pieces))
         self._capacity.adjust(items)
         if self.has_events:
-            self._item_writes.record_changes(index, self.stamp, items)
+            self._item_writes.record_changes(index, self.cluster_time, items)
         keys = dict.fromkeys(key for item in items for key in cache_keys([item]))
         return Outcome(ItemsRestocked(len(items)), tuple(keys), tuple(updates))
 

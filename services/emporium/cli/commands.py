@@ -27,6 +27,7 @@ GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
         "group": ("switchover", "group"),
         "pods": ("pods",),
         "upgrade": ("upgrade",),
+        "_reset_clock": ("reset-clock",),
     },
     "Inject faults": {
         "replicas": ("kill", "start", "pause", "resume"),

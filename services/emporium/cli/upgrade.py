@@ -7,10 +7,9 @@ import json
 import sys
 
 from emporium.admin import upgrade
-from emporium.admin._ca_option import add_ca_file
+from emporium.cli._operator_access import add_store_options, frontends_of
 from emporium.cli.console import Console
-from emporium.cli.options import Commands, add_data, add_json, folder_of
-from emporium.local.errors import CommandLineError
+from emporium.cli.options import Commands, add_json, folder_of
 from emporium.local.launcher import Launcher
 
 
@@ -30,9 +29,7 @@ def register(commands: Commands) -> None:
         " the store cannot be rolled back to an older release.",
     )
     for action in (status, finalize):
-        add_data(action)
-        upgrade.add_remote_options(action)
-        add_ca_file(action)
+        add_store_options(action)
         add_json(action)
         action.set_defaults(run=run)
     upgrade.add_wait(finalize)
@@ -50,18 +47,12 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
 
 
 def _frontends(arguments: argparse.Namespace) -> upgrade.Frontends:
-    if arguments.url and arguments.data:
-        raise CommandLineError("--url and --data cannot be combined")
-    if arguments.url:
-        return upgrade.remote(arguments)
-    folder = folder_of(arguments)
-    launcher = Launcher.running(folder)
-    if launcher.restarts_with_other_code():
+    frontends = frontends_of(arguments)
+    if not arguments.url and Launcher.running(folder_of(arguments)).restarts_with_other_code():
         Console(sys.stderr).line(
             "warning: `emporium up` runs another release and restarts crashed processes with that"
             " code, which a finalized store rejects. Run `down` and `up` soon. Until then, recover"
             " a crashed process with `emporium restart NAME`.",
             "yellow",
         )
-    endpoints = launcher.plan.of("frontend")
-    return upgrade.Frontends({each.name: each.url for each in endpoints}, folder.token())
+    return frontends

@@ -37,7 +37,7 @@ class ReadRows(Struct, frozen=True):
     problem: str = ""
     archiver: str = ""  # identifies the process; 0.3.0 lacks this field and those below
     uploading: bool = False  # the archive grows despite the `problem`
-    verified: int = 0  # cluster time of the archiver's last successful check; 0: none yet
+    verified: int = 0  # log time of the archiver's last successful check; 0: none yet
     failures: int = 0  # of this archiver since its start, including objects that it has repaired
     counted: int = 0  # the `failures` that a leader has already received; set by `CatalogLeader`
 
@@ -54,3 +54,10 @@ class RowPage(Struct, frozen=True):
     began: int  # the time of the group's first own row, or `now`
     store: StoreInfo
     silent_ms: int | None = None  # since any archiver succeeded at this leader; None from 0.3.0
+    clock_shift: int = 0
+    reset_row: int = 0  # of the newest clock reset
+
+    @property
+    def log_time(self) -> int:
+        """Unlike `now`, it measures durations across a clock reset."""
+        return self.now - self.clock_shift

@@ -8,6 +8,7 @@ from msgspec import Struct
 
 from emporium.contracts._attribute_kinds import level_of
 from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES, ItemAttributes, OrderAttributes
+from emporium.contracts._clock import ClockShifted
 from emporium.contracts._transitions import transition
 from emporium.replication.wire import Int64, Record
 
@@ -115,7 +116,7 @@ class _ExpiredBatch(Record, frozen=True):
 
 
 AnyChange: TypeAlias = OrderChange | ItemBatch | _ExtendedOrderChange | _ExtendedItemBatch
-RowChange: TypeAlias = AnyChange | _ExpiredBatch
+RowChange: TypeAlias = AnyChange | _ExpiredBatch | ClockShifted
 
 
 class LedgerEvent(Record, frozen=True):

@@ -6,6 +6,7 @@ from flask import Flask, Response, request
 
 from emporium.frontend.api import (
     _availability,
+    _clock,
     _order_reports,
     _sales,
     openapi,
@@ -32,7 +33,15 @@ def create_app(dependencies: FrontendDependencies) -> Flask:
     app = make_app(__name__, dependencies.limits, dependencies.metrics, known)
     for part in (routes_items, routes_orders, routes_cluster, routes_controls, routes_books):
         app.register_blueprint(part.blueprint(dependencies))
-    for part in (routes_events, routes_upgrade, _sales, _order_reports, _availability, routes_page):
+    for part in (
+        routes_events,
+        routes_upgrade,
+        _sales,
+        _order_reports,
+        _availability,
+        _clock,
+        routes_page,
+    ):
         app.register_blueprint(part.blueprint(dependencies))
     add_edition(app, dependencies.edition, "frontend", dependencies)
     app.wsgi_app = forwarded_prefix.PrefixedLinks(app.wsgi_app)  # type: ignore[method-assign]

@@ -41,6 +41,16 @@ class SalesSeries:
             samples[old] = merged.values()
             self._merged += len(merged)
 
+    def rewind(self, now_s: int, back_s: int) -> None:
+        """The clock was set back to `now_s`. Sales that now lie in the future move back with it."""
+        samples = self._samples
+        first = bisect_left(samples, (now_s + 1,))
+        earliest = samples[first - 1][0] if first else 0
+        samples[first:] = [
+            (min(max(second - back_s, earliest), now_s), units, revenue)
+            for second, units, revenue in samples[first:]
+        ]
+
     def points(self, now_s: int, last_s: int, utc_offset_s: int) -> Series:
         """The `last_s` seconds until `now_s`, or with 0 the time from the first sale to the last.
         Intervals are aligned with the clock at that offset from UTC."""

@@ -10,6 +10,7 @@ from heapq import nlargest
 from typing import Final, get_args
 
 from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES
+from emporium.contracts._clock import ClockShifted
 from emporium.contracts._used_items import as_ordered
 from emporium.contracts.catalog_requests import SELL
 from emporium.contracts.events import (
@@ -59,6 +60,9 @@ class SalesTally:
             elif isinstance(change, _ExpiredBatch):
                 self.orders[HELD] -= len(change.orders)
                 self.orders[EXPIRED] += len(change.orders)
+            elif isinstance(change, ClockShifted):
+                back_ms = self.ledger.shifts.at(record.number - 1) - change.shift
+                self.series.rewind(record.stamp // 1000, back_ms // 1000)
             else:
                 self._note_starts(change)
         self.counted += len(texts)

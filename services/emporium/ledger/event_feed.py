@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from emporium.contracts._clock import ClockShifted
 from emporium.contracts.events import _ExpiredBatch
 from emporium.contracts.failures import Unavailable
 from emporium.contracts.shop_requests import CursorInvalid, FeedEntry, FeedPage, ReadFeed
@@ -47,8 +48,9 @@ def read_feed(ledger: Ledger, query: ReadFeed) -> FeedPage | CursorInvalid | Una
             if isinstance(change, _ExpiredBatch):  # a cursor cannot split it
                 for placed in OrderBook(ledger).placements_of(change.orders):
                     size += payload_bytes(placed)
-                    entries.append(FeedEntry(position, record.stamp, expiry_of(placed)))
-            else:
+                    expiry = ledger.shifts.moved(expiry_of(placed), placed.number, record.number)
+                    entries.append(FeedEntry(position, record.stamp, expiry))
+            elif not isinstance(change, ClockShifted):
                 size += payload_bytes(record)
                 entries.append(FeedEntry(position, record.stamp, change))
             if ended := (len(entries) >= PAGE_ROWS or size >= PAGE_BYTES) and not continues(record):

@@ -9,9 +9,11 @@ from __future__ import annotations
 from typing import Final
 from zlib import crc32
 
+from emporium.contracts._clock import ClockShifted
 from emporium.contracts.events import OrderChange, RowChange, _ExpiredBatch, _ExtendedOrderChange
 
 BASELINE_END: Final = "\tbaseline"
+CLOCK_SHIFTS: Final = "\tclock"  # a secondary key
 _NEIGHBORS: Final = 16  # bounds the rows that the lookup of an expiry reads
 
 
@@ -59,7 +61,9 @@ def indexed(key: str, change: RowChange) -> str:
         return "\n".join([key, *map(of_expiries, firsts), *totals])
     if type(change) is _ExtendedOrderChange and change.attributes.replaces and not change.previous:
         key += f"\n{of_successor(change.attributes.replaces)}"
-    if not isinstance(change, OrderChange) or not change.customer or not change.sign:
+    if not isinstance(change, OrderChange):
+        return f"{key}\n{CLOCK_SHIFTS}" if type(change) is ClockShifted else key
+    if not change.customer or not change.sign:
         return key
     customer = of_customer(change.customer)
     units = [of_units(customer, line.item) for line in change.lines]

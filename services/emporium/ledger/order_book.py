@@ -300,6 +300,8 @@ class OrderBook:
         """The order in the state that the record `latest` gave it, with its successor."""
         change = order_change_of(latest)
         order, successor = order_of(placed, change.state), later_of(change).replaced_by
+        until = self._last if change.state == HELD else latest.number
+        order = self._ledger.shifts.moved(order, placed.number, until)
         if change.state == EXPIRED and not successor:
             successor = self._successor(change.number)
         return with_later(order, replaced_by=successor) if successor else order

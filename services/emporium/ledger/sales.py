@@ -24,11 +24,13 @@ from typing import Any
 import msgspec
 from msgspec.structs import astuple
 
+from emporium.contracts._clock import ClockShifted
 from emporium.contracts.catalog_requests import SIDES, LedgerRecord, Sale
 from emporium.contracts.events import LedgerEvent, OrderChange, RowChange
 from emporium.ledger import event_keys
+from emporium.ledger._clock_shifts import ClockShifts
 from emporium.ledger.json_text import BadState, dump
-from emporium.ledger.records import order_count
+from emporium.ledger.records import change_of, order_count
 from emporium.replication import unsupported
 from emporium.replication.rows import Rows
 from emporium.replication.wire import Unsupported
@@ -186,6 +188,7 @@ class Ledger:
         self._last_index = 0  # log index at which the newest sale was applied
         self._placed_in: deque[int] = deque(maxlen=_RECENT_ORDERS)  # row numbers
         self._visible: dict[int, int] = {}  # the last answers of `visible`, by index
+        self._shifts: ClockShifts | None = None
 
     @property
     def length(self) -> int:
@@ -196,6 +199,14 @@ class Ledger:
     def rows(self) -> Rows:
         """The underlying rows, for lookups by secondary key."""
         return self._rows
+
+    @property
+    def shifts(self) -> ClockShifts:
+        """The clock resets, which are read from the rows when they are first needed."""
+        if self._shifts is None:
+            rows = self._rows.matching_numbers(event_keys.CLOCK_SHIFTS, newest_first=True)
+            self._shifts = ClockShifts(map(self.record, rows))
+        return self._shifts
 
     def fits(self, sale: LedgerRecord, text: str = "") -> bool:
         """Whether `sale` is the next one of this ledger and has a new request id. `text` is its
@@ -221,6 +232,8 @@ class Ledger:
             if (orders := order_count(record)) > self.orders:
                 self.orders = orders
                 self._placed_in.append(record.number)
+            elif type(change_of(record)) is ClockShifted:
+                self._shifts = None
         self.chain, self._last_index = rows[-1][0].chain, index
 
     def append(self, index: int, sale: LedgerRecord, text: str = "") -> None:
@@ -251,6 +264,8 @@ class Ledger:
         self._rows.append(event_keys.indexed(key, change), f'{hashed[:-1]},"{chain}",{index}]')
         if orders > self.orders:
             self._placed_in.append(number)
+        elif type(change) is ClockShifted:
+            self._shifts = None
         self.orders, self.chain, self._last_index = orders, chain, index
         return LedgerEvent(*fields, chain)
 
@@ -341,6 +356,7 @@ class Ledger:
         `chain`. Raises BrokenLedger when the table has others."""
         self._rows.resume(length)
         self._placed_in.clear()
+        self._shifts = None
         last = self.sale(length)
         first = self.sale(1)
         begins = (

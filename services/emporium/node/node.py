@@ -33,6 +33,9 @@ class Context(Protocol):
     def clock(self) -> int:
         """The group's time, ms since 1970, with which a leader stamps (`stamps.StampedTime`)."""
 
+    def wall_clocks(self) -> tuple[int, dict[int, int]]:
+        """See `StampedTime.wall_clocks`."""
+
     @property
     def replica(self) -> int:
         """Own id."""
@@ -265,7 +268,7 @@ class Node(Timed, Deposable):
         """Return the core's status, the role's, and how many replies are held."""
         held = {"held_replies": len(self._held)}
         offset = {"clock_offset_seconds": round(self.core.time.offset_ms / 1000, 3)}
-        status = {**self.core.status(), **self.service.status(), **held, **offset}
+        status = {**self.core.status(), **offset, **self.service.status(), **held}
         return status | self._stalls.fields(self.core.replica, status)
 
     # --- the context of the service ---
@@ -279,6 +282,10 @@ class Node(Timed, Deposable):
     def clock(self) -> int:
         """See `Context`."""
         return self.core.time.now()
+
+    def wall_clocks(self) -> tuple[int, dict[int, int]]:
+        """See `Context`."""
+        return self.core.time.wall_clocks()
 
     @property
     def replica(self) -> int:

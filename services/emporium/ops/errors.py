@@ -20,6 +20,7 @@
     │   ├── VotersBusy            409 voters-busy         the voters can't be changed yet
     │   ├── FaultRefused          409 fault-refused       an operator's fault can't be made here
     │   ├── SwitchoverRefused     409 switchover-refused  the chosen replica can't lead now
+    │   ├── ClocksDisagree        409 clocks-disagree     no majority has the same time
     │   ├── UpgradeBlocked        409 upgrade-blocked     a process is outdated or unreachable
     │   ├── FeatureNotEnabled     409 feature-not-enabled the feature level is too low
     │   ├── TooLarge              413 too-large           the body is over the limit
@@ -285,6 +286,14 @@ class SwitchoverRefused(RequestError):
     status = 409
     slug = "switchover-refused"
     title = "Switchover failed"
+
+
+class ClocksDisagree(RequestError):
+    """Cluster time cannot be reset; the detail lists the clocks of the catalog's voters."""
+
+    status = 409
+    slug = "clocks-disagree"
+    title = "Clocks disagree"
 
 
 class UpgradeBlocked(RequestError):

@@ -36,7 +36,7 @@ def response(
 
 
 class CatalogTime:
-    """A lower bound of cluster time. It continues the newest stamp of the catalog's leader while
+    """A lower bound of log time. It continues the newest stamp of the catalog's leader while
     that leader is silent."""
 
     def __init__(self, watch: CatalogWatch) -> None:
@@ -58,7 +58,7 @@ class CatalogTime:
 
     def reached(self, now: float) -> int:
         """A stamp that the catalog has reached by `now`."""
-        # The catalog's clock may be slower than this one, and cluster time slower than that clock.
+        # The catalog's clock may be slower than this one, and log time slower than that clock.
         continued = self._stamp + int((now - self._seen_at) / DRIFT**2)
         newest = self._watch.stamp  # includes responses, such as that to the registration
         return max(continued, newest) if newest > self._inherited else continued

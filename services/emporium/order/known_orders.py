@@ -41,6 +41,13 @@ class KnownOrders:
         sale = self._state.orders.sale(number)
         return self._sequencer.sale(number) if sale is None and self.sold else sale
 
+    def clock_shift(self, row: int) -> int:
+        """The clock shift with which a known row was written."""
+        for first, shift in self._sequencer.clock_shifts:
+            if self._state.watermark < first <= row:
+                return shift
+        return self._state.orders.shifts.at(row)
+
     def find(self, request_id: str) -> LedgerRecord | None:
         """The row under this request id."""
         sale = self._state.orders.find(request_id)

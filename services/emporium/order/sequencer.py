@@ -12,6 +12,7 @@ never more than BUFFER_LIMIT.
 
 from __future__ import annotations
 
+from emporium.contracts._clock import ClockShifted
 from emporium.contracts.catalog_requests import LedgerRecord, Sale
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.ledger._received_rows import required_level
@@ -37,6 +38,7 @@ class SaleSequencer:
         self._numbers: dict[str, int] = {}  # those of the buffer, by request id
         self.recorded = self.proposed = self.reach = watermark
         self.reach_chain = chain
+        self.clock_shifts: list[tuple[int, int]] = []  # the row and shift of resets, newest first
         self._conflict: LedgerRecord | None = None
 
     def add(self, sale: LedgerRecord, text: str = "") -> bool:
@@ -128,6 +130,8 @@ class SaleSequencer:
                 return
             if isinstance(sale, Sale):
                 check_side(sale.number, sale.side)  # before it is acknowledged or proposed
+            elif type(sale.change) is ClockShifted:
+                self.clock_shifts.insert(0, (sale.number, sale.change.shift))
             self.reach, self.reach_chain = sale.number, sale.chain
 
     def _drop(self, number: int) -> None:

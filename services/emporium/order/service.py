@@ -202,6 +202,7 @@ class OrderService(Prefetching):
             - orders.orders_at(orders.visible(first - 1)),
             "ledger_mismatch": bool(self._follower.mismatch),
             "copying_ledger": self._follower.copying,
+            "clock_offset_seconds": 0.0,  # only the catalog keeps cluster time
             "unlinked": self.watch.leader >= 0
             and not (self._follower.registered or self._follower.copying),
         }

@@ -83,7 +83,7 @@ class _Submission:
     uncertain: bool = False  # an earlier request with its key has an unknown outcome
     numbers: list[int] = field(default_factory=list)  # of its attempts
     sent_at: float = 0.0  # of the first attempt
-    sent_stamp: float = math.inf  # the cluster time then, at the least
+    sent_stamp: float = math.inf  # the log time then, at the least
     outcome: object = None
     decided_at: float = 0.0
     waiters: list[CorrelationId] = field(default_factory=list)  # its own handler
@@ -95,7 +95,7 @@ class _Submission:
 class Submissions:
     """The requests in flight. `next_number` numbers the attempts, and `leader_changed` is called
     when a response names a newer catalog leader. `committing` tells whether a ledger row is in an
-    undecided proposal, and `cluster_time` is a lower bound of that time."""
+    undecided proposal, and `cluster_time` is a lower bound of the catalog's log time."""
 
     def __init__(
         self,
@@ -219,7 +219,8 @@ class Submissions:
             return None
         if isinstance(request, Purchase) and isinstance(outcome, LedgerRecord):
             joined = yield from self._joined(context, submission, outcome.number, outcome.chain)
-            return _purchases.response(request, outcome, submission.sent_stamp) if joined else None
+            sent = submission.sent_stamp + self._orders.clock_shift(outcome.number)
+            return _purchases.response(request, outcome, sent) if joined else None
         if isinstance(outcome, OrderResult):
             joined = yield from self._joined(context, submission, outcome.sequence, outcome.chain)
             return outcome if joined else None

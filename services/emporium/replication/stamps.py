@@ -1,4 +1,4 @@
-"""Stamped time: the time of a group, by which deadlines pass and refusals age (PROTOCOL 3.3).
+"""Log time: the time of a group, by which deadlines pass and refusals age (PROTOCOL 3.3).
 
 It isn't the wall clock of the leader: wrong clocks must neither make time jump nor stop it. In a
 leader it goes on with the monotonic clock, less the drift that is allowed, from the newest stamp
@@ -9,6 +9,9 @@ long an outage has lasted. The latest of them becomes its ceiling, which is not 
 clock. From then on the ceiling gains at most the allowed drift on the monotonic clock, so a step is
 slewed. Followers keep a ceiling too, so that a failover does not adopt a step.
 
+After `emporium reset-clock`, the wall clocks are read minus the state's `clock_shift`. Log time
+itself does not move, so older stamps and deadlines keep their meaning.
+
 Invariants
 - It never goes back, and never stands still in a leader.
 - It runs no faster than real time, but for catching up with the ceiling or another leader's stamp.
@@ -16,10 +19,21 @@ Invariants
 
 from __future__ import annotations
 
+from typing import Final, Protocol, runtime_checkable
+
 from emporium.replication.settings import DRIFT
 from emporium.replication.state import ReplicaState
 from emporium.replication.state_machine import StateMachine
 from emporium.replication.voters import reached_by_majority
+
+_AGREEMENT_MS: Final = 5_000  # between clocks, in addition to the age of a heartbeat
+
+
+@runtime_checkable
+class _Shifted(Protocol):
+    @property
+    def clock_shift(self) -> int:
+        """What right wall clocks are ahead of log time, in ms."""
 
 
 class StampedTime:
@@ -31,14 +45,19 @@ class StampedTime:
         self._at = replica.now
         self._value = self._ceiling = 0.0  # ms since 1970, as of `_at`; 0: not known yet
         self._reached = 0  # by the clocks of a majority; 0: too few are known
+        self._shifted = machine if isinstance(machine, _Shifted) else None
+        self._shift = 0
+        self._first_epoch = 0  # whose heartbeats count
 
     def begin(self) -> None:
         """A leadership begins, no earlier than any stamp that is known here."""
+        self._adopt_shift()
         self._follow()
 
     def now(self) -> int:
         """The group's time in ms since 1970. In a replica that doesn't lead: the newest stamp in
         its state."""
+        self._adopt_shift()
         if not self.replica.open:
             self._follow()
             return self.machine.stamp
@@ -54,10 +73,29 @@ class StampedTime:
         as of the last `now`; 0 in a replica that doesn't lead."""
         return self._reached - self._value if self.replica.open and self._reached else 0.0
 
+    def wall_clocks(self) -> tuple[int, dict[int, int]]:
+        """The time on which a majority of the voters agree, or 0, and their known clocks by id."""
+        clocks, majority = self._voters_clocks(), self.replica.voters.majority
+        reached = reached_by_majority(list(clocks.values()), majority)
+        tolerance = _AGREEMENT_MS + self.replica.settings.heartbeat_interval_ms
+        agreeing = sum(abs(clock - reached) <= tolerance for clock in clocks.values())
+        return reached if agreeing >= majority else 0, clocks
+
+    def _adopt_shift(self) -> None:
+        """After a reset, trust the clocks again as at a start. A time far beyond them is that of a
+        former leader, which never reached the log."""
+        if self._shifted is None or self._shifted.clock_shift == self._shift:
+            return
+        self._shift, self._ceiling = self._shifted.clock_shift, 0.0
+        latest = max([self.replica.clock, *self._voters_clocks().values()])
+        if self._value + self._shift > latest + _AGREEMENT_MS:
+            self._value, self._first_epoch = 0.0, self.replica.epoch
+
     def _follow(self) -> None:
         """Keep up with the leaders' stamps and with the clocks, for a later leadership."""
         heartbeats = (peer.heartbeat for peer in self.replica.peers.values())
-        self._advance(max([self.machine.stamp, *(each.stamp for each in heartbeats if each)]))
+        stamps = [each.stamp for each in heartbeats if each and each.epoch >= self._first_epoch]
+        self._advance(max([self.machine.stamp, *stamps]))
 
     def _advance(self, stamp: int) -> None:
         """Go on to the present, and to `stamp`. With at most f wrong clocks of 2f + 1, a right
@@ -65,9 +103,9 @@ class StampedTime:
         replica = self.replica
         passed, self._at = replica.now - self._at, replica.now
         self._value = max(self._value + passed / DRIFT if self._value else 0.0, float(stamp))
-        clocks = self._voters_clocks()
+        clocks = [clock - self._shift for clock in self._voters_clocks().values()]
         self._reached = reached_by_majority(clocks, replica.voters.majority)
-        latest = float(max([replica.clock, *clocks]))
+        latest = float(max([replica.clock - self._shift, *clocks]))
         if self._ceiling:
             if not self._reached:  # the right clocks may be out of reach
                 latest = max(latest, self._ceiling + passed / DRIFT)
@@ -75,13 +113,15 @@ class StampedTime:
         elif self._reached:
             self._ceiling = max(self._value, latest)
 
-    def _voters_clocks(self) -> list[int]:
+    def _voters_clocks(self) -> dict[int, int]:
         replica = self.replica
-        clocks = [
-            peer.heartbeat.clock
+        clocks = {
+            peer.id: peer.heartbeat.clock
             for peer in replica.peers.values()
             if peer.heartbeat is not None
             and replica.alive(peer)
             and replica.counts(peer.id, peer.incarnation)
-        ]
-        return [*clocks, replica.clock] if replica.voter else clocks
+        }
+        if replica.voter:
+            clocks[replica.id] = replica.clock
+        return clocks

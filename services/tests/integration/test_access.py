@@ -109,6 +109,7 @@ ROUTES = {
         PUT /v1/cluster/leaders/<role>      /v1/cluster/leaders/order
         GET /v1/cluster/upgrade
         POST /v1/cluster/finalize
+        GET,POST /v1/cluster/clock
         POST /v1/scenarios/<number>         /v1/scenarios/1
         GET /v1/digest
         GET,POST,DELETE /v1/faults

@@ -9,6 +9,7 @@ from emporium.catalog._archive_feed import page_of
 from emporium.catalog.state_machine import CatalogState, data_set
 from emporium.contracts import shop_requests as shop
 from emporium.contracts._archive import ReadRows, StoreInfo
+from emporium.contracts._clock import ShiftClock
 from emporium.contracts.activity import InitialItem
 from emporium.replication import levels, wire
 from emporium.storage.row_table import RowsOfFile
@@ -41,7 +42,11 @@ class Shop:
             self.now, self.index = self.now + 1000, self.index + 1
             lines = (shop.CartLine("ticket", 1),)
             cart = shop.PlaceOrder(f"key-{self.now}", lines, "Zoë\u2028", hold_seconds)
-            self.state.ordering.place(self.index, self.now, cart, "00")
+            self.state.ordering.place(self.index, self.now + self.state.clock_shift, cart, "00")
+
+    def shift_clock(self, shift):
+        self.index += 1
+        self.state.apply(self.index, wire.encode(ShiftClock(self.now, shift)))
 
     def write(self, request):
         self.now, self.index = self.now + 1000, self.index + 1

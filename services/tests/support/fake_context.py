@@ -69,6 +69,7 @@ class FakeContext(Timed):
     applied: int = 2
     visible_index: int = 1_000_000
     stopwatch: Any = float
+    wall_ahead_ms: int = 0  # of `clock`
     proposed: list[tuple[object, str]] = field(default_factory=list)
     early_keys: list[tuple[str, ...]] = field(default_factory=list)  # of each proposal
     reads: list[tuple[object, str]] = field(default_factory=list)
@@ -125,6 +126,11 @@ class FakeContext(Timed):
         """The messages to other groups since the last look."""
         pushes, self.pushes = self.pushes, []
         return pushes
+
+    def wall_clocks(self) -> tuple[int, dict[int, int]]:
+        """Those of a sole voter."""
+        wall = self.clock + self.wall_ahead_ms
+        return wall, {self.replica: wall}
 
     def take_calls(self) -> list[Call]:
         """The calls since the last look."""

@@ -153,9 +153,9 @@ class Archiver:
         """The header that the next object follows."""
         tip, unmarked, self._unmarked = end.tip, self._unmarked, None
         if tip is None:
-            origin = Origin(page.began, page.length, page.inherited)
+            origin = Origin(page.began, page.length, page.inherited, page.reset_row)
             if self.history and self.history.branch > 1:  # nobody has chosen it as a successor
-                origin = Origin(page.now, page.length)
+                origin = Origin(page.now, page.length, reset_row=page.reset_row)
             tip = Header(VERSION, origin, page.store, page.store.base)
         elif end.doubt:  # it may have had more rows, and is incomplete until it has them again
             tip = replace(tip, origin=replace(tip.origin, rows=max(tip.origin.rows, page.length)))
@@ -212,7 +212,7 @@ class Archiver:
 
     @property
     def verified(self) -> int:
-        """The time of the last successful check of the current history, or 0."""
+        """The log time of the last successful check of the current history, or 0."""
         own = self._maintenance
         return own.verified if own and own.history == self.history else 0
 
@@ -287,4 +287,4 @@ def _is_current(tip: Header, page: RowPage) -> bool:
 def _as_of(page: RowPage, header: Header, before: Header) -> Header:
     """Add the times. `written` orders the markers, so it increases even if the clock does not."""
     complete = page.now if header.last >= page.length else 0
-    return replace(header, written=max(before.written + 1, page.now), complete=complete)
+    return replace(header, written=max(before.written + 1, page.log_time), complete=complete)

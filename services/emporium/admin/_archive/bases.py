@@ -55,17 +55,18 @@ class Maintenance:
         self._say, self._damaged = say, damaged
         self._read: dict[str, _Read] = {}  # by run
         self._base = self._read_since = 0
-        self.verified = 0  # the time at which the last successful check began
+        self.verified = 0  # the log time at which the last successful check began
 
     def run(self, tip: Header) -> Iterator[None]:
         """Do what is due for the rows up to `tip`. Yields after a large object's worth of rows, so
         that the caller sets the pace. Raises LocalError."""
         history, interval = self.history, self._retention.base_interval_hours * HOUR_MS
-        now = read_after(self._source, history, tip.last, tip.chain).now
+        page = read_after(self._source, history, tip.last, tip.chain)
+        now, age = page.log_time, abs(page.now - tip.origin.time)  # the clock may have been reset
         tips = {rows: run.tip() for rows, run in history.bases().items()}
         complete = {rows: each.written for rows, each in tips.items() if each and each.last == rows}
         base = max(tips, default=0)
-        written = max((each.written for each in tips.values() if each), default=tip.origin.time)
+        written = max((each.written for each in tips.values() if each), default=now - age)
         if now - written >= interval:
             base = max(base, tip.last)
         if base != self._base or now - self._read_since >= interval:

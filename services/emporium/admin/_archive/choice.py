@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from emporium.admin._archive.layout import History, Say
+from emporium.admin._archive.layout import Header, History, Say
 from emporium.admin._archive.markers import find_end
 from emporium.admin._backup.object_store import Objects
 from emporium.contracts._attribute_kinds import time_text
@@ -31,7 +31,7 @@ class Survey:
                 not end.tip and not is_url(objects.url) and "ledger" in objects.names(history.name)
             ):
                 self.doubts[history.name] = f"{objects.url}/{history.ledger.prefix} is empty"
-        self.tips = dict(sorted(tips.items(), key=lambda each: each[1].origin.time))
+        self.tips = dict(sorted(tips.items(), key=lambda each: each[1].origin.rank))
 
     def names(self) -> list[str]:
         """Every history. Raises LocalError if there is none."""
@@ -64,11 +64,14 @@ class Survey:
         return name
 
     def rivals(self, name: str, began: int) -> list[str]:
-        """The other used histories whose stores ran after this one began."""
+        """The other used histories whose stores ran after this one began. The times of an
+        ancestor that ended before a clock reset prove nothing."""
+        reset_row = self.tips[name].origin.reset_row if name in self.tips else 0
         return [
             other
             for other, tip in self.tips.items()
             if other != name and tip.is_used and max(tip.stamp, tip.complete or tip.written) > began
+            if not (tip.last < reset_row and self._includes(name, other))
         ]
 
     def describe(self, name: str) -> str:
@@ -88,7 +91,7 @@ class Survey:
         """The most likely history, and any reason to doubt it."""
         tips = self.tips
         used = [name for name, tip in tips.items() if tip.is_used or self._may_be_cut(name)]
-        begun = [name for name in used if not until or tips[name].origin.time <= until]
+        begun = [name for name in used if not until or _may_have_begun(tips[name], until)]
         *earlier, name = begun or used[:1] or list(tips)[-1:]
         tip = tips[name]
         if tip.is_partial:
@@ -113,3 +116,8 @@ class Survey:
         if not its.is_used or its.chain == tip.chain:
             return True
         return its.last < tip.last and History(self.objects, name).chain_at(its.last) == its.chain
+
+
+def _may_have_begun(tip: Header, time: int) -> bool:
+    was_set_back = 0 < (tip.complete or 0) < tip.origin.time
+    return tip.origin.time <= time or was_set_back

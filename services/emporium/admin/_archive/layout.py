@@ -59,6 +59,12 @@ class Origin(msgspec.Struct, frozen=True):
     time: int
     rows: int
     inherited: int = 0  # the rows that its store was restored with
+    reset_row: int = 0  # of the newest clock reset until then
+
+    @property
+    def rank(self) -> tuple[int, int]:
+        """A history sorts after its ancestors, even if their clock was ahead."""
+        return self.reset_row, self.time
 
 
 class Header(msgspec.Struct, frozen=True):
@@ -71,7 +77,7 @@ class Header(msgspec.Struct, frozen=True):
     last: int = 0  # the row that `chain`, `orders` and `stamp` describe
     orders: int = 0
     stamp: int = 0
-    written: int = 0
+    written: int = 0  # in log time, which a clock reset does not move
     complete: int | None = None  # when the store had no further row; 0: unknown; None: from 0.3.0
 
     @property

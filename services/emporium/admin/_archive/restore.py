@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import argparse
+import tempfile
 import time
-from bisect import bisect_right
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
-from itertools import chain
+from itertools import chain, islice
 from pathlib import Path
+from typing import IO
 
 from emporium.admin._archive.choice import Survey
 from emporium.admin._archive.layout import BadObject, Header, History, Say
@@ -37,6 +38,7 @@ from emporium.ops.errors import JournalError
 from emporium.ops.terminal import plural
 from emporium.order.state_machine import OrderState
 from emporium.replication import levels
+from emporium.replication.rows import PAGE_ROWS
 from emporium.replication.wire import Unsupported
 from emporium.storage.restore import write_rows
 from emporium.storage.row_table import RowsOfFile
@@ -154,8 +156,9 @@ def read_history(
         if any(store.replicas.get(role) not in GROUP_SIZES for role in GROUPS):
             raise BadObject(f"history {name} has the invalid replica counts {store.replicas}")
         pages = _all_pages(chosen, tip, survey.doubts.get(name, ""), warn)
-        rows = chain.from_iterable(_pages(pages, tip, until, warn, progress, undone))
-        stored = _stored(table, rows)
+        with tempfile.TemporaryFile("w+", encoding="utf-8", newline="\n", dir=scratch) as later:
+            kept = _pages(pages, tip, until, warn, progress, undone, later)
+            stored = _stored(table, chain.from_iterable(kept))
         if (end := stored.text(tip.last)) and decode_row(end).chain != tip.chain:
             raise BadObject(f"row {tip.last} does not have the hash in the marker of {name}")
         states = _rebuild(stored, store, progress)
@@ -172,7 +175,7 @@ def read_history(
         raise LocalError(f"cannot restore {objects.url}: {error}", "nothing was changed") from None
     finally:
         progress("")
-    ledger, stamp = states[0].ledger, states[0].stamp
+    ledger, stamp = states[0].ledger, states[0].cluster_time
     machines: dict[str, CatalogState | OrderState] = {"catalog": states[0], "order": states[1]}
     catalog, order = (
         replace(
@@ -201,6 +204,8 @@ def read_history(
     first = next((each.stamp for each in changes if each.stamp), tip.origin.time)
     baseline = ledger.find(BASELINE_END)
     earliest = (baseline and baseline.stamp) or min(first, tip.origin.time)
+    if ledger.shifts.last_row:
+        earliest = min(earliest, ledger.record(ledger.shifts.last_row).stamp)
     return Restored(backup, chosen, survey.tips, table, earliest, undone)
 
 
@@ -211,31 +216,57 @@ def _pages(
     warn: Say,
     progress: Progress,
     undone: list[str],
+    later: IO[str],
 ) -> Iterator[list[str]]:
-    """The verified rows up to the time `until`. `undone` gets warnings about the others."""
-    stamp = 0
+    """The verified rows up to the last whose time is at most `until`. `undone` gets warnings about
+    the others. Those wait in the file `later`, because a clock reset may follow them."""
+    stamp = first_later = newest = 0
     try:
         for rows in pages:
             last = decode_row(rows[-1])
+            newest = last.stamp
             progress(f"verifying rows: {last.number:,} of {max(tip.last, last.number):,}")
-            if until and last.stamp > until:
-                count = bisect_right(rows, until, key=lambda row: decode_row(row).stamp)
-                stamp = decode_row(rows[count - 1]).stamp if count else stamp
-                if not stamp and until < tip.origin.time:
-                    earliest = time_text(min(decode_row(rows[count]).stamp, tip.origin.time))
-                    raise LocalError(f"--until {time_text(until)} must be {earliest} or later")
+            if count := _count_until(rows, until):
+                if first_later:
+                    yield from _drained(later)
+                stamp, first_later = decode_row(rows[count - 1]).stamp, 0
                 yield rows[:count]
-                progress("reading the later rows")
-                undone += undone_changes(chain([rows[count:]], pages))
-                return
-            stamp = last.stamp
-            yield rows
-    except BadObject as error:
-        if not until or stamp < until:
+            if count < len(rows):
+                first_later = first_later or decode_row(rows[count]).stamp
+                later.writelines(f"{row}\n" for row in rows[count:])
+    except LocalError as error:
+        if first_later and newest <= tip.stamp:  # otherwise the unread rows include a reset
+            undone.append(
+                f"cannot list all confirmations and cancellations that are undone: {error}"
+            )
+        elif not isinstance(error, BadObject):
+            raise
+        elif not until or stamp < until:
             hint = "nothing was changed; recover the object, for example from an earlier version"
             rest = f", or discard all later changes with --until {time_text(stamp)}"
             raise LocalError(str(error), hint + rest * bool(stamp)) from None
-        warn(f"{error}; the restore ends before it")
+        else:
+            warn(f"{error}; the restore ends before it")
+    if first_later and not stamp and until < tip.origin.time:
+        earliest = time_text(min(first_later, tip.origin.time))
+        raise LocalError(f"--until {time_text(until)} must be {earliest} or later")
+    undone += undone_changes(_drained(later))
+
+
+def _count_until(rows: list[str], until: int) -> int:
+    count = len(rows)
+    while until and count and decode_row(rows[count - 1]).stamp > until:
+        count -= 1
+    return count
+
+
+def _drained(file: IO[str]) -> Iterator[list[str]]:
+    """The file's rows in pages. It is empty afterwards."""
+    file.seek(0)
+    while rows := [line[:-1] for line in islice(file, PAGE_ROWS)]:
+        yield rows
+    file.seek(0)
+    file.truncate()
 
 
 def _all_pages(history: History, tip: Header, doubt: str, warn: Say) -> Iterator[list[str]]:

@@ -75,7 +75,7 @@ def _check_not_continued(
         with open_target(given.archive, patient=True) as own:
             tips = tips | Survey(own).tips
     for name, tip in tips.items():
-        if tip.origin.time > chosen.origin.time and tip.last > tip.origin.inherited == rows:
+        if tip.origin.rank > chosen.origin.rank and tip.last > tip.origin.inherited == rows:
             raise LocalError(
                 f"this state was restored before, and history {name} has continued from it",
                 "set restore.from to its archive, and remove restore.until and restore.history; to"

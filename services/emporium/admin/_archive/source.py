@@ -131,7 +131,8 @@ def next_object(
             break
     end = decode_row(rows[-1])
     tip = replace(tip, last=end.number, chain=end.chain, orders=order_count(end), stamp=end.stamp)
-    return replace(tip, store=page.store, written=page.now), [with_index(row, 0) for row in rows]
+    header = replace(tip, store=page.store, written=page.log_time)
+    return header, [with_index(row, 0) for row in rows]
 
 
 def _in_whole_entries(rows: Sequence[str]) -> int:

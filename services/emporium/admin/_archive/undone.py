@@ -9,7 +9,6 @@ from typing import Final
 from emporium.contracts.events import CANCELLED, CONFIRMED, OrderChange
 from emporium.ledger.records import change_of, order_count, places_order
 from emporium.ledger.sales import decode_rows
-from emporium.local.errors import LocalError
 from emporium.ops.terminal import plural
 
 MAX_NAMED: Final = 50
@@ -22,16 +21,13 @@ _ADVICE: Final = {
 def undone_changes(omitted: Iterable[list[str]]) -> Iterator[str]:
     """Warnings about these pages of rows, which follow the restored rows."""
     kept, counts, named = -1, Counter[str](), defaultdict[str, list[str]](list)
-    try:
-        for record in (each for rows in omitted for each in decode_rows(rows)):
-            if kept < 0:
-                kept = order_count(record) - places_order(record)
-            if isinstance(change := change_of(record), OrderChange) and change.number <= kept:
-                counts[change.state] += 1
-                if counts[change.state] <= MAX_NAMED:
-                    named[change.state].append(str(change.number))
-    except LocalError as error:
-        yield f"cannot list all confirmations and cancellations that are undone: {error}"
+    for record in (each for rows in omitted for each in decode_rows(rows)):
+        if kept < 0:
+            kept = order_count(record) - places_order(record)
+        if isinstance(change := change_of(record), OrderChange) and change.number <= kept:
+            counts[change.state] += 1
+            if counts[change.state] <= MAX_NAMED:
+                named[change.state].append(str(change.number))
     for state, advice in _ADVICE.items():
         if count := counts[state]:
             numbers = ", ".join(named[state]) + " and others" * (count > MAX_NAMED)

@@ -25,6 +25,7 @@ from emporium.contracts.events import (
 )
 from emporium.contracts.prices import format_price
 from emporium.ledger._row_pages import records_of
+from emporium.ledger.order_book import OrderBook
 from emporium.ledger.records import order_change_of, order_count, order_of, places_order
 from emporium.ledger.sales import Ledger
 from emporium.ledger.tables import for_spreadsheet, sales_of
@@ -46,6 +47,7 @@ class OrderHistory:
 
     def __init__(self, ledger: Ledger, progress: Callable[[str], None]) -> None:
         self._ledger, self._progress = ledger, progress
+        self._book = OrderBook(ledger)
         self._states = bytearray([_STATES.index(CONFIRMED)]) * (ledger.orders + 1)
         self.has_details = False  # there is a cart or a cancellation
         self.is_ascii = True
@@ -81,6 +83,8 @@ class OrderHistory:
 
     def _order(self, placed: LedgerRecord) -> Order:
         order = order_of(placed, _STATES[self._states[order_count(placed)]])
+        if order.state in (HELD, EXPIRED) and placed.number < self._ledger.shifts.last_row:
+            return self._book.current(placed)  # a clock reset may have moved its deadline
         successor = self._successors.get(order.number)
         return with_later(order, replaced_by=successor) if successor else order
 

@@ -174,9 +174,8 @@ class ReplayedState:
         with reading(self.name):
             last = self.sales.sale(self.sales.length)
         change = None if last is None else change_of(last)
-        return self.sales.orders > 0 or (
-            isinstance(change, ItemBatch) and change.action != BASELINE
-        )
+        is_initial = change is None or (isinstance(change, ItemBatch) and change.action == BASELINE)
+        return self.sales.orders > 0 or not is_initial
 
     def has_sales(self, length: int, chain: str) -> bool:
         """Whether the first `length` sales are those whose chain hash is `chain`. Raises

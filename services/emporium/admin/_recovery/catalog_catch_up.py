@@ -99,7 +99,7 @@ def _recount(catalog: CatalogState) -> None:
     capacity = Capacity(catalog.inventory, lambda: CAPACITY_LEVEL)
     if items := capacity.recount(catalog.ledger, catalog.holds):
         catalog.stamp += 1  # or a retry would take these rows for the rest of its batch
-        ItemWrites(catalog.inventory, catalog.ledger).record_changes(0, catalog.stamp, items)
+        ItemWrites(catalog.inventory, catalog.ledger).record_changes(0, catalog.cluster_time, items)
 
 
 def _lacks_counts(catalog: CatalogState) -> bool:
@@ -118,15 +118,16 @@ class _Applier:
 
     def apply(self, record: LedgerRecord) -> None:
         catalog, change = self._catalog, change_of(record)
-        catalog.stamp = max(catalog.stamp, record.stamp)
+        shift = catalog.ledger.shifts.at(record.number)
+        catalog.stamp = max(catalog.stamp, record.stamp - shift)
         if isinstance(record, Sale):
             self._infer_changes(record)
         catalog.level = max(catalog.level, required_level(record))
         if isinstance(change, OrderChange):
-            move_stock(self._inventory, catalog.holds, change)
+            move_stock(self._inventory, catalog.holds, change, shift)
         elif isinstance(change, _ExpiredBatch):
             return_stock(self._inventory, catalog.holds, change)
-        else:
+        elif isinstance(change, ItemBatch):
             self._apply_items(change)
 
     def complete_baseline(self) -> None:

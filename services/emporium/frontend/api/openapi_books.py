@@ -3,7 +3,7 @@ store."""
 
 from __future__ import annotations
 
-from emporium.frontend.api import fields, json_schemas, responses
+from emporium.frontend.api import _clock, fields, json_schemas, responses
 from emporium.frontend.api.openapi_blocks import (
     OPERATOR,
     READER,
@@ -67,6 +67,7 @@ def _operators() -> Document:
     load = answers({202: body("The new load", "Load")}, 401, 409, 415)
     led = answers({200: body("The new leader", "LeaderOfGroup")}, 401, 409, 415)
     level = {200: body("The feature level", "UpgradeStatus")}
+    clock = answers({200: body("The effect of the reset", "ClockReset")}, 401, 409)
     return {
         "/v1/cluster/upgrade": {
             "get": operation(
@@ -83,6 +84,14 @@ def _operators() -> Document:
                 answers(level, 401, 409),
                 security=OPERATOR,
             )
+        },
+        "/v1/cluster/clock": {
+            "get": operation(
+                "previewClockReset", "Preview a clock reset (operator)", clock, security=OPERATOR
+            ),
+            "post": operation(
+                "resetClock", "Reset cluster time (operator)", clock, security=OPERATOR
+            ),
         },
         "/v1/cluster/faults": {
             "post": operation(
@@ -124,4 +133,6 @@ def schemas() -> Document:
         responses.OrderLine,
         responses.Audit,
         responses.UpgradeStatus,
+        _clock.ClockReset,
+        _clock.AffectedSales,
     )

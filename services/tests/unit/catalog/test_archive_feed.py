@@ -132,3 +132,15 @@ def test_each_failure_is_counted_once(monkeypatch):
     second.leading = False
     second.lag()
     assert second.shown("failures") == 2
+
+
+@pytest.mark.parametrize("shift", [-9_000_000, 9_000_000])
+def test_a_clock_reset_does_not_change_the_lag(shift):
+    """The time of the last check moves with it."""
+    leader = Leader()
+    leader.report(2, verified=(checked := leader.clock))
+    leader.shop.shift_clock(shift)
+    assert leader.lag(2_000) == (2, 2, "")
+    leader.report(3, verified=checked)
+    assert leader.lag(1_000) == (3, 1, "")
+    assert (leader.shown("verified_at"), leader.shown("unverified_seconds")) == (checked + shift, 3)

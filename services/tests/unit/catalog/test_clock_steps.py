@@ -7,8 +7,8 @@ import pytest
 
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState, data_set
+from emporium.contracts._clock import CLOCK_LEVEL, ResetClock
 from emporium.contracts.catalog_requests import RegisterOrders
-from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.shop_requests import SubmitOrder
 from emporium.leases.manager import LeaseManager
 from emporium.node.node import Node
@@ -17,6 +17,7 @@ from emporium.replication.core import Core
 from emporium.replication.messages import Envelope
 from emporium.replication.settings import CoreSettings
 from emporium.replication.stamps import StampedTime
+from emporium.replication.state import State
 from tests.support.catalog_data import START
 from tests.support.wired_shop import ITEMS, cart
 
@@ -28,8 +29,9 @@ class Catalog:
 
     def __init__(self, voters):
         self.now, self.wall_error_ms = 0, 0
+        self.own_errors_ms = {}  # by replica, instead of `wall_error_ms`
         self._numbers, self.nodes = count(1), {}
-        data = data_set(ITEMS, level=EVENTS_LEVEL)
+        data = data_set(ITEMS, level=CLOCK_LEVEL)
         for replica in range(voters):
             state = CatalogState()
             settings = CoreSettings("catalog", replica, tuple(range(voters)), data=data)
@@ -46,7 +48,7 @@ class Catalog:
     @property
     def error_ms(self):
         """How far cluster time is ahead of real time."""
-        return self.leader.clock - START - self.now
+        return self.leader.clock + self.leader.service.state.clock_shift - START - self.now
 
     @property
     def open_holds(self):
@@ -60,6 +62,11 @@ class Catalog:
         self.run(TICK_MS)
         return request.request_id
 
+    def reset(self):
+        self.run(1_000)
+        self._step(self.leader, fx.Request("reset", ResetClock(dry_run=False), self.now + 1_000))
+        self.run(TICK_MS)
+
     def run(self, ms):
         for _ in range(ms // TICK_MS):
             self.now += TICK_MS
@@ -70,7 +77,8 @@ class Catalog:
         waiting = deque([(node, events)])
         while waiting:
             node, events = waiting.popleft()
-            effects = node.step(events, self.now, START + self.now + self.wall_error_ms)
+            error_ms = self.own_errors_ms.get(node.replica, self.wall_error_ms)
+            effects = node.step(events, self.now, START + self.now + error_ms)
             own = node.core.replica
             messages = [*effects.send_early, *effects.send]
             if effects.heartbeat:
@@ -155,7 +163,7 @@ def test_a_failover_does_not_adopt_a_step():
 
 
 def test_a_leader_that_started_after_the_step_adopts_it():
-    """To a new process, a step looks like an outage. This is how an operator ends an offset."""
+    """To a new process, a step looks like an outage."""
     catalog = Catalog(3)
     catalog.wall_error_ms = HOUR_MS
     catalog.run(1_000)
@@ -164,3 +172,53 @@ def test_a_leader_that_started_after_the_step_adopts_it():
         node.core.time = StampedTime(node.core.replica, node.service.state)
     catalog.run(10_000)
     assert catalog.error_ms == pytest.approx(HOUR_MS, abs=250)
+
+
+@pytest.mark.parametrize("hours", [48, -48])
+def test_a_reset_ends_the_offset_and_no_hold(catalog, hours):
+    """A later step is slewed again."""
+    catalog.wall_error_ms = hours * HOUR_MS
+    catalog.reset()
+    assert catalog.leader.status()["clock_offset_seconds"] == pytest.approx(0, abs=0.3)
+    catalog.wall_error_ms += HOUR_MS
+    catalog.run(57_000)
+    assert catalog.error_ms == pytest.approx(hours * HOUR_MS, abs=1_000)
+    assert catalog.open_holds == 1
+    catalog.run(3_000)
+    assert catalog.open_holds == 0
+
+
+@pytest.mark.parametrize("hours", [48, -48])
+@pytest.mark.parametrize("history", ["lagged", "restarted", "jumped"])
+def test_a_replica_that_missed_the_reset_leads_with_the_new_time(hours, history):
+    """It has `jumped` if it adopted the step as a leader, and nobody heard of that."""
+    catalog = Catalog(3)
+    catalog.order(("a", 1), hold_seconds=60)
+    absent = catalog.nodes.pop(0)
+    catalog.wall_error_ms = hours * HOUR_MS
+    catalog.run(5_000)
+    catalog.reset()
+    catalog.run(10_000)
+    if history == "restarted":
+        absent.core.time = StampedTime(absent.core.replica, absent.service.state)
+    elif history == "jumped":
+        absent.core.time._value += 48 * HOUR_MS
+        absent.core.become(State.FOLLOWER)
+    del catalog.nodes[catalog.leader.replica]
+    catalog.nodes[0] = absent
+    catalog.run(15_000)
+    assert catalog.leader is absent
+    assert catalog.error_ms == pytest.approx(hours * HOUR_MS, abs=500)
+    assert catalog.open_holds == 1
+
+
+@pytest.mark.parametrize(
+    ("clocks", "hours"), [((9, 1, 1), 1), ((-9, 1, 1), 1), ((1, 2, 3), 0), ((-9, 1), 0)]
+)
+def test_a_reset_needs_a_majority_of_equal_clocks(clocks, hours):
+    """The first clock is the leader's. A replica without a clock is down."""
+    catalog = Catalog(3)
+    catalog.nodes.pop(len(clocks), None)
+    catalog.own_errors_ms = {replica: each * HOUR_MS for replica, each in enumerate(clocks)}
+    catalog.reset()
+    assert catalog.error_ms == pytest.approx(hours * HOUR_MS, abs=500)

@@ -1,0 +1,53 @@
+"""The records of `emporium reset-clock` (PROTOCOL 3.3)."""
+
+from __future__ import annotations
+
+from typing import ClassVar, Final
+
+from emporium.replication.wire import Int64, Record
+
+CLOCK_LEVEL: Final = 7
+MIN_RESET_MS: Final = 1_000
+"""A smaller offset is left to slewing, so a repeated reset changes nothing."""
+
+
+class ResetClock(Record, frozen=True):
+    """The catalog's leader responds with ClockReport or ClocksDiffer."""
+
+    min_level: ClassVar[int] = CLOCK_LEVEL
+    dry_run: bool
+    forwarded: bool = False
+
+
+class ClockReport(Record, frozen=True):
+    """The effect of a reset. The two cluster times are equal if it changes nothing. `opening` and
+    `closing` name only the first of the counted items."""
+
+    before: Int64
+    after: Int64
+    open_holds: Int64
+    opening_count: Int64
+    opening: tuple[str, ...]
+    closing_count: Int64
+    closing: tuple[str, ...]
+
+
+class ClocksDiffer(Record, frozen=True):
+    """No majority agrees on the time. `clocks` has the id and clock of each reachable voter."""
+
+    clocks: tuple[tuple[Int64, Int64], ...]
+
+
+class ShiftClock(Record, frozen=True):
+    """The log command. `shift` replaces the earlier shift, so concurrent resets do not add up."""
+
+    min_level: ClassVar[int] = CLOCK_LEVEL
+    stamp: Int64
+    shift: Int64
+
+
+class ClockShifted(Record, frozen=True):
+    """The ledger event. From its row on, cluster time is log time plus `shift` ms."""
+
+    min_level: ClassVar[int] = CLOCK_LEVEL
+    shift: Int64
