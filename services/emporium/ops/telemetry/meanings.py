@@ -41,7 +41,7 @@ GAUGES: Final[dict[str, str]] = {
     "reaches_majority": "1 if this replica is in contact with a majority of voters",
     "active_faults": "Injected faults on this process's outgoing links and disk",
     "clock_ahead": "1 if the local clock is more than 10 s ahead of the majority's",
-    "clock_offset_seconds": "Wall clock of a majority minus cluster time; 0 except on the leader",
+    "clock_offset_seconds": "Majority's clock minus cluster time; 0 except on the catalog's leader",
     "archive_lag_seconds": "Age of the oldest unarchived row, or time without a working archiver",
     "archive_lag_rows": "Ledger rows that the archive is not known to have",
     "archive_failing": "1 while any archiver has a problem, or none is reporting",
