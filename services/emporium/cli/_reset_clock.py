@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import json
 from collections.abc import Iterator, Mapping
-from datetime import timedelta
 from http import HTTPStatus
 from typing import Any, Final
 
@@ -15,6 +14,7 @@ from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
 from emporium.client import responses
 from emporium.local.errors import CommandLineError, LocalError
+from emporium.ops.terminal import plural
 
 _HINTS: Final = {
     "feature-not-enabled": "run `emporium upgrade finalize` first",
@@ -72,7 +72,7 @@ def _summary(reset: Mapping[str, Any], *, done: bool) -> Iterator[str]:
     if not (offset := reset["offset_seconds"]):
         yield f"Cluster time matches the machines' clocks: {reset['after']}."
         return
-    step = f"{'forward' if offset > 0 else 'back'} by {timedelta(seconds=round(abs(offset)))}"
+    step = f"{'forward' if offset > 0 else 'back'} by {_duration(round(abs(offset)))}"
     yield f"Cluster time {'moved' if done else 'would move'} {step} to match the machines' clocks."
     yield f"  From {reset['before']} to {reset['after']}"
     yield f"  Open holds, which keep their remaining time: {reset['open_holds']:,}"
@@ -80,3 +80,12 @@ def _summary(reset: Mapping[str, Any], *, done: bool) -> Iterator[str]:
         more = sales["count"] - len(sales["items"])
         names = ", ".join(sales["items"]) + (f" and {more:,} more" if more else "")
         yield f"  Sales that {verb}: {names or 'none'}"
+
+
+def _duration(seconds: int) -> str:
+    parts = []
+    for unit, length in (("day", 86_400), ("hour", 3_600), ("minute", 60), ("second", 1)):
+        count, seconds = divmod(seconds, length)
+        if count:
+            parts.append(plural(count, unit))
+    return " ".join(parts)

@@ -4,7 +4,7 @@ from msgspec.structs import asdict
 
 from emporium.replication.messages import LevelChecked, LevelHeartbeat
 from tests.support.fakes import heartbeat
-from tests.support.frontend import make_frontend
+from tests.support.frontend import OPERATOR, make_frontend
 
 
 def upgrading_frontend(edition="bookstore", **blockers):
@@ -19,4 +19,12 @@ def upgrading_frontend(edition="bookstore", **blockers):
         return blockers.get(role, LevelChecked((), ()))
 
     shop.connections.rule = respond
+    return shop
+
+
+def finalized_frontend(response, edition="bookstore"):
+    """A finalized store whose catalog gives this response."""
+    shop = upgrading_frontend(edition)
+    shop.client.post("/v1/cluster/finalize", headers=OPERATOR)
+    shop.connections.rule = lambda *_: response
     return shop

@@ -89,6 +89,7 @@ class ShopFeed:
         own_items -= {each.item for each in history if each.kind == RESTOCK}
 
         model = self._model
+        model.untimed = self._start
 
         def foreign(position: int) -> bool:
             event = model.events[position - 1]

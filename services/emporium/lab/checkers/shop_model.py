@@ -140,6 +140,9 @@ class ShopModel:
     when price changes and restocks had no events, so their prices and stock are not checked.
     With `level_5`, a late payment may also keep its former `uses`, as it does at that level."""
 
+    untimed = 0
+    """A clock reset may follow any of so many first events, because the feed does not show it."""
+
     def __init__(
         self, *, legacy: int = 0, max_holds: int = MAX_OPEN_HOLDS, level_5: bool = True
     ) -> None:
@@ -155,7 +158,7 @@ class ShopModel:
     def apply(self, event: Event) -> None:
         """Append the next event. Raises IllegalEventError."""
         before, subject = len(self.events), event.subject
-        if before > self.legacy and event.at < self.events[-1].at:
+        if before > max(self.legacy, self.untimed) and event.at < self.events[-1].at:
             raise IllegalEventError("cluster time went backward")
         if self.events and awaited_successor(last := self.events[-1]):
             self._check_successor(last, event)
@@ -186,7 +189,7 @@ class ShopModel:
 
     def rejections(self, request: KeyedWrite, position: int) -> Iterator[Rejection]:
         """Every rejection that is justified at `position`. With none, the request must succeed."""
-        earliest = self.events[position - 1].at if position else 0
+        earliest = self.events[position - 1].at if position > self.untimed else 0
         latest = self.events[position].at if position < len(self.events) else math.inf
         return self.rejections_between(request, position, (earliest, latest))
 
@@ -284,6 +287,8 @@ class ShopModel:
             raise IllegalEventError(f"the order was {old.state}")
         if old.side != BUY:
             raise IllegalEventError("a sale back cannot be cancelled")
+        if before < self.untimed:
+            old = dataclasses.replace(old, expires_at=order.expires_at or event.at + 1)
         expires_at = old.expires_at if order.state == EXPIRED else 0
         successor = order.replaced_by if order.state in RELEASED else 0
         if order != dataclasses.replace(

@@ -4,20 +4,12 @@ from emporium.contracts._clock import ClockReport, ClocksDiffer
 from emporium.frontend.routing._sale_clock import MAX_AGE_MS
 from emporium.ops.clock import SYSTEM
 from tests.support.frontend import OPERATOR
-from tests.support.upgrading_frontend import upgrading_frontend
-
-
-def frontend_with(response):
-    """A finalized store whose catalog gives this response."""
-    shop = upgrading_frontend()
-    shop.client.post("/v1/cluster/finalize", headers=OPERATOR)
-    shop.connections.rule = lambda *_: response
-    return shop
+from tests.support.upgrading_frontend import finalized_frontend
 
 
 def test_the_response_outlasts_every_reading_of_the_old_time(monkeypatch):
     """Availability that is read afterwards therefore uses the new time."""
-    shop = frontend_with(ClockReport(9_000, 2_000, 0, 0, (), 0, ()))
+    shop = finalized_frontend(ClockReport(9_000, 2_000, 0, 0, (), 0, ()))
     monkeypatch.setattr(SYSTEM, "sleep_ms", shop.clock.sleep_ms)
     started = shop.clock.now_ms()
     assert shop.client.post("/v1/cluster/clock", headers=OPERATOR).json["offset_seconds"] == -7
@@ -26,7 +18,7 @@ def test_the_response_outlasts_every_reading_of_the_old_time(monkeypatch):
 
 def test_clocks_that_disagree_are_named():
     """The operator can see which machine is wrong."""
-    client = frontend_with(ClocksDiffer(((0, 0), (2, 3_600_000)))).client
+    client = finalized_frontend(ClocksDiffer(((0, 0), (2, 3_600_000)))).client
     response = client.post("/v1/cluster/clock", headers=OPERATOR)
     assert response.status_code == 409
     assert "catalog-2 has 1970-01-01T01:00" in response.json["detail"]

@@ -17,6 +17,7 @@ import pytest
 from flask import Response
 from flask.testing import FlaskClient
 
+from emporium.contracts._clock import ClockReport, ClocksDiffer
 from emporium.contracts.catalog_requests import TakeConflict
 from emporium.contracts.order_requests import OrderMissing
 from emporium.contracts.shop_requests import CursorInvalid, Rejection
@@ -31,7 +32,7 @@ from tests.support.cart_frontend import CART, cart_frontend
 from tests.support.frontend import OPERATOR, Frontend, make_frontend
 from tests.support.repository import package_modules
 from tests.support.sampling import sampled
-from tests.support.upgrading_frontend import upgrading_frontend
+from tests.support.upgrading_frontend import finalized_frontend, upgrading_frontend
 
 KEY = "k" * 16
 PURCHASE = {"item": "1", "quantity": 1}
@@ -133,6 +134,9 @@ def everything_that_the_app_promises(edition: str) -> None:
     for name in ("showUpgrade", "finalizeUpgrade"):
         ask(upgrading_frontend(edition).client, name)
         ask(upgrading_frontend(edition, order=LevelChecked(("order-1",), ())).client, name)
+    for name in ("previewClockReset", "resetClock"):
+        for response in (ClockReport(1, 9_000, 0, 1, ("a",), 0, ()), ClocksDiffer(())):
+            ask(finalized_frontend(response, edition).client, name)
     conflict = make_frontend(edition=edition)
     conflict.connections.rule = lambda *_: TakeConflict()
     ask(conflict.client, "changeItem")

@@ -13,7 +13,10 @@ from emporium.contracts._reports import ListOrdersAt, ReadSales
 from emporium.contracts.catalog_requests import ChangeItem, TakeFenced
 from emporium.contracts.events import OrderChange
 from emporium.contracts.order_requests import Purchase
+from emporium.lab.checkers.shop import check
+from emporium.lab.checkers.shop_model import ShopModel
 from emporium.replication import wire
+from tests.simulation.shop_recorder import events_of
 from tests.support.restarts import restarted
 from tests.support.wired_shop import WiredShop, cart, confirm, key
 
@@ -174,6 +177,20 @@ def test_the_sales_report_has_no_sales_in_the_future(step):
     shop.ask(cart(("a", 2)))
     points = shop.ask(ReadSales(wall(shop), 60, 0, ())).series.points
     assert [units for units, _ in points if units] == [1] * (step < 0) + [2]
+
+
+def test_the_shop_checker_accepts_a_reset_before_its_run(step):
+    """Scenarios replay the store's whole feed."""
+    shop, model = shop_with(step), ShopModel()
+    for _ in range(2):
+        shop.ask(cart(("a", 1), hold_seconds=1))
+    shop.operate(RESET)
+    shop.ask(confirm(1))
+    shop.wait(1_000)
+    events = [n for entry in shop.ask(requests.ReadFeed(0, "")).entries for n in events_of(entry)]
+    assert not check([], events).passed
+    model.untimed = len(events)
+    assert check([], events, model=model).passed
 
 
 def test_level_6_has_no_reset():
