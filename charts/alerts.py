@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
+from emporium.contracts._health import kinds, verdict
+
 MINUTES: Final = 420
 """The longest window of a rule is six hours."""
 ROLES: Final = {"frontend": 2, "catalog": 3, "order": 3}
@@ -17,8 +19,8 @@ VALUES: Final = {
         **dict.fromkeys(("voter", "caught_up", "reaches_majority", "leadership_changes_total"), 1),
         **dict.fromkeys(("leading", "outside", "clock_ahead", "unsendable_messages_total"), 0),
         "group_voters": 3,
-        "clock_offset_seconds": 0.2,
-        "disk_free_bytes": 50,
+        "clock_offset_seconds": verdict.MAX_CLOCK_OFFSET_S,
+        "disk_free_bytes": 100 * verdict.LOW_FRACTION,
         "disk_size_bytes": 100,
     },
     ("catalog",): {
@@ -89,6 +91,11 @@ def frontends(metric: str, values: str, **labels: str) -> Series:
     return {series(metric, "frontend", replica, **labels): values for replica in replicas}
 
 
+def problem(kind: str, member: str = "cache-0", values: str = constant(1)) -> Series:
+    """An entry in the frontends' list of problems."""
+    return frontends("problem", values, kind=kind, severity=kinds.SEVERITY[kind], member=member)
+
+
 def syncs(longest: str) -> str:
     """The name of a bucket of the journal's histogram, at order-2."""
     return series("journal_sync_seconds_bucket", "order", 2, le=longest)
@@ -119,14 +126,49 @@ NOT_SELLING: Final = frontends("selling", constant(0))
 LINK_DOWN: Final = frontends("link_down", constant(1), **LINK)
 SLOW_LINK: Final = frontends("slow_link_seconds", constant(0.6), **LINK)
 SLOW_DISK: Final = frontends("slow_disk_seconds", constant(0.4), member="order-2")
-LOW_SPACE: Final = {series("disk_free_bytes", "catalog", 1): constant(10)}
+LOW_SPACE: Final = {
+    series("disk_free_bytes", "catalog", 1): constant(100 * verdict.LOW_FRACTION - 1)
+}
 RESIDENT, ANONYMOUS = "process_resident_memory_bytes", "container_memory_rss"
+OWN_ALERTS: Final[dict[str, tuple[str, Series]]] = {
+    "cannot_sell": ("CannotSell", NOT_SELLING),
+    "ledger_mismatch": (
+        "LedgerMismatch",
+        {series("ledger_mismatch", "order", 0): constant(1), **NOT_SELLING},
+    ),
+    "diverged": ("ReplicaDiverged", {diverged(1): constant(1)}),
+    "clock_offset": (
+        "ClockOffset",
+        {series("clock_offset_seconds", "catalog", 0): constant(verdict.MAX_CLOCK_OFFSET_S + 1)},
+    ),
+    "archive": ("ArchiveFails", {series("archive_failing", "catalog", 0): constant(1)}),
+    "reload_failed": ("ReloadFails", frontends("reload_failed", constant(1), file="tokens")),
+    "voter_down": (
+        "ReplicaMissing",
+        {series("voter", "catalog", 2): f"_x{MINUTES}", **problem("process_down", "catalog-2")},
+    ),
+    **{
+        kind: ("VotersMismatch", frontends(kind, constant(1), member="order-3"))
+        for kind in ("voter_without_address", "replica_without_vote")
+    },
+}
+
+
+def fault_of(kind: str) -> tuple[str, Series]:
+    """A problem that needs an operator raises exactly one alert."""
+    severity = kinds.SEVERITY[kind]
+    general = "CriticalProblem" if severity == kinds.CRITICAL else "Problem"
+    alert, more = OWN_ALERTS.get(kind, (general if severity in kinds.NEEDS_OPERATOR else "", {}))
+    return alert, {**problem(kind), **more}
+
+
 FAULTS: Final[tuple[tuple[str, Series], ...]] = (
+    *map(fault_of, kinds.SEVERITY),
+    ("", problem("process_down", values=f"_x{MINUTES - 2} 1x2")),  # a rolling update
     ("", {}),
     ("", {purchases("failed"): growing(0.05)}),
     ("NoLeader", {series("leading", "order", 0): constant(0), **NOT_SELLING}),
     ("NoLeader", {**{series("leading", "catalog", n): "_" for n in range(3)}, **NOT_SELLING}),
-    ("ReplicaMissing", {series("voter", "catalog", 2): f"_x{MINUTES}"}),
     ("ReplicaMissing ReplicaIsLearner", {series("voter", "order", 2): constant(0)}),
     ("ReplicaBehind", {series("caught_up", "order", 1): constant(0)}),
     ("NoMajority", {series("reaches_majority", "order", 1): constant(0)}),
@@ -152,10 +194,7 @@ FAULTS: Final[tuple[tuple[str, Series], ...]] = (
     ("", frontends("selling", "_")),  # an older release
     ("", {series("selling", "frontend", 1): constant(0)}),
     ("ClockAhead", {series("clock_ahead", "catalog", 1): constant(1)}),
-    ("ClockOffset", {series("clock_offset_seconds", "catalog", 0): constant(3600)}),
     ("ClockOffset", {series("clock_offset_seconds", "catalog", 0): constant(-3600)}),
-    ("LedgerMismatch", {series("ledger_mismatch", "order", 0): constant(1), **NOT_SELLING}),
-    ("ReplicaDiverged", {diverged(1): constant(1)}),
     ("", {diverged(1): f"1x{MINUTES - 10} 0x10"}),  # the replica was rebuilt
     ("HoldsNearLimit", {series("holds_full_ratio", "catalog", 0): constant(0.9)}),
     ("RefusalsFill", {series("refusals_full_ratio", "catalog", 0): constant(0.9)}),
@@ -189,10 +228,7 @@ FAULTS: Final[tuple[tuple[str, Series], ...]] = (
     ("CertificateExpires", expires(13)),
     ("CertificateExpires", expires(-1)),
     ("", expires(29)),  # a day after cert-manager's renewal was due
-    ("ReloadFails", frontends("reload_failed", constant(1), file="tokens")),
     ("", frontends("reload_failed", f"1x{MINUTES - 30} 0x28 1", file="tokens")),  # briefly again
-    ("VotersMismatch", frontends("voter_without_address", constant(1), member="catalog-4")),
-    ("VotersMismatch", frontends("replica_without_vote", constant(1), member="order-3")),
     ("", frontends("voter_without_address", ENDED, member="catalog-4")),
     ("VolumeFull", {volume("available"): constant(10)}),
     ("VolumeFull", {**LOW_SPACE, volume("available"): "_", volume("capacity"): "_"}),
@@ -206,7 +242,6 @@ FAULTS: Final[tuple[tuple[str, Series], ...]] = (
             series("archive_lag_seconds", "catalog", 1): f"0x{MINUTES - 1} 90",
         },
     ),
-    ("ArchiveFails", {series("archive_failing", "catalog", 0): constant(1)}),
     ("ArchiveFails", {series("archive_failures_total", "catalog", 1): f"0x{MINUTES - 9} 1x9"}),
     ("ArchiveUnverified", {series("archive_unverified_seconds", "catalog", 0): constant(960)}),
     (

@@ -4,6 +4,7 @@ import contextlib
 
 import pytest
 
+from emporium.contracts._health.kinds import SEVERITY
 from tests.browser import browsing
 from tests.browser.browsing import BUY, PHONE, SCREEN, reaches, says
 from tests.browser.running_store import SMALL, RunningStore
@@ -75,6 +76,20 @@ def test_a_new_measurement_is_shown_but_not_announced(browser, fake, address):
         assert page.locator(BUY).first.bounding_box() == before
         fake.dead = True
         page.locator("#health").wait_for(state="hidden")
+
+
+def test_every_kind_is_shown_with_its_remedy(browser, fake, address):
+    """Commands are set as code, and markup in a remedy stays text."""
+    problems = [
+        LINK | {"kind": kind, "severity": severity, "remedy": f"<i>Run</i> `repair {kind}`."}
+        for kind, severity in SEVERITY.items()
+    ]
+    with browser.visit(address) as page:
+        fake.health = health(*problems)
+        page.click("#health.critical summary")
+        shown = page.locator("#health code").all_inner_texts()
+        assert shown == [f"repair {kind}" for kind in SEVERITY]
+        says(page, "#health", "<i>Run</i>")
 
 
 def test_a_route_change_is_in_the_event_log(browser, fake, address):

@@ -6,6 +6,7 @@ import re
 import pytest
 import requests
 
+from emporium.admin import smoke
 from emporium.admin.voters import Group
 from emporium.cli import main as cli
 from emporium.client.http_client import Client, Recorded
@@ -26,7 +27,9 @@ def test_status_names_a_cut_link_and_fails_only_when_sales_stop(capsys):
             capsys.readouterr()
             code = cli.main(["status", "--json", *source])
             health = json.loads(capsys.readouterr().out)[0]["store_health"]
-            links = [each["processes"] for each in health["problems"] if each["kind"] == "link_down"]
+            links = [
+                each["processes"] for each in health["problems"] if each["kind"] == "link_down"
+            ]
             return code == 0, health["selling"], sorted(map(tuple, links))
 
         def scraped():
@@ -40,6 +43,7 @@ def test_status_names_a_cut_link_and_fails_only_when_sales_stop(capsys):
                 lambda: (
                     status(data) == status(url) == (selling, selling, links)
                     and scraped() == (selling, links)
+                    and bool(smoke.find_problems(smoke.getter(url[1]))) is not selling
                 ),
                 f"selling is {selling} and the links {links} are down",
                 timeout_s=20,

@@ -39,6 +39,9 @@ A catalog needs up to 60% more memory to start or to rebuild a peer, so its thre
 {{- $memory = append $memory (printf "(max by (namespace, pod) (container_memory_rss{%s,container=%q}) or max by (namespace, pod) (process_resident_memory_bytes{%s,container=~\"%s|\"})) / %.0f > %v" $pods $role $pods $role . (mulf $own.fullMemory (ternary 0.75 1 (eq $role "catalog")))) }}
 {{- end }}
 {{- end }}
+{{- /* Every other kind of problem alerts by its severity. These have alerts of their own, which also work with older images. */ -}}
+{{- $named := "cannot_sell|ledger_mismatch|diverged|clock_offset|archive|reload_failed|voter_down|voter_without_address|replica_without_vote" }}
+{{- $problems := printf "%s,role=\"frontend\",kind!~%q" $ns $named }}
 {{- $rules := list
   (dict "name" "EmporiumNoLeader" "for" "30s" "severity" "critical"
     "expr" $noLeader
@@ -84,13 +87,19 @@ A catalog needs up to 60% more memory to start or to rebuild a peer, so its thre
     "summary" "The clock of {{ $labels.role }}-{{ $labels.id }} is more than 10 s ahead of its peers")
   (dict "name" "EmporiumClockOffset" "for" "1m" "severity" "warning"
     "expr" (printf "abs(emporium_clock_offset_seconds{%s,role=\"catalog\"}) > 10" $ns)
-    "summary" "Cluster time differs from the wall clocks by {{ $value | humanizeDuration }}")
+    "summary" "Cluster time differs from the wall clocks by {{ $value | humanizeDuration }}, which moves sale windows")
   (dict "name" "EmporiumLedgerMismatch" "for" "30s" "severity" "critical"
     "expr" $mismatch
     "summary" "Catalog and order histories have diverged; purchases are rejected")
   (dict "name" "EmporiumReplicaDiverged" "for" "30s" "severity" "critical"
     "expr" (printf "max by (namespace, member) (emporium_replica_diverged{%s,role=\"frontend\"}) == 1" $ns)
     "summary" "The state of {{ $labels.member }} differs from its group's at the same log index")
+  (dict "name" "EmporiumCriticalProblem" "for" "30s" "severity" "critical"
+    "expr" (printf "max by (namespace, kind, member) (emporium_problem{%s,severity=\"critical\"})" $problems)
+    "summary" "{{ $labels.member }} has the problem {{ $labels.kind }}; keep all volumes")
+  (dict "name" "EmporiumProblem" "for" "5m" "severity" "warning"
+    "expr" (printf "max by (namespace, kind, member) (emporium_problem{%s,severity=~\"error|warning\"} unless emporium_problem{%s,kind=\"process_down\",member=~\"(catalog|order)-.+\"})" $problems $ns)
+    "summary" "{{ $labels.member }} has the problem {{ $labels.kind }}, which needs an operator")
   (dict "name" "EmporiumHoldsNearLimit" "for" "1m" "severity" "warning"
     "expr" (printf "emporium_holds_full_ratio{%s,role=\"catalog\"} > 0.8" $ns)
     "summary" "Open holds are at {{ $value | humanizePercentage }} of their limit")
@@ -111,7 +120,7 @@ A catalog needs up to 60% more memory to start or to rebuild a peer, so its thre
     "summary" "The {{ $labels.certificate }} certificate of {{ $labels.role }} {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}")
   (dict "name" "EmporiumReloadFails" "for" "2m" "severity" "warning"
     "expr" (printf "max by (namespace, role, file) (emporium_reload_failed{%s}) == 1" $ns)
-    "summary" "{{ $labels.role }} cannot reload its {{ $labels.file }}, and keeps the previous contents")
+    "summary" "{{ $labels.role }} cannot reload its {{ $labels.file }}")
   (dict "name" "EmporiumVotersMismatch" "for" "5m" "severity" "warning"
     "expr" (printf "max by (namespace, member) (emporium_voter_without_address{%s,role=\"frontend\"} or emporium_replica_without_vote{%s,role=\"frontend\"}) == 1" $ns $ns)
     "summary" "{{ $labels.member }} is a voter without a pod, or a pod without a vote")

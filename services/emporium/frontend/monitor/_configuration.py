@@ -73,7 +73,7 @@ class GroupWatch:
 def reload_problems(process: str, files: Iterable[str]) -> Iterator[HealthProblem]:
     """Health is public, so the causes, which may quote a file, stay in the log."""
     if names := ", ".join(sorted(files)):
-        text = f"cannot reload a file ({names}) and ignores its changes"
+        text = f"cannot reload a file ({names}), so some changes may not apply"
         yield _problem("reload_failed", process, text)
 
 

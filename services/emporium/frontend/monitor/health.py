@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from emporium.contracts._health.processes import current_facts, process_of
@@ -48,4 +49,13 @@ def assess(
     processes = [process_of(current_facts(row, seen)) for row in rows]
     local = faults is not None and faults.supervised
     reason, problems = diagnose(processes, problems, reason, local=local)
+    if local:
+        problems = tuple(map(_with_data_option, problems))
     return FrontendHealth(not reason, reason, problems, via)
+
+
+def _with_data_option(problem: HealthProblem) -> HealthProblem:
+    """A frontend cannot name the directory, and the default directory may hold another store."""
+    if "`emporium " not in problem.remedy:
+        return problem
+    return replace(problem, remedy=f"{problem.remedy} Add this store's --data option, if any.")

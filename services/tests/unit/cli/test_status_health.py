@@ -71,7 +71,7 @@ def test_the_problems_of_all_frontends_are_merged(statuses, run):
     statuses["frontend-1"] = frontend("", problem("slow_disk", "order-1", ms=410), link)
     code, health = run()
     assert (code, health.selling) == (0, True)
-    assert [each["processes"] for each in health.problems] == [["order-1"], [*link["processes"]]]
+    assert [each["processes"] for each in health.problems] == [[*link["processes"]], ["order-1"]]
 
 
 def test_the_store_sells_while_one_frontend_does(statuses, run):

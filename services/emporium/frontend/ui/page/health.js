@@ -1,21 +1,30 @@
-// The notice for a store that cannot sell, or that sells despite a broken link, a slow disk or a failing archive.
+// The notice that shows the store's problems and their remedies.
 
-import { archiveOf } from "./archive.js";
 import { arrange, byId, capitalized, make, plural, set, write } from "./dom.js";
 import { model, on } from "./model.js";
 
 const FAILOVER_MS = 1500; // a normal failover ends sooner, and should not move the page
 const LISTED = 3; // further problems are collapsed
+const ON_THE_MAP = ["process_down", "replica_behind"]; // these alone do not open the notice
 
 let stoppedAt = null;
-let warnedAt = null;
+let seenAt = new Map();
 let announced = "";
 
-const sentence = (text) => `${capitalized(text)}.`;
+const sentence = (text) => `${/^\w+-\d/.test(text) ? text : capitalized(text)}.`;
+
+/** Rewrites only what has changed, so that a command can be selected and copied. */
+function fill(row, { kind, text, remedy = "" }) {
+  const [what, how] = row.children;
+  set(row, "data-kind", kind);
+  write(what, kind === "cannot_sell" ? "" : `${sentence(text)} `); // the title has that text
+  if (how.textContent === remedy.replaceAll("`", "")) return;
+  how.replaceChildren(...remedy.split("`").map((part, place) => (place % 2 ? make("code", {}, part) : part)));
+}
 
 function list(parent, problems) {
-  const rows = problems.map((_, place) => parent.children[place] || make("li"));
-  rows.forEach((row, place) => write(row, sentence(problems[place].text)));
+  const rows = problems.map((_, place) => parent.children[place] || make("li", {}, make("b"), make("span")));
+  rows.forEach((row, place) => fill(row, problems[place]));
   arrange(parent, rows);
 }
 
@@ -24,26 +33,29 @@ function announceChange({ reason, problems }, title) {
   const faults = title && JSON.stringify([reason, problems.map(({ kind, processes }) => [kind, processes])]);
   if (faults === announced) return;
   announced = faults;
-  const texts = problems.slice(0, LISTED).map(({ text }) => sentence(text));
+  const texts = problems.slice(0, LISTED).filter(({ kind }) => kind !== "cannot_sell").map(({ text }) => sentence(text));
   write(byId("health-announcer"), title ? [title, ...texts].join(" ") : "The store has recovered.");
 }
 
 function titleOf({ selling, reason, problems }) {
   if (!selling) return `The store cannot sell through frontend-${model.cluster.seen_by.id}: ${reason}.`;
-  return problems.length ? "The store can sell, but is degraded." : "";
+  if (problems.every(({ kind }) => ON_THE_MAP.includes(kind))) return "";
+  return `The store can sell, but ${problems[0].severity === "critical" ? "its data is at risk" : "is degraded"}.`;
 }
 
-function withArchive(cluster) {
-  const { health } = cluster;
-  const text = archiveOf(cluster)?.warning;
-  warnedAt = text ? (warnedAt ?? performance.now()) : null;
-  if (!text || performance.now() - warnedAt < FAILOVER_MS) return health; // a new leader awaits the archivers' reports
-  return { ...health, problems: [...health.problems, { kind: "archive", text }] };
+/** The health without the problems that a failover may explain, and with each remedy only once. */
+function lasting(health) {
+  const now = performance.now();
+  seenAt = new Map(health.problems.map(({ kind }) => [kind, seenAt.get(kind) ?? now]));
+  const shown = health.problems.filter(({ kind }) => now - seenAt.get(kind) >= FAILOVER_MS);
+  const isFirst = (problem) => shown.find(({ remedy }) => remedy === problem.remedy) === problem;
+  const problems = shown.map((each) => (isFirst(each) ? each : { ...each, remedy: "" }));
+  return { ...health, problems: problems.filter(({ kind, remedy }) => remedy || kind !== "cannot_sell") };
 }
 
 function showHealth() {
   const notice = byId("health");
-  const health = model.cluster?.health && withArchive(model.cluster); // older releases do not report it
+  const health = model.cluster?.health && lasting(model.cluster.health); // older releases do not report it
   if (!health || model.link.state === "lost") {
     notice.hidden = true;
     stoppedAt = null;
@@ -55,6 +67,7 @@ function showHealth() {
   const more = health.problems.slice(LISTED);
   notice.hidden = !title;
   set(notice, "data-state", title ? (health.selling ? "degraded" : "stopped") : null);
+  notice.classList.toggle("critical", !health.selling || health.problems[0]?.severity === "critical");
   write(notice.querySelector("p"), title);
   list(notice.querySelector("ul"), health.problems.slice(0, LISTED));
   list(notice.querySelector("details ul"), more);

@@ -1,7 +1,6 @@
 // The Sale page: whether the store can sell, the countdown, revenue, and what is left.
 
 import { hasScope } from "../access.js";
-import { archiveOf } from "../archive.js";
 import { frontend } from "../bar.js";
 import { capitalized, choices, count, dateTime, make, patch, plural, report, write } from "../dom.js";
 import { model } from "../model.js";
@@ -17,6 +16,7 @@ import { analysed, clusterNow, isBefore, itemLink, meter, orDash, stockTable } f
 const PERIODS = [["", "Whole sale"], ["3600", "Hour"], ["86400", "Day"], ["2592000", "30 days"]];
 const MEASURES = [["revenue", "Revenue"], ["units", "Units"]];
 const TICK_MS = 250;
+const BRIEFLY = { archive_lag: "the archive is late", clock_offset: "a clock offset moves its sale windows" };
 
 function someOf(items) {
   const titles = items.map(({ title }) => title);
@@ -34,18 +34,19 @@ function soldOut(gone, entries) {
 
 /** Whether the store can sell, as [state, text]. `isWhole` tells whether `entries` is the whole catalog. */
 function verdict(entries, isWhole) {
-  const { health, replicas } = model.cluster;
+  const { health } = model.cluster;
   if (model.link.state === "lost") return ["stopped", `No response from ${frontend()}. The figures below are stale.`];
   if (health?.selling === false) return ["stopped", `The store cannot sell: ${health.reason}.`];
-  const late = archiveOf(model.cluster)?.warning;
-  const degraded = late || health?.problems.length || replicas.some(({ healthy }) => !healthy);
-  const can = `The store can sell${degraded ? `, but ${late || "the cluster is degraded"}` : ""}.`;
+  const [worst] = health?.problems ?? [];
+  // Screen readers announce each change of the text, so measurements stay on the Cluster page.
+  const degraded = worst && (BRIEFLY[worst.kind] ?? (["pending", "notice"].includes(worst.severity) ? "the cluster is degraded" : worst.text));
+  const can = `The store can sell${degraded ? `, but ${degraded}` : ""}.`;
   const seats = entries.filter(({ item }) => item.uncounted_units).map(({ item }) => ` ${seatless(item.uncounted_units)} in “${item.title}”.`).join("");
   if (!isWhole) return [degraded || seats ? "degraded" : "selling", can + seats];
   const having = (state) => entries.filter(({ status }) => status[0] === state);
   const [open, gone] = [having("open").length, having("sold-out")];
   const offer = open ? `${plural(open, "item is", "items are")} on sale.` : "Nothing is on sale now.";
-  const text = open || !gone.length ? `${can} ${offer}` : `${soldOut(gone, entries)}${degraded ? ` ${capitalized(late || "the cluster is degraded")}.` : ""}`;
+  const text = open || !gone.length ? `${can} ${offer}` : `${soldOut(gone, entries)}${degraded ? ` ${capitalized(degraded)}.` : ""}`;
   return [degraded || seats ? "degraded" : open ? "selling" : "idle", text + seats];
 }
 
