@@ -120,7 +120,7 @@ class Remedies:
         if not self._local:
             return (
                 "Keep every volume. If the replicas can reach each other, form a new"
-                f" {' and a new '.join(roles)} group from their journals: see {_LOST_MAJORITY}."
+                f" {' and a new '.join(roles)} group: see {_manual('Replacing a group')}."
             )
         commands = " and ".join(f"`emporium group force-new {role}`" for role in roles)
         return (
