@@ -14,11 +14,13 @@ import requests
 
 from emporium.admin._backup.pods import place
 from emporium.cli import main as cli
+from emporium.http._web.named_tokens import NamedTokens
 from emporium.local import ports, processes, readiness
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.layout import HOST, Plan, default_endpoints, port_offsets
+from emporium.ops.config._named_tokens import digest_of
 from emporium.storage.backup import decode_backup
 from tests.support import level_3
 from tests.support.old_data import contents, unpack
@@ -122,7 +124,10 @@ def test_up_serves_old_data(fixture, kind, tmp_path):
 @pytest.mark.parametrize(
     ("fixture", "kind"),
     [
-        ("5968580d-hall", "store"),
+        ("5ca4d97d-deducted", "store"),
+        pytest.param("5ca4d97d-deducted", "archive", marks=pytest.mark.slow),
+        pytest.param("5ca4d97d-deducted", "placed", marks=pytest.mark.long),
+        pytest.param("5968580d-hall", "store", marks=pytest.mark.slow),
         pytest.param("5968580d-hall", "archive", marks=pytest.mark.slow),
         pytest.param("5968580d-hall", "placed", marks=pytest.mark.long),
         pytest.param("92a41824-shop", "store", marks=pytest.mark.long),
@@ -162,7 +167,14 @@ def test_a_released_shop_continues_its_sale(fixture, kind, tmp_path, run):
 
 
 @pytest.mark.parametrize(
-    "fixture", ["92a41824-migrated", "92a41824-shop", "92a41824-finalized", "5968580d-hall"]
+    "fixture",
+    [
+        "92a41824-migrated",
+        "92a41824-shop",
+        "92a41824-finalized",
+        "5968580d-hall",
+        "5ca4d97d-deducted",
+    ],
 )
 def test_a_released_backup_restores_the_state_of_its_store(fixture, tmp_path, run):
     """The restored catalog has the digest that the release computed."""
@@ -171,6 +183,23 @@ def test_a_released_backup_restores_the_state_of_its_store(fixture, tmp_path, ru
     run(tmp_path / "new", "restore", tmp_path / "backup")
     state = state_at_start(tmp_path / "new/replicas/catalog-0", "catalog")
     assert state.digest() == expected["digest"]
+
+
+def test_the_markers_of_a_released_archive_reveal_a_lost_end(tmp_path):
+    """The intact archive verifies."""
+    unpack("5ca4d97d-deducted", tmp_path)
+    verify = ["verify", "--archive", str(tmp_path / "archive")]
+    assert cli.main(verify) == 0
+    max(tmp_path.glob("archive/*/ledger/0*.gz")).unlink()
+    assert cli.main(verify) == 1
+
+
+def test_released_named_tokens_keep_their_access(tmp_path):
+    """A revoked token stays revoked."""
+    unpack("5ca4d97d-deducted", tmp_path)
+    digest = digest_of((tmp_path / "alice-token").read_text().strip())
+    holders = NamedTokens(str(tmp_path / "store/tokens")).holders
+    assert holders == {digest: ("alice", "manage", digest)}
 
 
 @pytest.mark.slow

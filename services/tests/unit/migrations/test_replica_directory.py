@@ -61,6 +61,7 @@ def replicas(fixture, root):
         ("92a41824-shop", {10}),
         ("92a41824-finalized", {10}),
         ("5968580d-hall", {11}),
+        ("5ca4d97d-deducted", {12}),
     ],
 )
 def test_golden_logs_give_the_released_digests(fixture, formats, tmp_path):
@@ -78,6 +79,14 @@ def test_the_golden_log_has_every_catalog_command_of_a_shop(tmp_path):
     entries = read_log("catalog-0", tmp_path / "store/replicas/catalog-0").contents.entries
     commands = {json.loads(each.command)[0] for each in entries if each.kind == "command"}
     assert commands >= {"Take", "OrderCommand", "OrderBatch", "ItemCommand", "ExpireHolds"}
+
+
+def test_the_golden_log_has_the_commands_of_level_6(tmp_path):
+    """A frontend chooses the kind of confirmation, so a regenerated fixture could lack it."""
+    unpack("5ca4d97d-deducted", tmp_path)
+    entries = read_log("catalog-0", tmp_path / "store/replicas/catalog-0").contents.entries
+    for name in ("KeyedConfirmation", "if_revision", "deduct_earlier_sales"):
+        assert any(name in each.command for each in entries), name
 
 
 @pytest.mark.parametrize("fixture", ["plain", "uneven", "restored"])
