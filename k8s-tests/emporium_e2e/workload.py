@@ -24,6 +24,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, NamedTuple, Self
 
+from emporium.lab.checkers._orders import in_full
 from emporium.lab.cluster import fault_injection
 from emporium.lab.report import results as job_report
 from emporium.lab.scenarios.items import scenario_items
@@ -202,7 +203,7 @@ class Shop:
     def orders(self) -> list[tuple[object, ...]]:
         """Every order of the store, with the fields that the comparison of orders ignores."""
         with self.open_store() as store:
-            return [(each, each.state, each.lines, each.customer) for each in store.orders()]
+            return [in_full(each) for each in store.orders()]
 
     @contextlib.contextmanager
     def open_store(self, rank: str = "operator") -> Iterator[Store]:

@@ -13,6 +13,7 @@ import pytest
 
 from emporium.client.addresses import direct_request
 from emporium.client.http_client import Order, Recorded
+from emporium.lab.checkers._orders import in_full, terms
 from emporium.lab.scenarios.feed_consumer import FeedConsumer
 from emporium.lab.scenarios.flash_sale_checks import check_feed
 from emporium.lab.scenarios.items import LOAD_ITEMS
@@ -190,7 +191,7 @@ def upgrade_with_open_holds(
 
     def confirm(held: Order) -> None:
         with store.open_store() as client:
-            assert client.confirm(held.number) == replace(held, state="confirmed")
+            assert in_full(client.confirm(held.number)) == in_full(replace(held, state="confirmed"))
 
     with store.open_store() as client:
         client.create_item(HELD_ITEM, price=100, stock=6, limit_per_customer=2)
@@ -273,9 +274,9 @@ def expect_holds_and_feed(shop: Shop) -> None:
         client.create_item("ticket", price=100, stock=5, limit_per_customer=2)
         held = client.place_order({"ticket": 2, LOAD_ITEMS[0]: 1}, "ada", hold_seconds=600)
         assert isinstance(held, Order), held
-        assert client.confirm(held.number) == replace(held, state="confirmed")
+        assert in_full(client.confirm(held.number)) == in_full(replace(held, state="confirmed"))
         first = next(each.number for each in client.orders() if each.state == "confirmed")
-        assert client.cancel(first) == client.order(first)
+        assert terms(client.cancel(first)) == terms(client.order(first))
         assert client.order(first).state in ("cancelled", "unknown")
         for event in client.events():
             consumer.apply(event)

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from emporium import Client, Order
 from emporium.admin._backup.in_pod import SUFFIX
+from emporium.lab.checkers._orders import in_full
 from emporium.lab.cluster import fault_injection
 from emporium_e2e._s3 import Bucket
 from emporium_e2e.client import wait_until
@@ -101,19 +102,18 @@ def lose_while_selling(shop: Shop, bucket: Bucket) -> list[tuple[float, Order]]:
 def expect_restored(connect: Connect, sold: list[tuple[float, Order]]) -> None:
     """Only the newest orders may be lost, and a retry of any other order returns it."""
     with connect() as client:
-        restored = set(client.orders())
-    lost = [age for age, order in sold if order not in restored]
+        restored = set(map(in_full, client.orders()))
+    lost = [age for age, order in sold if in_full(order) not in restored]
     oldest = max(lost, default=0)
     report(f"lost {len(lost)} of {len(sold)} orders; the oldest lost one was {oldest:.2f} s old")
     assert oldest <= RECOVERY_POINT_S
-    kept = [order for _, order in sold if order in restored]
+    kept = [order for _, order in sold if in_full(order) in restored]
 
     def retry(orders: list[Order]) -> None:
         with connect() as client:
             for order in orders:
-                assert (
-                    client.place_order(CART, order.customer, request_id=order.request_id) == order
-                )
+                again = client.place_order(CART, order.customer, request_id=order.request_id)
+                assert in_full(again) == in_full(order)
 
     with ThreadPoolExecutor(BUYERS) as pool:
         list(pool.map(retry, (kept[n::BUYERS] for n in range(BUYERS))))

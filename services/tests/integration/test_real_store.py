@@ -16,6 +16,7 @@ from emporium.cli.group import ACCEPT
 from emporium.client.http_client import Recorded
 from emporium.client.orders import Order
 from emporium.contracts.roles import GROUPS
+from emporium.lab.checkers._orders import in_full
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.workload.store import Store
 from emporium.local import processes
@@ -195,7 +196,11 @@ def test_restart_restore_and_force_new(
     output = run_here("group", "force-new", "order", ACCEPT, *data)
     assert "order-1" in output
     up = start_up(folder)
-    eventually(lambda: orders_of(folder) == before, "all orders are back", timeout_s=SERVES_S)
+    eventually(
+        lambda: [*map(in_full, orders_of(folder))] == [*map(in_full, before)],
+        "all orders are back",
+        timeout_s=SERVES_S,
+    )
     assert buy(folder) == 4
     run_here("verify", *data)
     assert up.stop() == 0

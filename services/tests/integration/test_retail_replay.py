@@ -20,6 +20,7 @@ from emporium.admin._importing.item_import import ItemImport
 from emporium.contracts.csv_table import csv_lines
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.drafts import ReadOptions
+from emporium.lab.checkers._orders import in_full
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.readiness import status_of
 from tests.support.waiting import eventually
@@ -95,8 +96,10 @@ def test_the_stock_matches_the_sums_of_the_file():
         job.apply(job.plan(), lambda *_: during_import and kill_leader(store, during_import.pop()))
         orders = list(pool.map(place, range(len(invoices)), invoices))
         assert [each for each in orders if not isinstance(each, Order)] == []
-        assert list(pool.map(place, range(len(invoices)), invoices)) == orders
-        assert client.orders() == sorted(orders, key=lambda each: each.number)
+        retried = pool.map(place, range(len(invoices)), invoices)
+        assert [*map(in_full, retried)] == [*map(in_full, orders)]
+        by_number = sorted(orders, key=lambda each: each.number)
+        assert [*map(in_full, client.orders())] == [*map(in_full, by_number)]
         stock = {each.item: each.stock for each in client.items()}
         assert stock == {ids[code]: 2 * units for code, units in demand.items()}
         events = Counter(each.type for each in client.events())

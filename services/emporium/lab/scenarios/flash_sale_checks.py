@@ -10,6 +10,7 @@ from emporium.admin._inspect.findings import Finding
 from emporium.client.http_client import Order, ReadItem
 from emporium.contracts.catalog_requests import OUT_OF_STOCK
 from emporium.contracts.events import CONFIRMED, EXPIRED
+from emporium.lab.checkers._orders import in_full
 from emporium.lab.scenarios.feed_consumer import FeedConsumer
 from emporium.lab.scenarios.flash_sale_customers import LIMIT, Customer
 
@@ -52,7 +53,7 @@ def _wrong_outcomes(customers: Sequence[Customer], orders: Sequence[Order]) -> I
             continue
         state = EXPIRED if customer.abandons else CONFIRMED
         expected = replace(customer.order, state=state, customer=customer.name)
-        if (stored := unclaimed.pop(expected.number, None)) != expected:
+        if in_full(stored := unclaimed.pop(expected.number, None)) != in_full(expected):
             yield f"expected {expected}, found {stored}"
         payment = customer.payment
         if payment is None or payment.state != state:

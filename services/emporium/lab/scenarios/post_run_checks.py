@@ -13,6 +13,7 @@ from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.roles import GROUPS
 from emporium.lab.checkers import conservation, linearizability
 from emporium.lab.checkers._order_operations import Tally
+from emporium.lab.checkers._orders import terms
 from emporium.lab.checkers._shop_feed import ShopFeed, plain_part
 from emporium.lab.checkers.history import Operation
 from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError
@@ -64,7 +65,9 @@ class StoreAudit:
             store.close()
         now = {order.number: order for order in found}
         lost = [
-            f"{was} changed to {now.get(n)}" for n, was in self._known.items() if now.get(n) != was
+            f"{was} changed to {now.get(n)}"
+            for n, was in self._known.items()
+            if terms(now.get(n)) != terms(was)
         ]
         context.check("orders never change", not lost, "; ".join(lost[:5]))
         differs = [f"{n}: {alone[n]}" for n in sample if not _same(alone[n], now[n])]
@@ -74,10 +77,10 @@ class StoreAudit:
 
 
 def _same(read: Order | None, listed: Order) -> bool:
-    """`==` ignores these fields. A slow store may omit the state of a plain purchase."""
+    """A slow store may omit the state of a plain purchase."""
     return (
-        read == listed
-        and (read.lines, read.customer) == (listed.lines, listed.customer)
+        read is not None
+        and terms(read) == terms(listed)
         and (read.state == listed.state or "unknown" in (read.state, listed.state))
     )
 

@@ -45,6 +45,14 @@ def test_sale_checks(customers, orders, passed):
     assert [finding.passed for finding in check_sale(2, customers, orders)] == passed
 
 
+@pytest.mark.parametrize(
+    "change", [{"state": "held"}, {"customer": "another"}, {"lines": (Line("t", 1, 9),)}]
+)
+def test_a_stored_order_is_compared_in_full(change):
+    """`==` ignores these fields."""
+    assert not check_sale(2, [LEAVER, BUYER], [replace(EXPIRED, **change), PAID])[-1].passed
+
+
 def _feed_passes(events):
     consumer = FeedConsumer()
     for event in events:

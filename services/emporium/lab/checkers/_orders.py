@@ -1,0 +1,15 @@
+"""Keys for comparing orders. `Order.__eq__` ignores the customer, the lines and the state."""
+
+from __future__ import annotations
+
+from emporium.client.orders import Order
+
+
+def terms(order: object) -> tuple[object, ...]:
+    """What never changes in an order. Any other outcome stands for itself."""
+    return (order, order.customer, order.lines) if isinstance(order, Order) else (order,)
+
+
+def in_full(order: object) -> tuple[object, ...]:
+    """The terms and the state."""
+    return (*terms(order), order.state) if isinstance(order, Order) else (order,)

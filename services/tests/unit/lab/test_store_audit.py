@@ -1,0 +1,24 @@
+"""The audit after a scenario compares the orders with its previous reading."""
+
+from dataclasses import replace
+from unittest.mock import Mock
+
+import pytest
+
+from emporium import Line, Order
+from emporium.lab.scenarios import post_run_checks
+
+HELD = Order(1, "key", "ticket", 1, "buy", "held", "ada", (Line("ticket", 1, 45),))
+
+
+@pytest.mark.parametrize(
+    "change", [{"state": "confirmed"}, {"customer": "bo"}, {"lines": (Line("ticket", 1, 9),)}]
+)
+def test_only_the_state_of_an_order_may_change(change, monkeypatch):
+    """`==` ignores all three fields."""
+    audit, context, store = post_run_checks.StoreAudit(), Mock(), Mock()
+    monkeypatch.setattr(post_run_checks, "Store", Mock(return_value=store))
+    for order in (HELD, replace(HELD, **change)):
+        store.orders.return_value, store.order.return_value = [order], order
+        audit.orders(context)
+    assert all(call.args[1] for call in context.check.call_args_list) == ("state" in change)
