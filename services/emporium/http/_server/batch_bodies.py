@@ -11,9 +11,11 @@ ROUTES: Final = frozenset({("POST", "/v1/orders"), ("POST", "/v1/items"), ("PATC
 
 
 def limit(max_body_bytes: int) -> int:
-    """The body limit of `ROUTES`. A setting other than the default applies to them too. The value
+    """The body limit of `ROUTES`. A setting below the default applies to them too. The value
     decides, not the variable's presence, because the chart always sets it."""
-    return BATCH_BODY_BYTES if max_body_bytes == DEFAULT_BODY_BYTES else max_body_bytes
+    if max_body_bytes < DEFAULT_BODY_BYTES:
+        return max_body_bytes
+    return max(max_body_bytes, BATCH_BODY_BYTES)
 
 
 class Budget:

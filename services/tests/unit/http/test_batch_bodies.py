@@ -23,11 +23,13 @@ def headers(route, length):
         ("PATCH /v1/items", DEFAULT, 2**20),
         ("PATCH /v1/items/1", DEFAULT, DEFAULT),
         ("POST /v1/items", 1_000, 1_000),
+        ("POST /v1/orders", 2 * DEFAULT, 2**20),
+        ("PATCH /v1/items/1", 2 * DEFAULT, 2 * DEFAULT),
         ("POST /v1/items", 2**22, 2**22),
     ],
 )
 def test_the_limit_depends_on_the_route_and_the_setting(route, setting, limit):
-    """A changed setting applies to batches too."""
+    """A lower setting applies to batches too, and a higher setting never lowers their limit."""
     with Server(max_body_bytes=setting) as server:
         assert server.ask(headers(route, limit)) is None
         assert server.ask(headers(route, limit + 1)).status == 413
