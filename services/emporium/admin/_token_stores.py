@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from emporium.local.errors import LocalError
+from emporium.ops._text_files import decoded
 from emporium.ops.config._named_tokens import FILE_NAME, read_text
 from emporium.ops.files import replace_file
 
@@ -109,9 +110,7 @@ class TokenSecret:
 
 
 def _decoded(secret: dict[str, Any]) -> str:
-    return base64.b64decode(secret.get("data", {}).get(FILE_NAME, "")).decode(
-        "utf-8-sig", "replace"
-    )
+    return decoded(base64.b64decode(secret.get("data", {}).get(FILE_NAME, "")))
 
 
 def _text(lines: list[str]) -> str:

@@ -18,7 +18,14 @@ from emporium.cli.parser import did_you_mean
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.ops._paths import exists
 from emporium.ops.config import _named_tokens
-from emporium.ops.config._named_tokens import MAX_BYTES, NAME_RULE, RELOAD_MS, ROLES, Holder
+from emporium.ops.config._named_tokens import (
+    MAX_BYTES,
+    NAME_RULE,
+    RELOAD_MS,
+    ROLES,
+    Holder,
+    digests_in,
+)
 
 
 def register(commands: Commands) -> None:
@@ -88,14 +95,23 @@ def _revoke(arguments: argparse.Namespace, console: Console) -> int:
     if name in ROLES:
         raise LocalError(f"{name} is a shared token", f"to revoke it, replace {name}-token")
 
+    rest: list[str] = []
+
     def removed(text: str) -> list[str]:
-        if name.lower() not in (holders := _holders(store, text)):
-            near = did_you_mean(name, [each.name for each in holders.values()])
+        lines = text.splitlines()
+        own = [
+            line for line in lines if line.partition("#")[0].lower().split()[:1] == [name.lower()]
+        ]
+        if not own:
+            near = did_you_mean(name, [each.name for each in _holders(store, text).values()])
             raise LocalError(f"there is no token named {name!r} in {store}{near}")
-        return [line for line in text.splitlines() if line.lower().split()[:1] != [name.lower()]]
+        digests = digests_in("\n".join(own))  # a copy under another name would become valid
+        rest[:] = [line for line in lines if line not in own and not digests & digests_in(line)]
+        return rest
 
     _change(arguments, store, removed)
     console.line(f"Revoked {name}. {store.DELAY}")
+    _holders(store, "\n".join(rest))  # an invalid line is reported, but blocks no revocation
     return 0
 
 
@@ -124,11 +140,8 @@ def _store(arguments: argparse.Namespace) -> TokenFile | TokenSecret:
 
 
 def _holders(store: object, text: str) -> dict[str, Holder]:
-    """By name in lower case. Raises LocalError, since processes would ignore a change."""
+    """By name in lower case. Raises LocalError for an invalid line."""
     holders, problem = _named_tokens.parse(text)
     if problem:
-        raise LocalError(
-            f"{store}, {problem}",
-            "correct that line and repeat the command; until then, the earlier tokens stay valid",
-        )
+        raise LocalError(f"{store}, {problem}", "correct or delete that line")
     return {each.name.lower(): each for each in holders.values()}

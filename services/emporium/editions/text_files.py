@@ -2,20 +2,15 @@
 
 from __future__ import annotations
 
-import codecs
 import re
 from pathlib import Path
 from typing import Final
 
+from emporium.ops._text_files import evident_encoding, normalized
+
 BLANKS: Final = " \t\r"
 """Ignored around a line and a field. Other white space can be part of a title."""
 
-# UTF-32 comes first, because its little-endian mark starts with that of UTF-16.
-_MARKS: Final = (
-    ((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE), "utf-32"),
-    ((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE), "utf-16"),
-    ((codecs.BOM_UTF8,), "utf-8"),
-)
 _WORKBOOKS: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 # A word in another script, or a UTF-8 letter or punctuation mark in a file of mixed encodings.
 _NOT_WESTERN: Final = re.compile(rb"[\x80-\x9f\xa1-\xff]{4}|[\xc2\xc3][\x80-\xbf]|\xe2[\x80\x82]")
@@ -36,13 +31,13 @@ def read_text(path: str | Path, encoding: str = "", *, option: str = "") -> tupl
         raise FileError(f"{path}: {error.strerror or error}") from None
     if data.startswith(_WORKBOOKS):
         raise FileError(f"{path}: this is a workbook or an archive, not text; {_ADVICE}")
-    known = encoding or _evident_encoding(data)
+    known = encoding or evident_encoding(data)
     try:
-        return _normalized(data.decode(known or "utf-8")), ""
+        return normalized(data.decode(known or "utf-8")), ""
     except LookupError:
         raise FileError(f"unknown encoding {encoding!r}; use a name such as cp1251") from None
     except UnicodeDecodeError as error:
-        line = _normalized(data[: error.start].decode(known or "utf-8", "replace")).count("\n") + 1
+        line = normalized(data[: error.start].decode(known or "utf-8", "replace")).count("\n") + 1
         position = error.start
     advice = f"{_ADVICE}, or name its encoding with {option}" if option else _ADVICE
     text = data.decode("cp1252", "replace")
@@ -50,17 +45,4 @@ def read_text(path: str | Path, encoding: str = "", *, option: str = "") -> tupl
         raise FileError(f"{path}:{line}: the text is not valid {known or 'UTF-8'}; {advice}")
     sample = text[max(position - 15, 0) : position + 15]
     warning = f"line {line} is not UTF-8, so the file was read as Windows-1252: {sample!r}"
-    return _normalized(text), f"{warning}. If that looks wrong, {advice}"
-
-
-def _evident_encoding(data: bytes) -> str:
-    for marks, encoding in _MARKS:
-        if data.startswith(marks):
-            return encoding
-    if data[1:4:2] == b"\0\0":
-        return "utf-16-le"
-    return "utf-16-be" if data[0:4:2] == b"\0\0" else ""
-
-
-def _normalized(text: str) -> str:
-    return re.sub(r"\r+\n|\r", "\n", text).lstrip("\ufeff").removesuffix("\x1a")
+    return normalized(text), f"{warning}. If that looks wrong, {advice}"

@@ -19,10 +19,7 @@ class NamedTokens:
         """Changes are recorded in `audit`."""
         self._path, self._audit = Path(path), audit
         self._polls: dict[LongPoll, Holder] = {}
-        try:  # without earlier tokens, one bad line must not lock everyone out
-            self.holders = self._read()[0]
-        except (OSError, ValueError):
-            self.holders = {}
+        self.holders: dict[str, Holder] = {}
         self._file = WatchedFiles(_named_tokens.FILE_NAME, [path], self._load, self.holders)
         self.ticker = Ticker("tokens", self.reload)
 
@@ -33,7 +30,8 @@ class NamedTokens:
 
     def reload(self) -> float:
         """Apply the file's changes. Returns the time until the next call."""
-        before, self.holders = self.holders, self._file.refresh()
+        before = self.holders
+        self._file.refresh()
         for poll, holder in self._polls.copy().items():
             if holder.digest not in self.holders:
                 poll.end()
@@ -45,10 +43,11 @@ class NamedTokens:
         return RELOAD_MS
 
     def _load(self) -> dict[str, Holder]:
-        holders, problem = self._read()
+        """Valid lines apply even beside an invalid line, which must not delay a revocation."""
+        text = _named_tokens.read_text(self._path)
+        valid, problem = _named_tokens.parse(text)
+        kept = self.holders.keys() & _named_tokens.digests_in(text)
+        self.holders = {digest: self.holders[digest] for digest in kept} | valid
         if problem:
             raise ValueError(problem)
-        return holders
-
-    def _read(self) -> tuple[dict[str, Holder], str]:
-        return _named_tokens.parse(_named_tokens.read_text(self._path))
+        return self.holders

@@ -8,6 +8,8 @@ import re
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from emporium.ops._text_files import decoded
+
 FILE_NAME: Final = "tokens"
 ROLES: Final = ("read", "sell", "manage", "operator")
 ARCHIVER: Final = "archiver"
@@ -52,7 +54,12 @@ def read_text(path: Path) -> str:
     # Other users may be able to create files beside the operator token.
     if path.lstat().st_uid not in (0, os.geteuid(), path.parent.stat().st_uid):
         raise ValueError("it must belong to root, this user, or the owner of its directory")
-    return path.read_text("utf-8-sig", "replace")
+    return decoded(path.read_bytes())
+
+
+def digests_in(text: str) -> set[str]:
+    """The hashes outside comments, also those in invalid lines."""
+    return set(_DIGEST.findall(re.sub(r"#.*", "", text).lower()))
 
 
 def parse(text: str) -> tuple[dict[str, Holder], str]:
@@ -78,6 +85,6 @@ def parse(text: str) -> tuple[dict[str, Holder], str]:
                 names.add(name.lower())
                 continue
             case _:
-                problem = "expected NAME ROLE SHA256, in UTF-8"
+                problem = "expected NAME ROLE SHA256"
         first_problem = first_problem or f"line {number}: {problem}"
     return holders, first_problem

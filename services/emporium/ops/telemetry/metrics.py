@@ -128,7 +128,7 @@ class _FilesCollector(Collector):
             expiry.add_metric([*values, name], seconds)
         failed = GaugeMetricFamily(
             "emporium_reload_failed",
-            "1 while a watched file is unusable or expired, and its last good content stays in use",
+            "1 while a watched file is unreadable, invalid or expired",
             labels=[*names, "file"],
         )
         for name, problem in _watched_files.problems().items():

@@ -50,20 +50,52 @@ def names(tokens):
         f"Bob read {'c' * 64}",
     ],
 )
-def test_a_broken_file_keeps_the_last_good_tokens(path, bad):
-    """A process that starts meanwhile takes the valid lines."""
+def test_a_broken_file_applies_its_valid_lines(path, bad):
+    """A removed token is revoked, as in a process that starts meanwhile."""
     tokens = NamedTokens(str(path))
     path.write_text(BOB + bad)
-    assert names(tokens) == {"ann"}
+    assert names(tokens) == {"bob"}
     problem = _watched_files.problems()["tokens"]
     assert "line 2" in problem
     assert "pasted" not in problem
-    assert token(path, "revoke", "bob") == token(path, "list") == 1
+    assert token(path, "list") == 1
     restarted = NamedTokens(str(path))
     assert (names(restarted), _watched_files.problems()["tokens"]) == ({"bob"}, problem)
+    status = token(path, "revoke", "bob")
+    assert names(restarted) == set()
+    assert status == bool(_watched_files.problems()["tokens"])
     path.unlink()
     assert names(tokens) == names(restarted) == set()
     assert not _watched_files.problems()["tokens"]
+
+
+@pytest.mark.parametrize(
+    ("line", "roles"),
+    [
+        (ANN.replace("manage", "mange").upper(), ["manage"]),
+        (ANN.replace("manage", "read"), ["read"]),
+        (f"# {ANN}", []),
+    ],
+)
+def test_a_token_stays_while_a_line_has_its_hash(path, line, roles):
+    """A typo locks nobody out of a running process. A comment does not count."""
+    tokens = NamedTokens(str(path))
+    path.write_text(f"{line}pasted")
+    for _ in range(2):
+        tokens.reload()
+        assert [each.role for each in tokens.holders.values()] == roles
+
+
+def test_an_unreadable_file_revives_no_token(path):
+    """The tokens of the last readable file stay, although it was invalid."""
+    tokens = NamedTokens(str(path))
+    path.write_text(f"{BOB}pasted", "utf-16")
+    assert names(tokens) == {"bob"}
+    path.unlink()
+    path.mkdir()
+    assert names(tokens) == {"bob"}
+    path.rmdir()
+    assert names(tokens) == set()
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a file away")
