@@ -16,7 +16,7 @@ from emporium.client import connection_errors, responses
 from emporium.client._tls import trusting
 from emporium.client.http_client import Client
 from emporium.local.errors import CommandLineError, LocalError
-from emporium.ops.config._token_files import token_to_send
+from emporium.ops.config._token_files import rejection_hint, token_to_send
 from emporium.ops.config.arguments import whole_number
 from emporium.replication import levels
 
@@ -34,6 +34,7 @@ class Frontends:
 
     urls: Mapping[str, str]
     token: str
+    token_file: str = ""  # for error messages
 
     def status(self) -> dict[str, Any]:
         """The feature level and the processes that block the next one. Raises LocalError."""
@@ -74,7 +75,7 @@ class Frontends:
                 problems.append(f"{name}: {responses.describe(response)}")
             else:
                 denied = response.status == HTTPStatus.UNAUTHORIZED
-                hint = "pass the operator token with --token-file" if denied else "check --url"
+                hint = rejection_hint(self.token_file) if denied else "check --url"
                 raise LocalError(f"{name}: {responses.describe(response)}", hint)
         raise NotReadyError(
             "; ".join(problems),
@@ -119,8 +120,8 @@ def remote(arguments: argparse.Namespace) -> Frontends:
     try:
         token = token_to_send(path) if path else ""
     except (OSError, UnicodeError) as error:
-        raise CommandLineError(f"cannot read --token-file {path} as UTF-8 text: {error}") from None
-    return Frontends({arguments.url: arguments.url}, token)
+        raise CommandLineError(f"cannot read --token-file {path}: {error}") from None
+    return Frontends({arguments.url: arguments.url}, token, path)
 
 
 def summary(status: Mapping[str, Any]) -> str:

@@ -106,7 +106,7 @@ def buy(arguments: argparse.Namespace, console: Console) -> int:
             Console(sys.stderr).line("The order may have been placed; see `emporium orders`.")
             raise
     retry = f"repeat the command with --key {outcome.request_id}, which cannot buy twice"
-    return _report(outcome, retry, console, decimals, as_json=arguments.json)
+    return _report(outcome, retry, console, decimals, arguments)
 
 
 def settle(arguments: argparse.Namespace, console: Console) -> int:
@@ -122,24 +122,28 @@ def settle(arguments: argparse.Namespace, console: Console) -> int:
             f"see `emporium orders {successor}`",
         )
     retry = "it is safe to repeat the command"
-    return _report(outcome, retry, console, decimals, as_json=arguments.json)
+    return _report(outcome, retry, console, decimals, arguments)
 
 
 def _report(
-    outcome: OrderOutcome, retry: str, console: Console, decimals: int, *, as_json: bool
+    outcome: OrderOutcome,
+    retry: str,
+    console: Console,
+    decimals: int,
+    arguments: argparse.Namespace,
 ) -> int:
     if isinstance(outcome, Unknown):
         if outcome.reason.startswith(tuple(f"{status} " for status in MALFORMED_STATUSES)):
             key = f" with the key {outcome.request_id}" if outcome.request_id else ""
             hint = f"an earlier attempt{key} may have taken effect; see `emporium orders`"
             raise LocalError(f"the request is invalid: {outcome.reason}", hint)
-        hint = "; ".join(filter(None, (token_hint(outcome.reason), retry)))
+        hint = "; ".join(filter(None, (token_hint(outcome.reason, arguments), retry)))
         raise LocalError(f"the outcome is unknown: {outcome.reason}", hint)
     if isinstance(outcome, Refused):
         if outcome.price is not None:  # the store's message is in cents
             price = format_price(outcome.price, decimals)
             raise LocalError(f"item {outcome.item}: the price is now {price}")
         hint = "pass --customer ID" if outcome.reason == "customer_required" else ""
-        raise LocalError(outcome.detail, hint or token_hint(outcome.detail))
-    print_order(console, outcome, as_json=as_json, decimals=decimals)
+        raise LocalError(outcome.detail, hint or token_hint(outcome.detail, arguments))
+    print_order(console, outcome, as_json=arguments.json, decimals=decimals)
     return 0

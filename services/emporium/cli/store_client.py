@@ -14,7 +14,7 @@ from emporium.client.http_client import Client, StoreError
 from emporium.contracts.text import RULE, is_text
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.launcher import Launcher
-from emporium.ops.config._token_files import token_to_send
+from emporium.ops.config._token_files import rejection_hint, token_to_send
 
 DEADLINE_S = 10.0
 _TOKEN_VARIABLES = [
@@ -64,12 +64,22 @@ def operator_of(arguments: argparse.Namespace, retry_s: float = DEADLINE_S) -> I
         with _connect(arguments, retry_s) as client:
             yield client
     except StoreError as error:
-        raise LocalError(str(error), token_hint(str(error))) from None
+        raise LocalError(str(error), token_hint(str(error), arguments)) from None
 
 
-def token_hint(message: str) -> str:
+def token_hint(message: str, arguments: argparse.Namespace | None = None) -> str:
     """Advice for an error message that asks for a token, otherwise empty."""
-    return "pass the token with --token-file FILE" if " token" in message else ""
+    if " token" not in message:
+        return ""
+    return rejection_hint(_token_file(arguments) if arguments else "")
+
+
+def _token_file(arguments: argparse.Namespace) -> str:
+    if path := vars(arguments).get("token_file"):
+        return str(path)
+    if vars(arguments).get("url"):
+        return next(filter(None, map(os.environ.get, _TOKEN_VARIABLES)), "")
+    return str(folder_of(arguments).token_file)
 
 
 def _connect(arguments: argparse.Namespace, retry_s: float) -> Client:
@@ -81,7 +91,7 @@ def _connect(arguments: argparse.Namespace, retry_s: float) -> Client:
         return Client(frontends, token=token, retry_s=retry_s, direct=True)
     if arguments.data:
         raise CommandLineError("--url and --data cannot be combined")
-    path = path or next(filter(None, map(os.environ.get, _TOKEN_VARIABLES)), "")
+    path = _token_file(arguments)
     try:
         return Client(urls, token=_read_token(path) if path else "", retry_s=retry_s)
     except ValueError as error:

@@ -76,6 +76,7 @@ class FrontendPool:
         if first is None:
             first = _start_frontend.PROCESS.choose(self._frontends)
         self._current = first % len(self._frontends)
+        token = token and token.lstrip("\ufeff").strip()  # it may be the text of a file
         self._authorization = f"Bearer {token}" if token else ""
         self._direct = direct
         self._had_no_effect = False  # whether that is certain of the latest attempt

@@ -140,7 +140,7 @@ def _is_host(text: str) -> bool:
 
 
 def _lines(text: str, name: str) -> Iterator[tuple[str, str]]:
-    """(file:line, text) of every line that isn't blank."""
+    """(file:line, text) of every line that has more than a `#` comment."""
     for number, line in enumerate(text.split("\n"), 1):
-        if line.strip():
-            yield f"{name}:{number}", line.strip(BLANKS)
+        if content := line.partition("#")[0].strip():
+            yield f"{name}:{number}", content

@@ -48,7 +48,7 @@ from emporium.local.errors import LocalError
 from emporium.local.layout import GROUP_SIZES
 from emporium.migrations import store_files
 from emporium.ops._paths import exists
-from emporium.ops.config._token_files import MAX_TOKENS, token_to_send
+from emporium.ops.config._token_files import MAX_TOKENS, read_tokens
 from emporium.ops.config.setting_kinds import secret_lines
 from emporium.ops.files import PATH_BYTES, fits, replace_file
 
@@ -361,8 +361,8 @@ class StoreFolder:
     def token(self) -> str:
         """The operator token to send, empty before it is made."""
         try:
-            return token_to_send(self.token_file)
-        except (OSError, UnicodeDecodeError):
+            return "".join(read_tokens(self.token_file)[-1:])
+        except (OSError, UnicodeError):
             return ""
 
     @contextmanager

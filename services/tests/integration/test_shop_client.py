@@ -123,7 +123,12 @@ def test_commands_run_a_sale_locally_and_remotely(store, run, monkeypatch):
     monkeypatch.delenv("EMPORIUM_MANAGE_TOKEN_FILE")
     monkeypatch.delenv("EMPORIUM_SELL_TOKEN_FILE")
     assert "7.50" in run("buy mug@7", 1)
-    assert "--token-file" in run(f"buy mug {read}", 1)
+    for command in ("buy mug", "restock mug 1", "upgrade status"):
+        assert "--token-file" in run(f"{command} {url}", 1)
+        assert str(store.folder.read_token_file) in run(f"{command} {read}", 1)
+    marked = f"\ufeff{store.operator_token()}\r\n"  # as `read_text` returns it
+    with Client(store.frontends(), token=marked) as client:
+        assert client.get("/v1/access")["token"] == "operator"
     order = run(f"buy mug:2@7.50 poster --customer cy --hold 600 --json {sell}")
     number = order["number"]
     assert [each["held"] for each in run(f"items --search mug --json {url}")] == [2]

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any, Final, Protocol
 
 from emporium.local.errors import CommandLineError, LocalError
+from emporium.ops._text_files import decoded
 from emporium.ops.config._archive_target import S3, TARGET
 from emporium.ops.files import sync_file, sync_folder
 
@@ -190,7 +191,9 @@ def _mounted_keys() -> dict[str, str]:
     directory = os.environ.get("S3_KEYS_DIRECTORY")
     names = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
     paths = [Path(directory, name) for name in names] if directory else []
-    return {path.name.lower(): path.read_text("utf-8").strip() for path in paths if path.exists()}
+    return {
+        path.name.lower(): decoded(path.read_bytes()).strip() for path in paths if path.exists()
+    }
 
 
 def _use_md5(params: dict[str, Any], **_: object) -> None:

@@ -10,24 +10,34 @@ import hashlib
 from pathlib import Path
 from typing import Final
 
-from emporium.ops.config.setting_kinds import SECRET_LENGTH
+from emporium.ops.config.setting_kinds import SECRET_LENGTH, is_long_word, uncommented_lines
 
 MAX_TOKENS: Final = 2
 
 
 def read_tokens(path: str | Path) -> list[str]:
-    """The tokens in a file, newest first. A client's own copy may have notes below its token.
-    Raises OSError and UnicodeError."""
-    text = Path(path).read_text("utf-8-sig")
-    lines = [line.strip() for line in text.splitlines() if line.strip()]
-    rotating = len(lines) == MAX_TOKENS and len(lines[1]) >= SECRET_LENGTH and lines[1][0] != "#"
-    return lines if rotating else lines[:1]
+    """The tokens in a store's file, newest first. Raises OSError and UnicodeError."""
+    return _tokens_in(uncommented_lines(path))
 
 
 def token_to_send(path: str | Path) -> str:
-    """The token that every process accepts; empty for an empty file. Raises OSError and
-    UnicodeError."""
-    return "".join(read_tokens(path)[-1:])
+    """The token that every process accepts; empty for an empty file. A client's own copy may have
+    notes, so lines that look generated take precedence. Raises OSError and UnicodeError."""
+    lines = uncommented_lines(path)
+    generated = [line for line in lines if is_long_word(line) and line[0] != "#"]
+    return "".join(_tokens_in(generated or lines)[-1:])
+
+
+def rejection_hint(path: str) -> str:
+    """Advice after status 401. `path` is the token file, or empty if no token was sent."""
+    if path:
+        return f"the token in {path} was rejected; pass another with --token-file FILE"
+    return "pass the token with --token-file FILE"
+
+
+def _tokens_in(lines: list[str]) -> list[str]:
+    rotating = len(lines) == MAX_TOKENS and len(lines[1]) >= SECRET_LENGTH
+    return lines if rotating else lines[:1]
 
 
 def archive_token(operator_token: str) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import ipaddress
 import re
 from collections.abc import Callable, Mapping
@@ -9,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final, Generic, Literal, TypeVar
 
+from emporium.ops._text_files import decoded
 from emporium.ops.files import PATH_BYTES, fits
 
 PREFIX: Final = "EMPORIUM_"
@@ -112,15 +114,34 @@ def file(allowed: str) -> Kind[str]:
     return Kind(parse, allowed, "FILE")
 
 
+def uncommented_lines(path: str | Path) -> list[str]:
+    """The lines of a token or secret file, without blank lines and `#` comments. Raises OSError
+    and UnicodeError."""
+    # A rotation that prepends a line moves the byte order mark to the second line.
+    text = decoded(Path(path).read_bytes()).replace("\n\ufeff", "\n")
+    lines = [line for line in map(str.strip, text.splitlines()) if line and not _is_comment(line)]
+    if any("\ufffd" in line for line in lines):
+        raise UnicodeError("it is not UTF-8 or UTF-16 text")
+    return lines
+
+
+def is_long_word(line: str) -> bool:
+    """Whether a line has the form of a generated secret."""
+    return len(line) >= SECRET_LENGTH and len(line.split()) == 1 and any(map(str.isalnum, line))
+
+
+def _is_comment(line: str) -> bool:
+    return line.startswith("#") and not is_long_word(line)  # a password may start with # too
+
+
 def secret_lines(most: int) -> Kind[tuple[str, ...]]:
     """The lines of a secret's file, none when no file is named."""
 
     def parse(path: str) -> tuple[str, ...]:
-        """Empty lines don't count. Raises ValueError, as Unicode errors are, and OSError."""
+        """Raises ValueError, as Unicode errors are, and OSError."""
         if not path:
             return ()
-        text = Path(path).read_text(encoding="utf-8")
-        lines = tuple(line.strip() for line in text.splitlines() if line.strip())
+        lines = tuple(uncommented_lines(path))
         if not 1 <= len(lines) <= most or any(len(line) < SECRET_LENGTH for line in lines):
             raise ValueError(path)
         return lines
@@ -128,6 +149,18 @@ def secret_lines(most: int) -> Kind[tuple[str, ...]]:
     count = "one line" if most == 1 else f"1 to {most} lines"
     allowed = f"a readable file with {count} of at least {SECRET_LENGTH} characters"
     return Kind(parse, allowed, "FILE")
+
+
+def _parse_peer_secrets(path: str) -> tuple[str, ...]:
+    """Up to 0.4.0, a UTF-8 byte order mark was part of the first secret, and a rolling upgrade
+    needs a secret in common with those processes."""
+    lines = secret_lines(2).parse(path)
+    if len(lines) == 1 and Path(path).is_file() and codecs.BOM_UTF8 in Path(path).read_bytes():
+        return (*lines, f"\ufeff{lines[0]}")
+    return lines
+
+
+PEER_SECRETS: Final = Kind(_parse_peer_secrets, secret_lines(2).allowed, "FILE")
 
 
 def _parse_data_dir(text: str) -> str:

@@ -29,6 +29,7 @@ from emporium.ops.config.setting_kinds import (
     MODULE,
     OFFSET,
     ORDINAL,
+    PEER_SECRETS,
     PORT,
     SUPERVISOR,
     TEXT,
@@ -262,7 +263,7 @@ class CommonSettings:
         FLAG, "false", "allow every request, including fault injection, without a token"
     )
     secrets: tuple[str, ...] = _setting(
-        secret_lines(2),
+        PEER_SECRETS,
         "",
         "file with one or two peer secrets, newest first; required except on loopback",
         name="SECRET_FILE",

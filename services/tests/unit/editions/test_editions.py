@@ -215,6 +215,12 @@ def test_a_bad_config_line_is_named_with_its_number(text: str, said: str) -> Non
         parse_config(text, "config")
 
 
+def test_a_config_may_have_comments() -> None:
+    """They count in line numbers."""
+    (process,) = parse_config("# the lab\n  #order,localhost:1\ncatalog,localhost:2 # primary")
+    assert (process.port, process.where) == (2, "config:3")
+
+
 def test_a_config_may_name_hosts_and_ipv6() -> None:
     """Besides plain addresses."""
     processes = parse_config("catalog, [::1]:8001\norder,localhost:8011")
