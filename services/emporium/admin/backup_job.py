@@ -101,7 +101,7 @@ class InClusterPods:
     def journal(self, pod: str, folder: Path) -> None:
         """Copy the journal of a running pod into `folder`. Raises LocalError."""
         with tempfile.TemporaryFile(dir=folder.parent.parent) as copied:
-            for data in self._execute(pod, ("python3", "-c", in_pod_source(), "copy")):
+            for data in self._execute(pod, ("python3", "-c", in_pod_source(), "backup")):
                 copied.write(data)
             copied.seek(0)
             unpack(pod, copied, folder)

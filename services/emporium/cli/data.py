@@ -20,6 +20,7 @@ from emporium.admin._inspect.standalone import (
     find_standalone,
     replica_directories,
 )
+from emporium.admin._inspect.survey import history_findings
 from emporium.admin._inspect.tables import export
 from emporium.admin._inspect.verify import (
     check_journals,
@@ -147,6 +148,7 @@ def _check_store(
         findings += [found for role in GROUPS for found in compare_journals(role, logs[role])]
         findings += compare_groups(logs)
         running = False
+    findings += history_findings(folder, logs)
     file = _edition(store["edition"]).orders_table.file
     return findings + compare_orders_files(folder, names["order"], file, running=running)
 
@@ -168,7 +170,7 @@ def _check_standalone(
     if not all(exists(path) for path in folder.directories.values()):
         console.line("If some replicas are stored elsewhere, check each separately with --data.")
     findings += [found for role in GROUPS for found in compare_journals(role, logs[role])]
-    findings += compare_groups(logs)
+    findings += compare_groups(logs) + history_findings(folder, logs)
     file = _edition(folder.edition).orders_table.file
     paths = {name: folder.csv_file(name, file) for name in names["order"]}
     written = {name: path for name, path in paths.items() if path.parent.is_dir()}
@@ -253,11 +255,12 @@ def export_store(arguments: argparse.Namespace, console: Console) -> int:
 
 def backup_store(arguments: argparse.Namespace, console: Console) -> int:
     """Write a backup, and print how much is in it."""
-    folder = folder_of(arguments)
+    folder = _data_of(arguments)
     path = Path(arguments.file)
     store_backup.check_target(path)
+    store = folder.description() if isinstance(folder, StandaloneFolder) else store_in(folder)
     backup = store_backup.back_up(
-        folder, store_in(folder), path, lambda text: console.line(text, "yellow"), console.progress
+        folder, store, path, lambda text: console.line(text, "yellow"), console.progress
     )
     console.line(
         f"{path}: {plural(backup.orders('catalog'), 'sale')} (catalog up to entry"

@@ -60,13 +60,14 @@ def register(commands: Commands) -> None:
         change.set_defaults(run=run)
     force = actions.add_parser(
         "force-new",
-        help="rebuild a group after a majority of its disks is lost",
+        help="rebuild a group after its disks were lost or rolled back",
         description="Form a new group from the surviving journals when the group cannot elect a"
-        " leader. A new catalog also gets the orders that only the order group has. Without the"
-        " confirmation flag, print the plan and exit with code 2.",
+        " leader. A new catalog also gets the orders that only the order group or a quarantined"
+        " journal has, and resolves conflicting histories in both groups. Without the confirmation"
+        " flag, print the plan and exit with code 2.",
     )
     add_data(force)
-    force.add_argument("role", choices=sorted(GROUPS), help="group that lost its majority")
+    force.add_argument("role", choices=sorted(GROUPS), help="group to replace")
     force.add_argument(
         ACCEPT,
         dest="accepted",
@@ -146,4 +147,4 @@ def _prepare_force_new(
         return [text], unfinished.finish
     store = store_in(folder) if unfinished is None else unfinished.store
     plan = force_new.make_plan(folder, role, store, console.progress)
-    return force_new.explain(plan), partial(force_new.force_new, plan)
+    return force_new.explain(plan), partial(force_new.force_new, plan, console.progress)

@@ -69,13 +69,13 @@ def _pods(arguments: argparse.Namespace, console: Console) -> pods.Pods:
 def run_pull(arguments: argparse.Namespace, console: Console) -> int:
     """Copy the journals, and print the state of each. Exit code 1 when not every one came whole."""
     folder = folder_of(arguments)
-    lines = []
-    for line in pods.pull(_pods(arguments, console), folder):
+    complete = True
+    for line, intact in pods.pull_checked(_pods(arguments, console), folder):
         console.progress("")
         console.line(f"  {line}")
-        lines.append(line)
+        complete &= intact
     console.line(f"Next, run {folder.command('verify')} or {folder.command('backup FILE')}.")
-    return 0 if all(": intact, up to entry " in line for line in lines) else 1
+    return 0 if complete else 1
 
 
 def run_fetch(arguments: argparse.Namespace, console: Console) -> int:

@@ -152,10 +152,9 @@ def test_a_damaged_journal_is_named_and_not_used(
 ) -> None:
     """A damaged journal counts as missing; without a usable one the command fails."""
     store_that_lost(folder, "order")
-    (folder.replica("order-1") / "poisoned").write_text("a failed fsync\n")
+    (folder.replica("order-1") / JOURNAL).write_text("corrupt" * 999)
     output = run(capsys, folder, "order", ACCEPT)
-    assert "emporium restore" in output
-    assert "poisoned" in output
+    assert "order-1" in output
     assert "exit 1" in output
 
 

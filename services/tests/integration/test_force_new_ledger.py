@@ -152,18 +152,6 @@ def test_uncommitted_sales_that_contradict_the_orders_are_discarded(folder, caps
     assert "catalog-0" in warnings_in(capsys)
 
 
-def test_committed_sales_that_contradict_the_orders_are_rejected(folder, capsys):
-    """Neither history is discarded if both have a committed order under one number."""
-    history, other = with_sales(2), with_sales(1)
-    other.buy("other")
-    write_disks(folder, {"catalog-0": other.catalog, "order": history.order})
-    bring_to_disk(folder, "catalog-0")
-    before = data_files(folder)
-    assert force(folder, "catalog") == 1
-    assert re.search(r"catalog-0.*order-\d.*\b2\b", capsys.readouterr().err)
-    assert data_files(folder) == before
-
-
 @pytest.mark.parametrize("snapshot", [False, True])
 def test_item_changes_of_a_reinitialized_catalog_give_way(folder, capsys, snapshot):
     """On Kubernetes, a catalog that has lost every volume starts anew and may be restocked."""

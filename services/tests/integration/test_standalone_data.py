@@ -1,4 +1,4 @@
-"""`verify` and `export` on the data directories of replicas that were started by hand."""
+"""`verify`, `export` and `backup` on the data directories of replicas that were started by hand."""
 
 import shutil
 from pathlib import Path
@@ -9,7 +9,7 @@ from emporium.admin._inspect import orders_files, verify
 from emporium.cli.main import main
 from emporium.local.folder import StoreFolder
 from emporium.ops.files import JOURNAL
-from tests.support.store_journals import logs_with, write_store
+from tests.support.store_journals import logs_with, state_at_start, write_store
 
 
 @pytest.fixture(autouse=True)
@@ -29,6 +29,15 @@ def test_replicas_are_identified_by_their_journals(words):
     assert main(["export", "out", *words]) == 0
     assert len(list(Path("out").glob("*/*.csv"))) == 6
     assert Path("out/order2/orders.csv").read_text().count("\n") == 4
+
+
+@pytest.mark.parametrize("words", [[], ["--data", "data"]])
+def test_a_backup_finds_the_same_replicas(words):
+    """It can be restored, but needs both groups."""
+    assert main(["backup", "file", "--data", "data/third"]) == 1
+    assert main(["backup", "file", *words]) == 0
+    assert main(["restore", "file", "--data", "restored"]) == 0
+    assert state_at_start(Path("restored/replicas/order-2"), "order").orders.orders == 3
 
 
 def test_one_replica_can_be_checked_alone():

@@ -1,7 +1,8 @@
 """The program that `emporium pods` runs inside a replica's pod. Its text is an argument of `python3
 -c` there, so any image of a replica will do.
 
-    copy     write the journal as a tar to standard output, beside the process that uses it
+    copy     write the journals as a tar to standard output, beside the process that uses them
+    backup   the same, without the quarantined journals that the replica has overtaken
     place    take a backup from standard input as the replica's starting state; no process may run
     newest   write the newest backup in a folder of them to standard output
     wait     hold the volume and do nothing until a signal ends it
@@ -21,6 +22,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import BinaryIO
 
+from emporium.admin._inspect.quarantine import Outline, outline, quarantined
+
 # Released paths only: the pod may run an older image than the command that sends this program.
 try:
     from emporium.contracts.ledger import keys_of_rows  # type: ignore[import-not-found]
@@ -38,18 +41,37 @@ except ImportError as error:
 ENDS = frozenset({signal.SIGTERM, signal.SIGINT})
 SUFFIX = ".backup"
 _DECIMALS = "price-decimals"  # `DECIMALS_FILE`, which older images lack
-COPIED = ("mark", HIGH_WATER_MARK, JOURNAL, f"{JOURNAL}-wal", POISONED, _DECIMALS)
+_CONFLICT = "conflict"  # likewise
+COPIED = ("mark", HIGH_WATER_MARK, JOURNAL, f"{JOURNAL}-wal", POISONED, _CONFLICT, _DECIMALS)
 """`mark` is the durability marker of a journal that is not migrated yet."""
 
 
-def copy(folder: Path, out: BinaryIO) -> None:
-    """Write the journal of a data folder as a tar.
+def copy(folder: Path, out: BinaryIO, *, overtaken: bool = True) -> None:
+    """Write the journal of a data folder as a tar, then the quarantined journals that still count.
+    Raises OSError and sqlite3.Error."""
+    live = (
+        Outline(folder) if overtaken or (folder / POISONED).exists() else outline(folder, _connect)
+    )
+    with tarfile.open(fileobj=out, mode="w|") as tar:
+        _add(tar, folder, "")
+        for old in quarantined(folder, _connect)[0]:
+            if old.group and not _has_overtaken(live, old):
+                _add(tar, old.directory, f"{old.directory.name}/")
+
+
+def _has_overtaken(live: Outline, old: Outline) -> bool:
+    caught_up = live.group == old.group and live.last_index >= old.last_index
+    return live.rows > old.rows or (live.rows == old.rows > 0 and caught_up)
+
+
+def _add(tar: tarfile.TarFile, folder: Path, prefix: str) -> None:
+    """Add one journal.
 
     The high-water mark goes first, since the journal only moves ahead of it. Then an open read
     transaction keeps SQLite from restarting the write-ahead log over pages that the journal lacks,
     so that the journal and the log after it are one whole state. Raises OSError and sqlite3.Error.
     """
-    with tarfile.open(fileobj=out, mode="w|") as tar, contextlib.ExitStack() as stack:
+    with contextlib.ExitStack() as stack:
         for name in COPIED:
             with contextlib.suppress(FileNotFoundError):
                 if name == JOURNAL and (folder / name).stat():
@@ -57,26 +79,34 @@ def copy(folder: Path, out: BinaryIO) -> None:
                 # Open until the end: closing any descriptor of the journal drops the reader's POSIX
                 # lock, and a replica that stops would then delete the write-ahead log.
                 file = stack.enter_context((folder / name).open("rb"))
-                tar.addfile(tar.gettarinfo(arcname=name, fileobj=file), file)
+                tar.addfile(tar.gettarinfo(arcname=prefix + name, fileobj=file), file)
+
+
+def _connect(path: Path) -> sqlite3.Connection:
+    return sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True, isolation_level=None)
 
 
 @contextlib.contextmanager
 def _reader(path: Path) -> Iterator[None]:
-    uri = f"{path.absolute().as_uri()}?mode=ro"
-    with contextlib.closing(sqlite3.connect(uri, uri=True, isolation_level=None)) as connection:
-        connection.execute("BEGIN")
-        connection.execute("SELECT count(*) FROM sqlite_schema").fetchone()
+    with contextlib.closing(_connect(path)) as connection:
+        try:
+            connection.execute("BEGIN")
+            connection.execute("SELECT count(*) FROM sqlite_schema").fetchone()
+        except sqlite3.DatabaseError as error:
+            # A corrupt journal is copied as it is, or it would count as possibly intact.
+            if error.sqlite_errorcode not in (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB):
+                raise
         yield
 
 
 def main(arguments: list[str]) -> int:
-    """Run one of the three commands. Returns 1 after an error, which is printed to standard
+    """Run one of the commands. Returns 1 after an error, which is printed to standard
     error."""
     folder = Path(os.environ["EMPORIUM_DATA_DIR"])
     try:
         match arguments:
-            case ["copy"]:
-                copy(folder, sys.stdout.buffer)
+            case ["copy" | "backup" as command]:
+                copy(folder, sys.stdout.buffer, overtaken=command == "copy")
             case ["place"]:
                 lines = io.TextIOWrapper(sys.stdin.buffer, "utf-8", newline="\n")
                 print(*place_restore([folder], lines, keys_of_rows))
@@ -93,7 +123,7 @@ def main(arguments: list[str]) -> int:
                 signal.pthread_sigmask(signal.SIG_BLOCK, ENDS)
                 signal.sigwait(ENDS)
             case _:
-                print("usage: copy | place | newest | wait", file=sys.stderr)
+                print("usage: copy | backup | place | newest | wait", file=sys.stderr)
                 return 2
     except (OSError, sqlite3.Error, DataFolderInUse, JournalError) as error:
         print(f"{type(error).__name__}: {error}", file=sys.stderr)

@@ -13,6 +13,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import re
 import statistics
 import subprocess
 import tarfile
@@ -24,6 +25,8 @@ from pathlib import Path
 from typing import IO, Any, Final, Protocol
 
 from emporium.admin._backup import in_pod
+from emporium.admin._inspect import quarantine
+from emporium.admin._inspect.survey import PULLED
 from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
 from emporium.contracts.edition import COURSE
 from emporium.contracts.roles import GROUPS
@@ -233,8 +236,10 @@ def wait_for_end(
 
 
 def in_pod_source() -> str:
-    """The text of the program that runs in a replica's pod."""
-    return Path(in_pod.__file__).read_text("utf-8")
+    """The text of the program that runs in a replica's pod, whose image may lack `quarantine`."""
+    program = Path(in_pod.__file__).read_text("utf-8")
+    before, after = re.split(rf"from {quarantine.__name__} import .*", program)
+    return before + Path(quarantine.__file__).read_text("utf-8") + after
 
 
 def unpack(pod: str, stream: IO[bytes], folder: Path) -> None:
@@ -251,8 +256,11 @@ def _unpack(stream: IO[bytes], folder: Path) -> None:
     with tarfile.open(fileobj=stream, mode="r|") as tar:
         for member in tar:
             content = tar.extractfile(member)
-            if member.name not in in_pod.COPIED or content is None:
+            parent, slash, name = member.name.rpartition("/")
+            is_inside = not slash or quarantine.SET_ASIDE.fullmatch(parent)
+            if not is_inside or name not in in_pod.COPIED or content is None:
                 raise OSError(f"unexpected file {member.name!r} in the archive")
+            (folder / parent).mkdir(exist_ok=True)
             with (folder / member.name).open("xb") as file:
                 while piece := content.read(1 << 20):
                     file.write(piece)
@@ -321,11 +329,16 @@ def pull(pods: Source, folder: StoreFolder) -> Iterator[str]:
     """Copy every journal that can be reached into a fresh folder. Yields a sentence for each. A
     replica whose volume still exists is marked, so that it doesn't count as lost. Raises
     LocalError."""
+    return (sentence for sentence, _ in pull_checked(pods, folder))
+
+
+def pull_checked(pods: Source, folder: StoreFolder) -> Iterator[tuple[str, bool]]:
+    """Like `pull`, and whether each sentence reports an intact journal."""
     if any((folder.root / "replicas").glob("*/*")) or exists(folder.store_file):
         raise LocalError(
             f"{folder.root} already contains data", "choose a new directory with --data"
         )
-    store: dict[str, Any] = {}
+    store: dict[str, Any] = {PULLED: True}
     for role in GROUPS:
         statefulset = pods.statefulset(role)
         store["edition"] = _setting(statefulset, "EDITION")
@@ -346,16 +359,21 @@ def pull(pods: Source, folder: StoreFolder) -> Iterator[str]:
         try:
             pods.journal(f"{pods.store}-{name}", target)
         except LocalError as error:
-            yield f"{name}: NOT pulled: {error}{_mark_unless_lost(pods, name, target, error)}"
+            yield (
+                f"{name}: NOT pulled: {error}{_mark_unless_lost(pods, name, target, error)}",
+                False,
+            )
             continue
         report, _ = read_any_journal(target)
         state = f"intact, up to entry {report.last_index}" if report.group else "empty journal"
-        yield f"{name}: {'; '.join(report.problems) or state}"
+        extra = "".join(f"; also pulled {each.name}" for each in sorted(target.glob("set-aside-*")))
+        intact = report.whole and bool(report.group)
+        yield f"{name}: {'; '.join(report.problems) or state}{extra}", intact
         try:
             if report.group and (decimals := stored_decimals(target)) is not None:
                 recorded.append(decimals)
         except JournalError as error:
-            yield f"{name}: {error}"
+            yield f"{name}: {error}", False
     if recorded:  # the StatefulSets may have a changed value, which their new pods reject
         write_json(folder.store_file, store | decimals_record(statistics.mode(recorded)))
 

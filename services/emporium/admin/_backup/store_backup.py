@@ -29,6 +29,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
+from emporium.admin._inspect.histories import History, listed, most_complete
 from emporium.admin._inspect.replay import (
     DamagedState,
     ReplayedState,
@@ -37,7 +38,7 @@ from emporium.admin._inspect.replay import (
     read_log,
     replay,
 )
-from emporium.admin._inspect.salvage import salvage
+from emporium.admin._inspect.survey import GroupSurvey, remedy, survey_group
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
 from emporium.contracts.edition import COURSE
@@ -60,6 +61,7 @@ from emporium.ops.terminal import plural
 from emporium.order.state_machine import OrderState
 from emporium.replication import unsupported
 from emporium.replication.policies import policy_of
+from emporium.replication.voters import majority
 from emporium.replication.wire import Unsupported
 from emporium.storage._decimals_file import record_decimals
 from emporium.storage.backup import (
@@ -135,12 +137,15 @@ def back_up(
 ) -> StoreBackup:
     """Write a backup of a store, running or not, to `path`. `store` is its store.json. A journal
     whose damage is found on the way is left out, and the others are read from the start. Raises
-    LocalError, also when they are no majority, and after saving what precedes a FailedEntry."""
+    LocalError, also when they are no majority, and after saving what precedes a FailedEntry or
+    the more complete of two conflicting histories."""
     damaged: set[str] = set()
     while True:
         try:
-            backup, states = _take_backup(folder, store, damaged)
-            _protect(path, backup, states["catalog"], warn)
+            groups = {role: _survey(folder, role, int(store[role]), damaged) for role in ROLES}
+            chosen, omitted = _choose(folder, groups, warn)
+            backup = _take_backup(folder, store, chosen)
+            _protect(path, backup, chosen["catalog"].state, warn)
             write_store_backup(path, backup, progress)
         except DamagedState as error:
             progress("")
@@ -148,11 +153,14 @@ def back_up(
             damaged.add(error.name)
         else:
             break
-    if failure := states["catalog"].failure or states["order"].failure:
-        saved = plural(backup.orders("catalog"), "order")
-        raise LocalError(
-            str(failure), f"saved a partial backup with {saved} to {path}; {failure.hint}"
-        )
+    saved = f"saved a partial backup with {plural(backup.orders('catalog'), 'order')} to {path}"
+    if failure := chosen["catalog"].state.failure or chosen["order"].state.failure:
+        raise LocalError(str(failure), f"{saved}; {failure.hint}")
+    if omitted:
+        conflict = f"conflicting histories: the backup contradicts {listed(omitted)}"
+        if any("/" not in each.log.name for each in omitted):  # not merely in quarantine
+            raise LocalError(conflict, f"{saved}; {remedy(folder)}")
+        warn(f"{conflict}; {remedy(folder)}")
     return backup
 
 
@@ -184,25 +192,55 @@ def _protect(
     warn(f"{path} may have orders that the store lacks; keeping it as {kept}")
 
 
-def _take_backup(
-    folder: StoreFolder, store: dict[str, Any], damaged: set[str]
-) -> tuple[StoreBackup, dict[str, ReplayedState]]:
-    replicas = {role: int(store[role]) for role in GROUPS}
-    states: dict[str, ReplayedState] = {}
-    parts: dict[str, Backup] = {}
-    for role in ROLES:
-        names = [f"{role}-{number}" for number in range(replicas[role])]
-        logs = [read_log(name, folder.replica(name)) for name in names]
-        log = choose_log(
-            role, [replace(e, contents=None) if e.name in damaged else e for e in logs]
-        )
-        states[role] = salvage(role, log)
-        parts[role] = states[role].backup(role, log.report.group, replicas[role])
-    if not states["catalog"].has_sales(parts["order"].ledger_length, parts["order"].ledger_chain):
-        if failure := states["catalog"].failure:
+def _survey(folder: StoreFolder, role: str, replicas: int, damaged: set[str]) -> GroupSurvey:
+    """Raises LocalError unless a majority of the disks is readable: the others may have more."""
+    names = [f"{role}-{number}" for number in range(replicas)]
+    logs = [read_log(name, folder.replica(name)) for name in names]
+    logs = [replace(log, contents=None) if log.name in damaged else log for log in logs]
+    group = survey_group(folder, role, logs, damaged)
+    disks = {each.log.name.partition("/")[0] for each in group.histories}
+    has_evidence = any(log.contents for log in group.evidence)
+    if group.no_majority and not (has_evidence and len(disks) >= majority(replicas)):
+        raise group.no_majority
+    return group
+
+
+def _choose(
+    folder: StoreFolder, groups: dict[str, GroupSurvey], warn: Callable[[str], object]
+) -> tuple[dict[str, History], list[History]]:
+    """Each group's part of the most complete history, and the histories that contradict it."""
+    catalogs, orders = groups["catalog"].histories, groups["order"].histories
+    best = most_complete([*catalogs, *orders])
+    catalog = next((each for each in catalogs if best.is_in(each.state)), None)
+    if catalog is None:
+        if failure := catalogs[0].state.failure:
             raise LocalError(f"{failure}; a backup would lack later orders", failure.hint)
-        raise _apart(parts["order"], parts["catalog"])
-    backup = StoreBackup(
+        raise LocalError(
+            "catalog and order histories have diverged: no catalog journal has all rows of"
+            f" {listed([best])}",
+            remedy(folder),
+        )
+    if groups["catalog"].no_majority or catalog is not catalogs[0]:
+        warn(f"using {catalog.log.name}, which the store would not start from; {remedy(folder)}")
+        orders = sorted(orders, key=lambda each: -each.rows)
+    for name in (*groups["catalog"].outsiders, *groups["order"].outsiders):
+        warn(f"skipping {name}, which belongs to another group and may have other orders")
+    empty = History.of(orders[0].log, ReplayedState(orders[0].log.name, 0, 0, "", OrderState()))
+    order = next((each for each in orders if each.is_in(catalog.state)), empty)
+    omitted = [each for each in (*catalogs, *orders) if not each.is_in(catalog.state)]
+    return {"catalog": catalog, "order": order}, omitted
+
+
+def _take_backup(
+    folder: StoreFolder, store: dict[str, Any], chosen: dict[str, History]
+) -> StoreBackup:
+    replicas = {role: int(store[role]) for role in GROUPS}
+    states = {role: each.state for role, each in chosen.items()}
+    parts = {
+        role: each.state.backup(role, each.log.report.group, replicas[role])
+        for role, each in chosen.items()
+    }
+    return StoreBackup(
         edition=str(store["edition"]),
         made=time.strftime("%Y-%m-%d %H:%M:%S"),
         replicas=replicas,
@@ -215,7 +253,6 @@ def _take_backup(
         order_counts={role: states[role].sales.orders for role in ROLES},
         price_decimals=decimals_in(store),
     )
-    return backup, states
 
 
 def _settings(folder: StoreFolder) -> dict[str, str]:

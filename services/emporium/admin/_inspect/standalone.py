@@ -12,16 +12,17 @@ import fcntl
 import json
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 
 from emporium.admin._inspect.replay import read_log, voters_at_end
-from emporium.contracts._price_decimals import DEFAULT_DECIMALS
+from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_record
 from emporium.contracts.roles import GROUPS
 from emporium.editions import DEFAULT
+from emporium.local import modes
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.ops.config.csv_directory import csv_directory, output_directory
@@ -43,6 +44,8 @@ class ServiceRecord(msgspec.Struct):
     like: str = ""
     output: str = ""  # absolute; empty without an output directory
     price_decimals: int = DEFAULT_DECIMALS
+    mode: str = ""
+    dialect: str = ""
 
 
 def prepare_directory(settings: ReplicaSettings, like: str) -> None:
@@ -64,7 +67,9 @@ def prepare_directory(settings: ReplicaSettings, like: str) -> None:
     output = settings.output_dir and str(Path(settings.output_dir).absolute())
     if not output:
         csv_directory(data).mkdir(exist_ok=True)
-    record = ServiceRecord(settings.name, settings.edition, like, output, decimals)
+    record = ServiceRecord(
+        settings.name, settings.edition, like, output, decimals, settings.mode, settings.dialect
+    )
     replace_file(data / SERVICE_FILE, json.dumps(msgspec.to_builtins(record)) + "\n")
 
 
@@ -94,10 +99,23 @@ class StandaloneFolder(StoreFolder):
     edition: str
     like: str
     price_decimals: int = DEFAULT_DECIMALS
+    modes: Mapping[str, str] = field(default_factory=dict)
+    dialect: str = ""
+
+    def description(self) -> dict[str, Any]:
+        """The equivalent of a store.json. Raises LocalError for a single replica."""
+        if self.single:
+            raise LocalError(
+                f"{self.root} holds only {min(self.directories)}, but both groups are needed",
+                "pass the parent of all replicas' data directories with --data",
+            )
+        sizes = {role: len(self.names(role)) for role in GROUPS}
+        store = {"edition": self.edition, "like": self.like, "dialect": self.dialect, **sizes}
+        return store | modes.as_record(self.modes) | decimals_record(self.price_decimals)
 
     def replica(self, name: str) -> Path:
         """The data directory of a replica."""
-        return self.directories[name]
+        return self.directories.get(name, self.root / f"{name} (missing)")
 
     @property
     def single(self) -> bool:
@@ -133,7 +151,8 @@ def find_standalone(root: Path) -> StandaloneFolder | None:
     directories: dict[str, Path] = {}
     expected = {f"{role}-0" for role in GROUPS}
     editions: set[str] = set()
-    like, decimals = "", DEFAULT_DECIMALS
+    chosen: dict[str, str] = {}
+    like, dialect, decimals = "", "", DEFAULT_DECIMALS
     for data in replica_directories(root):
         record, voters = _identify(data)
         if not _NAME.fullmatch(record.name):
@@ -146,7 +165,9 @@ def find_standalone(root: Path) -> StandaloneFolder | None:
         directories[record.name] = data
         expected.update(voters)
         editions.add(record.edition)
-        like = like or record.like
+        like, dialect = like or record.like, dialect or record.dialect
+        if record.mode:
+            chosen[record.name.partition("-")[0]] = record.mode
         if voters and decimals == DEFAULT_DECIMALS:
             decimals = record.price_decimals
     if not directories:
@@ -158,7 +179,8 @@ def find_standalone(root: Path) -> StandaloneFolder | None:
         for name in expected - directories.keys():
             taken = root / name in directories.values()  # by a replica with another id
             directories[name] = root / (f"{name} (missing)" if taken else name)
-    return StandaloneFolder(root, directories, min(editions, default=DEFAULT), like, decimals)
+    edition = min(editions, default=DEFAULT)
+    return StandaloneFolder(root, directories, edition, like, decimals, chosen, dialect)
 
 
 def _identify(data: Path) -> tuple[ServiceRecord, list[str]]:
@@ -171,7 +193,7 @@ def _identify(data: Path) -> tuple[ServiceRecord, list[str]]:
     group = json.loads(log.contents.bootstrap.command)
     voters = {incarnation: f"{group['role']}-{n}" for n, incarnation in voters_at_end(log)}
     record.name = voters.get(log.report.incarnation, record.name)
-    record.edition = group["edition"]
+    record.edition, record.mode = group["edition"], group["mode"]
     try:
         if (decimals := stored_decimals(data)) is not None:
             record.price_decimals = decimals

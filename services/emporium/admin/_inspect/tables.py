@@ -4,10 +4,18 @@ from __future__ import annotations
 
 import contextlib
 import os
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import replace
+from itertools import chain
 from pathlib import Path
 
+from emporium.admin._inspect.histories import (
+    History,
+    find_evidence,
+    includes,
+    most_complete,
+    replayable,
+)
 from emporium.admin._inspect.order_history import DETAILS, OrderHistory, detail_lines
 from emporium.admin._inspect.orders_files import sha256_of
 from emporium.admin._inspect.replay import ReplayedState, read_log, reading
@@ -48,10 +56,14 @@ def table_of(
 
 
 def _state_of(folder: StoreFolder, name: str) -> ReplayedState:
-    log = read_log(name, folder.replica(name))
-    if not log.report.whole:
-        raise LocalError(f"{name}: {'; '.join(log.report.problems)}")
-    return salvage(name.partition("-")[0], log)
+    """The most complete state in a replica's directory."""
+    role, log = name.partition("-")[0], read_log(name, folder.replica(name))
+    evidence = [each for each in find_evidence(folder, [log])[0] if not includes(log, each)]
+    evidence.sort(key=lambda each: each.last_position, reverse=True)
+    histories = list(replayable(role, evidence))
+    if not histories or (log.contents and log.report.group):
+        histories.insert(0, History.of(log, salvage(role, log), whole=True))
+    return most_complete(histories).state
 
 
 def _tables_of(
@@ -65,7 +77,7 @@ def _tables_of(
 ) -> list[tuple[str, Iterator[str]]]:
     """The edition's table, then the order details if there are any or `details` is set."""
     name = state.name
-    role, _, number = name.partition("-")
+    role, _, number = name.partition("/")[0].partition("-")
     if isinstance(state.machine, CatalogState):
         path = f"{role}{number}/{edition.items_table.file}"
         return [(path, _items(state.machine, edition, like, decimals))]
@@ -113,6 +125,16 @@ def _orders(
             yield from (order_lines(table, page, decimals) for page in pages)
 
 
+def write_orders(path: Path, history: OrderHistory, numbers: Container[int], decimals: int) -> None:
+    """Write the details of these orders, with their idempotency keys. Raises LocalError."""
+    later = history.attributes_in_use()
+    columns = (*DETAILS.columns, *(each.name for each in later), "idempotency_key")
+    header = ("" if history.is_ascii else BOM) + replace(DETAILS, columns=columns).header
+    pages = ([each for each in page if each.number in numbers] for page in history.pages())
+    lines = (detail_lines(page, later, decimals, keys=True) for page in pages)
+    _write(path, chain([header], lines), private=True)
+
+
 @contextlib.contextmanager
 def _reading(name: str, progress: Progress) -> Iterator[None]:
     try:
@@ -145,6 +167,8 @@ def export(
             ):
                 _write(target / place, texts)
                 yield f"{target / place}  sha256 {sha256_of(target / place)}"
+            if state.name != name:
+                yield f"{name}: exported from {state.name}, which is more complete than its journal"
             if state.failure:
                 failures.append(f"{state.failure}; its files end at entry {state.index}")
         except LocalError as error:
@@ -157,7 +181,7 @@ def export(
         )
 
 
-def _write(path: Path, texts: Iterable[str]) -> None:
+def _write(path: Path, texts: Iterable[str], *, private: bool = False) -> None:
     """Replace a file atomically. As with a plain write, it follows a symbolic link and keeps the
     file's permissions. Raises LocalError."""
     real = Path(os.path.realpath(path))
@@ -167,7 +191,7 @@ def _write(path: Path, texts: Iterable[str]) -> None:
         if real.exists() and not real.is_file():
             raise LocalError(f"{path}: not a regular file")
         try:
-            if path.name == DETAILS.file:  # it contains customer ids
+            if private or path.name == DETAILS.file:  # it contains customer ids
                 temporary.touch(mode=0o600)
             with temporary.open("w", encoding="utf-8") as file:
                 if real.exists():

@@ -3,32 +3,38 @@
 `survivors` reads the disks of both groups, `recovered_state` combines them, `force_new_report`
 explains the result and `new_group` writes it. This module decides whether the group may be
 replaced: it must be unable to elect a leader that can apply its log, or be a catalog that lacks
-recorded orders.
+committed rows. Conflicting histories in either group are resolved by replacing the catalog.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
 from functools import partial
-from typing import Any
+from typing import Any, cast
 
 from emporium.admin._backup.store_backup import check_stopped
-from emporium.admin._inspect.replay import require_access
+from emporium.admin._inspect.histories import conflict_in
+from emporium.admin._inspect.replay import ReplayedState, require_access
+from emporium.admin._inspect.survey import is_pulled
 from emporium.admin._recovery.force_new_plan import ForceNewPlan
 from emporium.admin._recovery.force_new_report import explain
 from emporium.admin._recovery.new_group import place_group
 from emporium.admin._recovery.recovered_state import (
-    contains,
+    FOREIGN_HINT,
     longest_orders,
     recover_catalog,
     recover_orders,
 )
 from emporium.admin._recovery.survivors import Remains, defect, read_remains
+from emporium.admin._recovery.unmerged import find_unmerged
+from emporium.catalog.state_machine import CatalogState
 from emporium.contracts._bugs import PROCEDURE
+from emporium.contracts._price_decimals import decimals_in
 from emporium.contracts.edition import COURSE
 from emporium.editions import EditionError, find_edition
 from emporium.local.errors import LocalError
 from emporium.local.folder import NOT_PULLED, StoreFolder
+from emporium.migrations import journal_1
 from emporium.ops._paths import exists
 from emporium.storage.row_table import Progress
 
@@ -49,29 +55,67 @@ def make_plan(
     own = catalog if role == "catalog" else order
     _require_all_disks(folder, own)
     _require_one_group(own)
-    if own.prepared is not None:
-        raise LocalError(f"a new {role} group is already prepared", _start_hint(folder))
+    conflict = _conflict(catalog, order)
+    if own.prepared is not None and not conflict:
+        raise LocalError(f"a new {role} group is already prepared", _next(folder, catalog, order))
     if role == "catalog":
-        plan = _plan_catalog(folder, catalog, order, store)
+        plan = _plan_catalog(folder, catalog, order, store, conflict)
+    elif conflict:
+        raise LocalError(
+            f"a new order group alone would not help, because {conflict}",
+            f"run {folder.command('group force-new catalog')}, which repairs both groups",
+        )
     else:
         plan = _plan_orders(folder, catalog, order)
+    kept = plan.state if role == "catalog" or plan.contradicts else plan.other or plan.state
+    copies = [*(catalog.ledgers if role == "catalog" else ()), *order.ledgers]
+    evidence = [each.log for each in (*catalog.evidence, *order.evidence)]
+    plan = replace(
+        plan,
+        unmerged=find_unmerged(folder, kept.sales, copies, decimals_in(store)),
+        evidence=(*evidence, *catalog.unreadable, *order.unreadable),
+    )
     if own.stopped:
         return replace(plan, state=replace(plan.state, failure=own.stopped[0].state.failure))
     return plan
 
 
-def force_new(plan: ForceNewPlan) -> list[str]:
+def force_new(plan: ForceNewPlan, progress: Progress = lambda _: None) -> list[str]:
     """Place the new group's bootstrap state in the directory of every replica. Returns a sentence
     for each. Raises LocalError."""
     check_stopped(plan.folder)
+    saved = [each.save(progress) for each in plan.unmerged]
+    progress("")
     backup = plan.state.backup(plan.role, plan.chosen.report.group, len(plan.logs))
     source = plan.chosen.name if plan.placed else ""
-    return place_group(plan.folder, backup, plan.state.row_texts(), source)
+    rows = plan.state.row_texts()
+    return place_group(plan.folder, backup, rows, source, with_orders=plan.with_orders) + saved
+
+
+def _conflict(catalog: Remains, order: Remains) -> str:
+    """How the disks contradict each other; empty if they do not."""
+    histories = [*catalog.histories, *order.histories]
+    if conflict := conflict_in(histories, catalog.overruled + order.overruled):
+        return conflict
+    if catalog.starts and _is_fenced(order, catalog.states[0].state):
+        return "the order group is older than the one that the catalog has registered"
+    return ""
+
+
+def _is_fenced(order: Remains, catalog: ReplayedState) -> bool:
+    """Whether the order group was rolled back to a group that the catalog has replaced."""
+    return order.electable and order.group in cast("CatalogState", catalog.machine).former_groups
+
+
+def _is_complete(catalog: Remains, order: Remains) -> bool:
+    """Whether the catalog would start, with every committed row."""
+    histories = (*catalog.histories, *order.histories)
+    return catalog.starts and all(each.is_in(catalog.states[0].state) for each in histories)
 
 
 def _plan_orders(folder: StoreFolder, catalog: Remains, order: Remains) -> ForceNewPlan:
     if order.electable:
-        raise _has_majority(folder, order)
+        raise _has_majority(order, _next(folder, catalog, order))
     other = catalog.states[0].state if catalog.starts else None
     new = recover_orders(order, other)
     if (failure := new.state.failure) and new.state.index < failure.index:
@@ -82,18 +126,23 @@ def _plan_orders(folder: StoreFolder, catalog: Remains, order: Remains) -> Force
 
 
 def _plan_catalog(
-    folder: StoreFolder, catalog: Remains, order: Remains, store: dict[str, Any]
+    folder: StoreFolder, catalog: Remains, order: Remains, store: dict[str, Any], conflict: str
 ) -> ForceNewPlan:
     # An overlooked order journal could later lead its group with rows that the new catalog lacks.
     _require_all_disks(folder, order)
-    if not order.electable:
-        _require_one_group(order)
-    orders = longest_orders(order)
-    if catalog.electable and (
-        orders is None or contains(catalog.survivors[0].state.sales, orders.state.sales)
-    ):
-        raise _has_majority(folder, catalog)
+    _require_one_group(order)
+    has_outsiders = catalog.outsiders or order.outsiders
+    if _is_complete(catalog, order) and not conflict and not has_outsiders:
+        raise _has_majority(catalog, _next(folder, catalog, order))
     new = recover_catalog(catalog, order, partial(_sells_within_stock, store))
+    with_orders = bool(
+        order.overruled
+        or order.outsiders
+        or (conflict and not order.starts)
+        or _is_fenced(order, new.state)
+        or not all(each.is_in(new.state) for each in order.histories)
+    )
+    orders = None if with_orders else longest_orders(order)
     other = orders.state if orders is not None and order.starts else None
     return ForceNewPlan(
         folder,
@@ -106,12 +155,16 @@ def _plan_catalog(
         other_is_empty=orders is None,
         electable=catalog.electable,
         placed=catalog.placed,
+        conflict=conflict,
+        with_orders=with_orders,
     )
 
 
 def _require_all_disks(folder: StoreFolder, group: Remains) -> None:
     """Reject a journal that may be intact but could not be read, here or from its volume."""
-    require_access([*group.logs, *group.removed])
+    # A quarantined journal of format 1 predates the migration, and is never read.
+    unread = [log for log in group.unreadable if log.report.format_version != journal_1.VERSION]
+    require_access([*group.logs, *group.removed, *unread])
     marks = {log.name: folder.replica(log.name) / NOT_PULLED for log in group.logs}
     reasons = [
         f"{name}: {mark.read_text('utf-8').strip()}" for name, mark in marks.items() if exists(mark)
@@ -126,23 +179,30 @@ def _require_all_disks(folder: StoreFolder, group: Remains) -> None:
 
 def _require_one_group(group: Remains) -> None:
     groups = {log.name: log.report.group for log in group.logs if not defect(log)}
-    if len(set(groups.values())) > 1:
-        listed = ", ".join(f"{name}: {group[:8]}" for name, group in groups.items())
+    if groups and not group.group:
+        names = ", ".join(f"{name}: {group[:8]}" for name, group in groups.items())
         raise LocalError(
-            f"the surviving journals belong to different groups ({listed})",
-            "move away the directory of the replica that does not belong to this store",
+            f"the surviving journals belong to different groups ({names})",
+            FOREIGN_HINT,
         )
 
 
-def _has_majority(folder: StoreFolder, group: Remains) -> LocalError:
+def _has_majority(group: Remains, hint: str) -> LocalError:
     names = ", ".join(log.name for log in group.logs if not defect(log))
     return LocalError(
-        f"the {group.role} group still has a majority ({names}) and can recover without data loss",
-        _start_hint(folder),
+        f"the {group.role} group still has a majority ({names}) and needs no replacement", hint
     )
 
 
-def _start_hint(folder: StoreFolder) -> str:
+def _next(folder: StoreFolder, catalog: Remains, order: Remains) -> str:
+    """The next step for a store in which the named group needs no replacement."""
+    if not _is_complete(catalog, order):
+        return f"the catalog needs recovery; run {folder.command('group force-new catalog')}"
+    if order.survivors and not order.starts:
+        return f"the order group needs recovery; run {folder.command('group force-new order')}"
+    if is_pulled(folder):
+        is_prepared = catalog.prepared or order.prepared
+        return "run `emporium pods place`" if is_prepared else "start the store's pods"
     return f"run {folder.command('up')} to start it"
 
 

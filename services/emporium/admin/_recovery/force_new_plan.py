@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from emporium.admin._inspect.replay import ReplayedState, ReplicaLog
 from emporium.admin._recovery.recovered_state import Additions
 from emporium.admin._recovery.survivors import defect
+from emporium.admin._recovery.unmerged import Unmerged
 from emporium.local.folder import StoreFolder
 
 
@@ -24,6 +25,10 @@ class ForceNewPlan:
     other_is_empty: bool = False  # the other group has no journal left
     electable: bool = False  # the group has a majority, but its ledger lacks orders
     placed: bool = False  # `chosen` has a bootstrap state instead of a journal
+    conflict: str = ""  # why the store cannot continue even with its majorities
+    with_orders: bool = False  # the order group is replaced along with the catalog
+    unmerged: tuple[Unmerged, ...] = ()
+    evidence: tuple[ReplicaLog, ...] = ()  # untrusted and quarantined journals, readable or not
 
     @property
     def missing(self) -> list[str]:

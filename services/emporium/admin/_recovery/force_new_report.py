@@ -23,22 +23,40 @@ def explain(plan: ForceNewPlan) -> list[str]:
         if not defect(log)
     )
     reason = (
-        "has a majority, but its ledger lacks recorded orders"
+        "has a majority, but other journals have orders that it lacks or belong to another group"
         if plan.electable
         else "cannot elect a leader, because too few journals belong to confirmed voters"
     )
+    if plan.conflict:
+        reason = f"must be replaced, because {plan.conflict}"
     if plan.state.failure:
         reason = f"is stopped by a bug. {plan.state.failure}"
     return [
         f"The {plan.role} group {reason}.",
-        f"Lost {plan.role} journals: {'; '.join(plan.missing) or 'none'}.",
+        f"Lost or untrusted {plan.role} journals: {'; '.join(plan.missing) or 'none'}.",
         f"Surviving journals: {left or 'none'}.",
+        *_evidence(plan),
         *_sources(plan),
         "The old journals would be quarantined in set-aside-N in each replica's directory.",
         *(_catalog_losses(plan) if plan.role == "catalog" else ()),
         _other_group(plan),
         *_failed_entry(plan),
+        *(
+            f"WARNING: {plural(len(each.numbers), 'order')} placed or changed in the history of"
+            f" {each.copy.name} cannot be merged, and would first be saved in {each.path}."
+            " Reconcile that file: its orders may have been acknowledged, and their numbers and"
+            " stock are reused."
+            for each in plan.unmerged
+        ),
     ]
+
+
+def _evidence(plan: ForceNewPlan) -> Iterator[str]:
+    if names := ", ".join(log.name for log in plan.evidence if log.contents):
+        yield f"Untrusted or quarantined journals whose checksums hold: {names}."
+    for log in plan.evidence:
+        if log.contents is None:
+            yield f"Skipped {log.name}: {defect(log)}."
 
 
 def _failed_entry(plan: ForceNewPlan) -> Iterator[str]:
@@ -76,8 +94,7 @@ def _sources(plan: ForceNewPlan) -> Iterator[str]:
     if added.dropped:
         yield (
             f"WARNING: the committed ledger rows of {', '.join(added.dropped)} contradict the"
-            " recovered ledger and would not be used. Check whether those disks belong to this"
-            " store."
+            " recovered ledger and would not be used."
         )
 
 
@@ -122,8 +139,12 @@ def _catalog_losses(plan: ForceNewPlan) -> Iterator[str]:
 def _other_group(plan: ForceNewPlan) -> str:
     other = "order" if plan.role == "catalog" else "catalog"
     command = plan.folder.command(f"group force-new {other}")
+    if plan.with_orders:
+        return "The order group would be replaced too, with a copy of the new ledger."
     if plan.other_is_empty:
-        return "The order group has no journal left and would rebuild itself from the new catalog."
+        return (
+            "The order group has no trusted journal and would rebuild itself from the new catalog."
+        )
     if plan.other is None:
         return (
             f"WARNING: the {other} group has also lost its majority. Run {command} before you"

@@ -3,7 +3,8 @@
 1. The rows are staged in every replica's directory. A failure up to here changes nothing.
 2. The marker `restoring` is written. It keeps a mix of old and new replicas from starting.
 3. Each replica gets the state, and then its journal is quarantined.
-4. The marker is removed.
+4. If the order group is replaced along with the catalog, it gets the placed catalog's ledger.
+5. The marker is removed.
 
 The state may combine several journals, so it cannot be computed again once one is quarantined. By
 then a replica has the complete state, and a second run copies it to the others.
@@ -18,6 +19,8 @@ from pathlib import Path
 from typing import Any
 
 from emporium.admin._backup.store_backup import check_stopped
+from emporium.admin._inspect.replay import ReplayedState
+from emporium.admin._recovery.catalog_catch_up import records
 from emporium.ledger.sales import keys_of_rows
 from emporium.local.errors import LocalError
 from emporium.local.folder import FORCED_ROLE, StoreFolder, forced_role, read_json, write_json
@@ -25,9 +28,18 @@ from emporium.local.lost_data import record_formed
 from emporium.ops._paths import exists
 from emporium.ops.errors import FatalError
 from emporium.ops.files import sync_folder
-from emporium.storage.backup import Backup, backup_lines, digest_of_body
+from emporium.order.state_machine import OrderState
+from emporium.replication import levels
+from emporium.storage.backup import Backup, backup_lines, decode_backup, digest_of_body
 from emporium.storage.journal import RESTORED_ROWS
-from emporium.storage.restore import placed_backup, placed_lines, retire, staged_restore
+from emporium.storage.restore import (
+    place_restore,
+    placed_backup,
+    placed_lines,
+    retire,
+    staged_restore,
+)
+from emporium.storage.row_table import RowsOfFile
 
 
 @dataclass(frozen=True)
@@ -39,6 +51,7 @@ class UnfinishedRun:
     store: dict[str, Any]  # the store.json
     digest: str  # of the bootstrap state
     source: Path | None  # a replica directory that has the complete state
+    with_orders: bool = False
 
     def finish(self) -> list[str]:
         """Give the state to the other replicas. Returns a sentence for each. Raises LocalError."""
@@ -47,7 +60,9 @@ class UnfinishedRun:
         paths.sort(key=lambda path: path == self.source)  # it is rewritten only once copies exist
         with _failing():
             lines = placed_lines(paths[-1], self.role)
-            return _replace(self.folder, self.role, paths, lines, self.digest)
+            return _replace(
+                self.folder, self.role, paths, lines, self.digest, with_orders=self.with_orders
+            )
 
 
 def unfinished(folder: StoreFolder, role: str) -> UnfinishedRun | None:
@@ -57,34 +72,66 @@ def unfinished(folder: StoreFolder, role: str) -> UnfinishedRun | None:
     store = read_json(folder.store_file) or {}
     if not isinstance(store.get(role), int):
         raise LocalError(f"{folder.store_file} is missing or has no {role} replica count")
-    digest = str((read_json(folder.restoring_file) or {}).get("state"))
+    marker = read_json(folder.restoring_file) or {}
+    digest = str(marker.get("state"))
     with _failing():
         paths = _directories(folder, role, store[role])
         source = next((path for path in paths if _has_state(path, role, digest)), None)
-    return UnfinishedRun(folder, role, store, digest, source)
+    return UnfinishedRun(folder, role, store, digest, source, bool(marker.get("with_orders")))
 
 
 def place_group(
-    folder: StoreFolder, backup: Backup, rows: Iterable[str], source: str = ""
+    folder: StoreFolder,
+    backup: Backup,
+    rows: Iterable[str],
+    source: str = "",
+    *,
+    with_orders: bool = False,
 ) -> list[str]:
     """Give the state to every replica. `source` names the replica whose bootstrap state it is based
     on. Returns a sentence for each. Raises LocalError."""
     paths = _directories(folder, backup.role, len(backup.voters))
     paths.sort(key=lambda path: path.name == source)  # it is rewritten only once copies exist
     with _failing():
-        return _replace(folder, backup.role, paths, backup_lines(backup, rows), _digest(backup))
+        lines = backup_lines(backup, rows)
+        return _replace(folder, backup.role, paths, lines, _digest(backup), with_orders=with_orders)
 
 
 def _replace(
-    folder: StoreFolder, role: str, paths: list[Path], lines: Iterable[str], digest: str
+    folder: StoreFolder,
+    role: str,
+    paths: list[Path],
+    lines: Iterable[str],
+    digest: str,
+    *,
+    with_orders: bool,
 ) -> list[str]:
+    marker = {FORCED_ROLE: role, "state": digest, "with_orders": with_orders}
     with staged_restore(paths, lines, keys_of_rows, lambda _: None) as commit:
-        write_json(folder.restoring_file, {FORCED_ROLE: role, "state": digest})
+        write_json(folder.restoring_file, marker)
         done = commit() + retire(folder.removed(role, len(paths)))
+    if with_orders:
+        done += _replace_orders(folder, paths[0])
     record_formed(folder)
     folder.restoring_file.unlink()
     sync_folder(folder.root)
     return done
+
+
+def _replace_orders(folder: StoreFolder, source: Path) -> list[str]:
+    """Give the order group the ledger of the catalog that is placed in `source`."""
+    catalog = decode_backup(next(placed_lines(source, "catalog")))
+    machine = OrderState(RowsOfFile(source / RESTORED_ROWS))
+    machine.level = levels.of_snapshot(catalog.head)
+    if catalog.ledger_length:
+        machine.orders.resume(catalog.ledger_length, catalog.ledger_chain)
+    for record in records(machine.orders, 0, catalog.ledger_length):
+        machine.count_records([record])
+    state = ReplayedState(source.name, 0, 0, "", machine)
+    replicas = int((read_json(folder.store_file) or {})["order"])
+    lines = backup_lines(state.backup("order", catalog.group, replicas), state.row_texts())
+    done = place_restore(_directories(folder, "order", replicas), lines, keys_of_rows)
+    return done + retire(folder.removed("order", replicas))
 
 
 def _directories(folder: StoreFolder, role: str, replicas: int) -> list[Path]:

@@ -1,18 +1,20 @@
 """Combines the surviving disks of both groups into the state of a new group. Nothing is written.
 
-The order group records only rows that the catalog has committed, so every order journal is a prefix
-of the true ledger, whatever its epoch and whether or not it belongs to a voter. The rows of a state
-transfer or a bootstrap state are committed too. A catalog journal may instead end in entries that
-were never committed, so it is compared with the longest committed copy, the reference.
+The order group records only rows that the catalog has committed, whatever a journal's epoch and
+whether or not it belongs to a voter. The rows of a state transfer or a bootstrap state are
+committed too. A catalog journal may instead end in entries that were never committed, so it is
+compared with the most complete committed copy, the reference. Committed copies contradict each
+other only after a disk was rolled back.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
+from itertools import product
 from typing import cast
 
+from emporium.admin._inspect.histories import History, first_difference, most_complete
 from emporium.admin._inspect.replay import ReplayedState, ReplicaLog, reading, replay
 from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, catch_up, records
 from emporium.admin._recovery.survivors import LedgerCopy, Remains, Survivor, defect
@@ -22,13 +24,16 @@ from emporium.contracts._ledger_rows import ROWS_LEVEL, RecordRows
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.order_requests import RecordSales
 from emporium.ledger._received_rows import required_level
-from emporium.ledger.sales import BrokenLedger, Ledger
+from emporium.ledger.sales import BrokenLedger, Ledger, chain_of
 from emporium.local.errors import LocalError
 from emporium.replication import levels, wire
 from emporium.replication.messages import SetLevel
 
-RESTORE_HINT = "restore both groups with `emporium restore FILE`"
-_DIVERGED_HINT = f"move away the directories that do not belong to this store, or {RESTORE_HINT}"
+RESTORE_HINT = "save what is left with `emporium export DIR`, then run `emporium restore FILE`"
+FOREIGN_HINT = (
+    "save both sides with `emporium export DIR`, move the directories of the other or reinitialized"
+    " store elsewhere without deleting them, and run this command again"
+)
 
 
 @dataclass(frozen=True)
@@ -71,11 +76,11 @@ def longest_orders(order: Remains) -> Survivor | None:
 def recover_orders(order: Remains, catalog: ReplayedState | None) -> Recovered:
     """The newest order journal, with the rows of the others unless `catalog` can supply them.
     Raises LocalError without a journal."""
-    if not order.survivors:
-        raise _no_journal(order, f"{RESTORE_HINT}, or start the store if its catalog is intact")
-    newest = order.survivors[0]
+    if not order.histories:
+        raise _no_journal(order, "start the store; it rebuilds the orders from the catalog")
+    newest = order.histories[0]
     state, ledger = newest.state, newest.state.sales
-    copies = [*_copies(order.survivors), *order.transfers]
+    copies = [*_copies(order.histories), *order.transfers]
     source = _longest(copies, ledger)
     dropped = _contradicting(copies, ledger if source is None else source.ledger)
     if source is None or (catalog is not None and contains(catalog.sales, source.ledger)):
@@ -97,16 +102,14 @@ def recover_orders(order: Remains, catalog: ReplayedState | None) -> Recovered:
 def recover_catalog(
     catalog: Remains, order: Remains, sells_within_stock: Callable[[], bool]
 ) -> Recovered:
-    """The newest catalog state that agrees with the committed rows, plus all later rows.
-    Raises LocalError if the histories have diverged or the items are unknown."""
-    orders = longest_orders(order)
-    copies = [*_copies(order.states), *order.transfers, *catalog.transfers]
-    reference = _reference(copies, orders)
+    """The newest catalog state that agrees with the most complete history, plus all later rows.
+    Raises LocalError if the disks belong to different stores or the items are unknown."""
+    _require_one_store(catalog, order)
+    copies = [*_copies(order.histories), *order.transfers, *catalog.transfers]
+    reference = _reference(copies, [*catalog.histories, *order.histories])
     known = [] if reference is None else [reference.ledger]
-    contradicting = _contradicting(_copies(catalog.survivors), *known)
-    start = _agreeing(catalog, reference, orders) or _rebuilt(
-        catalog, order, reference, sells_within_stock
-    )
+    contradicting = _contradicting(_copies(catalog.histories), *known)
+    start = _agreeing(catalog, reference) or _rebuilt(catalog, order, reference, sells_within_stock)
     machine = cast("CatalogState", start.state.machine)
     source = _longest(copies, machine.ledger, *known) or LedgerCopy("", machine.ledger)
     dropped = _contradicting(copies, source.ledger)
@@ -120,7 +123,7 @@ def recover_catalog(
         raise LocalError(
             f"the ledger of {source.name} does not continue the catalog of {start.log.name}:"
             f" {error}",
-            _DIVERGED_HINT,
+            FOREIGN_HINT,
         ) from None
     additions = Additions(
         source.name, rows, added_orders, own_level, restocked, contradicting, dropped, last_row
@@ -128,16 +131,19 @@ def recover_catalog(
     return Recovered(start.log, start.state, additions)
 
 
-def _copies(survivors: Iterable[Survivor]) -> list[LedgerCopy]:
+def _copies(survivors: Iterable[Survivor | History]) -> list[LedgerCopy]:
     return [LedgerCopy(each.log.name, each.state.sales) for each in survivors]
 
 
-def _reference(copies: Iterable[LedgerCopy], orders: Survivor | None) -> LedgerCopy | None:
-    """The longest committed copy that includes the recorded orders."""
-    agreeing = [
-        copy for copy in copies if orders is None or contains(copy.ledger, orders.state.sales)
-    ]
-    return max(agreeing, key=lambda copy: copy.ledger.length, default=None)
+def _reference(copies: list[LedgerCopy], histories: list[History]) -> LedgerCopy | None:
+    """The longest committed copy that includes the most complete history."""
+    if not histories:
+        return max(copies, key=lambda copy: copy.ledger.length, default=None)
+    best = most_complete(histories)
+    ledger = best.state.sales
+    if best.rows < ledger.length:
+        ledger = replay("catalog", best.log, best.commit).sales
+    return _longest(copies, ledger) or LedgerCopy(best.log.name, ledger)
 
 
 def _contradicting(copies: Iterable[LedgerCopy], *ledgers: Ledger) -> tuple[str, ...]:
@@ -145,7 +151,7 @@ def _contradicting(copies: Iterable[LedgerCopy], *ledgers: Ledger) -> tuple[str,
     names = (
         copy.name
         for copy in copies
-        if any(_first_difference(copy.ledger, ledger) for ledger in ledgers)
+        if any(first_difference(copy.ledger, ledger) for ledger in ledgers)
     )
     return tuple(dict.fromkeys(names))
 
@@ -161,52 +167,33 @@ def _longest(copies: Iterable[LedgerCopy], own: Ledger, *others: Ledger) -> Ledg
     return max(extending, key=lambda copy: copy.ledger.length, default=None)
 
 
-def _first_difference(one: Ledger, other: Ledger) -> int:
-    """The first row in which two ledgers differ; 0 if one is a prefix of the other."""
-    rows = range(1, min(one.length, other.length) + 1)
-    equal = bisect_left(rows, 1, key=lambda row: int(one.chain_at(row) != other.chain_at(row)))
-    return rows[equal] if equal < len(rows) else 0
+def _require_one_store(catalog: Remains, order: Remains) -> None:
+    """Reject ledgers that began with different items."""
+    for own, other in product(catalog.states, _copies(order.states)):
+        first = other.ledger.sale(1)
+        base = own.state.sales.base  # unknown in a catalog that was rebuilt from the ledger
+        if first and base and first.chain != chain_of(base, other.ledger.rows.text(1)):
+            raise _diverged(own.state, other)
 
 
-def _agreeing(
-    catalog: Remains, reference: LedgerCopy | None, orders: Survivor | None
-) -> Survivor | None:
-    """The newest journal if it agrees with the reference, otherwise the longest state that does."""
-    if not catalog.survivors:
+def _agreeing(catalog: Remains, reference: LedgerCopy | None) -> Survivor | None:
+    """The preferred journal among those that have the most rows of the reference."""
+    if reference is None:
         return None
-    newest = catalog.survivors[0]
-    if reference is None or not _first_difference(newest.state.sales, reference.ledger):
-        return newest
-    found = [
-        _rewound(each, reference, orders, electable=catalog.electable) for each in catalog.survivors
-    ]
-    return max(
-        (each for each in found if each is not None),
-        key=lambda each: (each.state.sales.length, each.state.epoch, each.state.index),
-        default=None,
-    )
+    ledger = reference.ledger
+    found = filter(None, (_rewound(each, ledger) for each in catalog.histories))
+    return max(found, key=lambda each: min(each.state.sales.length, ledger.length), default=None)
 
 
-def _rewound(
-    survivor: Survivor, reference: LedgerCopy, orders: Survivor | None, *, electable: bool
-) -> Survivor | None:
+def _rewound(history: History, reference: Ledger) -> Survivor | None:
     """The state before the first entry that contradicts the reference; None if a snapshot covers
-    that entry. Raises LocalError instead of discarding an order that is known to be committed."""
-    log, state, ledger = survivor.log, survivor.state, survivor.state.sales
-    row = _first_difference(ledger, reference.ledger)
+    that entry."""
+    log, ledger = history.log, history.state.sales
+    row = first_difference(ledger, reference)
     if not row:
-        return survivor
+        return Survivor(log, history.state)
     index = ledger.index_of(row)
     in_snapshot = index <= max(log.report.snapshot_index, 1)
-    committed = electable or in_snapshot or log.table.text(row) == ledger.rows.text(row)
-    fenced = (
-        orders is not None
-        and row <= orders.state.sales.length
-        and orders.log.report.group in cast("CatalogState", state.machine).former_groups
-    )
-    has_orders = ledger.orders > ledger.orders_at(row - 1)
-    if fenced or (committed and has_orders) or (in_snapshot and row == 1):
-        raise _diverged(state, reference)
     return None if in_snapshot else Survivor(log, replay("catalog", log, index - 1))
 
 
@@ -216,12 +203,13 @@ def _rebuilt(
     reference: LedgerCopy | None,
     sells_within_stock: Callable[[], bool],
 ) -> Survivor:
-    if catalog.replaced:
+    if catalog.replaced and not catalog.histories:
         raise LocalError(
             "cannot rebuild the catalog from the ledger, because a used or unusable bootstrap state"
             f" in {', '.join(catalog.replaced)} may have had more orders",
             "after `emporium pods place`, run `emporium pods pull` with a new directory; otherwise"
-            f" {RESTORE_HINT}, or move those directories away to rebuild without their orders",
+            " repeat the restore that placed it, or move those directories elsewhere, without"
+            " deleting them, to rebuild with only the order group's orders",
         )
     if reference is not None:
         try:
@@ -233,12 +221,12 @@ def _rebuilt(
                 f"the ledger of {reference.name} has an invalid baseline: {error}", RESTORE_HINT
             ) from None
         if machine is not None:
-            logs = [each.log for each in order.states]
+            logs = [each.log for each in order.histories]
             logs += [*order.logs, *order.removed, *catalog.logs, *catalog.removed]
             log = next(each for each in logs if each.name == reference.name)
             return Survivor(log, ReplayedState(log.name, 0, 0, "", machine))
         if catalog.survivors:
-            raise _diverged(catalog.survivors[0].state, reference)
+            raise LocalError(str(_diverged(catalog.survivors[0].state, reference)), RESTORE_HINT)
     reason = f"no order journal lists the items, which needs feature level {EVENTS_LEVEL}"
     raise _no_journal(catalog, f"{reason}; {RESTORE_HINT}")
 
@@ -251,6 +239,6 @@ def _no_journal(group: Remains, hint: str) -> LocalError:
 def _diverged(one: ReplayedState, other: LedgerCopy) -> LocalError:
     return LocalError(
         f"the histories of {one.name} and {other.name} have diverged at ledger row"
-        f" {_first_difference(one.sales, other.ledger)} and cannot be merged",
-        _DIVERGED_HINT,
+        f" {first_difference(one.sales, other.ledger) or 1} and cannot be merged",
+        FOREIGN_HINT,
     )

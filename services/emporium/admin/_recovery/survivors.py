@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cached_property, partial
 from pathlib import Path
 
+from emporium.admin._inspect.histories import History, find_evidence, overruled, replayable
 from emporium.admin._inspect.replay import (
     DamagedState,
     ReplayedState,
@@ -62,6 +63,32 @@ class Remains:
     transfers: tuple[LedgerCopy, ...]  # committed rows of state transfers and bootstrap states
     placed: bool  # the survivors are bootstrap states, which have replaced the journals
     replaced: tuple[str, ...]  # replicas with a bootstrap state, even a used or corrupt state
+    evidence: tuple[History, ...] = ()  # untrusted and quarantined journals
+    outsiders: tuple[History, ...] = ()  # intact journals of other groups
+    overruled: tuple[str, ...] = ()  # replicas with committed entries that the next leader lacks
+    group: str = ""  # the id of the survivors' group; empty if it is ambiguous
+    unreadable: tuple[ReplicaLog, ...] = ()  # quarantined journals
+
+    @cached_property
+    def histories(self) -> list[History]:
+        """Every state that a new group may start from, the preferred one first."""
+        found = [
+            History.of(each.log, each.state, whole=self.placed or (self.electable and not rank))
+            for rank, each in enumerate(self.states)
+        ]
+        found += self.evidence
+        if not (self.placed or self.electable or self.stopped):
+            found.sort(key=lambda each: each.log.last_position, reverse=True)
+        return found
+
+    @property
+    def ledgers(self) -> list[LedgerCopy]:
+        """Every ledger on the disks, whether committed or not."""
+        journals = (*self.histories, *self.outsiders)
+        return [
+            *(LedgerCopy(each.log.name, each.state.sales) for each in journals),
+            *self.transfers,
+        ]
 
     @property
     def states(self) -> tuple[Survivor, ...]:
@@ -90,7 +117,9 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
     """Check and replay every journal of a group. Raises UnsupportedState."""
     paths = [folder.replica(f"{role}-{number}") for number in range(replicas)]
     found = [_check(path, progress) for path in (*paths, *folder.removed(role, replicas))]
-    group = _group_of(found[:replicas]) if _groups(found[:replicas]) else _group_of(found)
+    evidence, superseded = find_evidence(folder, found[:replicas], progress)
+    current = [log for log in found[:replicas] if log.report.group not in superseded]
+    group = _group_of(next(filter(_groups, (current, found[:replicas])), found))
     read = [_replay(role, log, group) for log in found]
     logs = tuple(log for log, _ in read[:replicas])
     survivors = [Survivor(log, state) for log, state in read if state is not None]
@@ -111,12 +140,13 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
     complete = len(placed) == replicas and all(each[0] == placed[0][0] for each in placed)
     # An interrupted run may have left a partial state of its own, but has quarantined nothing.
     marks = () if forced_role(folder) == role else (RESTORE, RESTORED)
+    electable = can_elect(working)
     return Remains(
         role,
         logs,
         tuple(log for log, _ in read[replicas:]),
         tuple(states if unformed else survivors),
-        can_elect(working),
+        electable,
         states[0] if unformed and complete else None,
         tuple(each for each in transfers if each is not None),
         unformed,
@@ -125,6 +155,11 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
             for path, log in zip(paths, logs, strict=True)
             if not log.report.inaccessible and any(exists(path / mark) for mark in marks)
         ),
+        tuple(replayable(role, evidence)),
+        tuple(replayable(role, [log for log in logs if log.report.group != group])),
+        tuple(overruled(logs, working if electable else [])),
+        group,
+        tuple(log for log in evidence if log.contents is None),
     )
 
 

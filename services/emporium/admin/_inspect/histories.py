@@ -1,0 +1,149 @@
+"""What each journal proves about the ledger, and which history is the most complete.
+
+A journal that is poisoned, behind its marker or quarantined may have forgotten a vote, so it never
+counts towards an election. If its checksums hold, it is still *evidence* of what was committed.
+Commands only read it, and copy what verifies to new files.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from bisect import bisect_left
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from emporium.admin._inspect.quarantine import quarantined
+from emporium.admin._inspect.replay import ReplayedState, ReplicaLog, reading
+from emporium.admin._inspect.salvage import salvage
+from emporium.ledger.sales import Ledger, keys_of_rows
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder, forced_role
+from emporium.ops.files import CONFLICT
+from emporium.ops.terminal import plural
+from emporium.order.state_machine import OrderState
+from emporium.storage.backup import read_journal
+from emporium.storage.high_water_mark import read_commit
+from emporium.storage.journal import HIGH_WATER_MARK
+from emporium.storage.row_table import Progress
+from emporium.storage.sqlite_access import connect_read_only
+
+
+@dataclass(frozen=True)
+class History:
+    """A journal's final state, and the part of its ledger that is known to be committed."""
+
+    log: ReplicaLog
+    state: ReplayedState
+    commit: int  # log index
+    rows: int
+    orders: int
+    chain: str
+
+    @staticmethod
+    def of(log: ReplicaLog, state: ReplayedState, *, whole: bool = False) -> History:
+        """`whole`: a leader would commit every entry. Raises DamagedState."""
+        ledger, commit, rows = state.sales, state.index, state.sales.length
+        with reading(log.name):
+            # The order group records only committed rows, and a catalog stores only applied rows.
+            if not whole and not isinstance(state.machine, OrderState):
+                commit, stored = _commit_index(log), min(log.table.last, rows)
+                if stored and log.table.text(stored) == ledger.rows.text(stored):
+                    commit = max(commit, ledger.index_of(stored))
+                rows = ledger.visible(commit)
+            chain = ledger.chain_at(rows) or ""
+            return History(log, state, commit, rows, ledger.orders_at(rows), chain)
+
+    def is_in(self, state: ReplayedState) -> bool:
+        """Whether `state` has all the committed rows. Raises DamagedState."""
+        return state.has_sales(self.rows, self.chain)
+
+
+def most_complete(histories: Sequence[History]) -> History:
+    """The first history with the most committed orders, then rows, then copies."""
+    copies = Counter(each.chain for each in histories)
+    return max(histories, key=lambda each: (each.orders, each.rows, copies[each.chain]))
+
+
+def first_difference(one: Ledger, other: Ledger) -> int:
+    """The first row in which two ledgers differ; 0 if one is a prefix of the other."""
+    rows = range(1, min(one.length, other.length) + 1)
+    equal = bisect_left(rows, 1, key=lambda row: int(one.chain_at(row) != other.chain_at(row)))
+    return rows[equal] if equal < len(rows) else 0
+
+
+def _commit_index(log: ReplicaLog) -> int:
+    known = max(log.report.snapshot_index, 1)
+    with contextlib.suppress(OSError):
+        marked = read_commit(Path(log.report.path).with_name(HIGH_WATER_MARK))
+        if marked and log.chains.get(marked[0]) == marked[1]:
+            return max(known, marked[0])
+    return known
+
+
+def overruled(logs: Sequence[ReplicaLog], majority: Sequence[ReplicaLog]) -> list[str]:
+    """The replicas that have halted over a conflict, or have a committed entry that the newest log
+    of their `majority` lacks. Only a rolled-back disk can cause that."""
+    names = {log.name for log in logs if os.path.lexists(Path(log.report.path).with_name(CONFLICT))}
+    for log in majority:
+        newest, index = max(majority, key=lambda each: each.last_position), _commit_index(log)
+        if index >= min(newest.chains, default=0) and newest.chains.get(index) != log.chains.get(
+            index
+        ):
+            names.add(log.name)
+    return sorted(names)
+
+
+def conflict_in(histories: Sequence[History], replicas: Sequence[str]) -> str:
+    """How committed histories contradict each other, if they do. `replicas` are `overruled`."""
+    if histories:
+        best = most_complete(histories)
+        if forked := [each for each in histories if not each.is_in(best.state)]:
+            return f"the history of {listed([best])} conflicts with {listed(forked)}"
+    if replicas:
+        return f"committed entries of {', '.join(replicas)} conflict with a later leader's history"
+    return ""
+
+
+def listed(histories: Iterable[History]) -> str:
+    return ", ".join(f"{each.log.name} ({plural(each.orders, 'order')})" for each in histories)
+
+
+def includes(log: ReplicaLog, other: ReplicaLog) -> bool:
+    """Whether `log` still shows that it has every entry of `other`."""
+    return log.chains.get(other.report.last_index) == other.report.last_chain
+
+
+def find_evidence(
+    folder: StoreFolder, logs: Sequence[ReplicaLog], show_rows: Progress | None = None
+) -> tuple[list[ReplicaLog], set[str]]:
+    """The untrusted and quarantined journals of the replicas with these `logs`, whether readable
+    or not, and the groups that an operator has superseded. `show_rows` is as in `read_log`."""
+    paths, groups, superseded = {}, {}, set[str]()
+    for log in logs:
+        directory = folder.replica(log.name)
+        if log.report.inaccessible:
+            continue
+        if log.report.problems and log.report.group:
+            paths[log.name] = directory
+        interrupted = forced_role(folder) == log.name.partition("-")[0]
+        kept, replaced = quarantined(directory, connect_read_only, interrupted=interrupted)
+        superseded |= replaced
+        for each in kept:
+            name = f"{log.name}/{each.directory.name}"
+            paths[name], groups[name] = each.directory, each.group
+    found = [
+        ReplicaLog(name, *read_journal(path, show_rows, keys_of_rows, untrusted=True))
+        for name, path in paths.items()
+        if groups.get(name) not in superseded
+    ]
+    return found, superseded
+
+
+def replayable(role: str, logs: Iterable[ReplicaLog]) -> Iterator[History]:
+    """The histories of those journals that yield a state."""
+    for log in logs:
+        with contextlib.suppress(LocalError):
+            yield History.of(log, salvage(role, log))

@@ -1,0 +1,83 @@
+"""Finds a replica's quarantined journals, and tells which of them an operator has superseded.
+
+No release records why it quarantined a journal. However, `restore` and `group force-new` always
+form a new group, whose bootstrap entry names the digest of the placed state. That group supersedes
+every other group in the directory, except an order group that has formed by itself since.
+
+This text also runs in the pods of older releases (`in_pod`), so it imports nothing from Emporium.
+"""
+
+import contextlib
+import hashlib
+import json
+import re
+import sqlite3
+from collections.abc import Callable
+from pathlib import Path
+from typing import NamedTuple
+
+SET_ASIDE = re.compile(r"set-aside-([0-9]+)")
+Connect = Callable[[Path], sqlite3.Connection]
+_OUTLINE = """
+SELECT bootstrap, last_index, (SELECT coalesce(max(number), 0) FROM rows),
+    (SELECT text FROM documents WHERE name = 'bootstrap entry') FROM state
+"""
+
+
+class Outline(NamedTuple):
+    """An unverified summary of a journal, read in constant time."""
+
+    directory: Path
+    group: str = ""  # empty if the journal is missing, unreadable or has joined none
+    last_index: int = 0
+    rows: int = 0
+    digest: str = ""  # of the state that the group was formed from
+
+
+def outline(directory: Path, connect: Connect) -> Outline:
+    try:
+        with contextlib.closing(connect(directory / "journal.sqlite")) as connection:
+            group, last_index, rows, entry = connection.execute(_OUTLINE).fetchone()
+        digest = json.loads(json.loads(entry)[4]).get("data_digest", "")
+        return Outline(directory, str(group), int(last_index), rows, digest)
+    except (sqlite3.Error, OSError, ValueError, TypeError, LookupError):
+        return Outline(directory)
+
+
+def quarantined(
+    directory: Path, connect: Connect, *, interrupted: bool = False
+) -> tuple[list[Outline], set[str]]:
+    """The quarantined journals that still count, oldest first, and the superseded groups.
+    `interrupted`: a placed state may be incomplete, so it supersedes nothing yet."""
+    names = (SET_ASIDE.fullmatch(path.name) for path in directory.glob("set-aside-*"))
+    ordered = sorted(filter(None, names), key=lambda name: int(name[1]))
+    found = [outline(directory / name[0], connect) for name in ordered]
+    if not found:
+        return [], set()
+    live = outline(directory, connect)
+    is_placed = not interrupted and (directory / "restore").exists()
+    current = [live] if live.digest or is_placed else _since_placement([*found, live], directory)
+    groups = {each.group for each in current} - {""}
+    kept = [each for each in found if each in current or each.group in groups]
+    return kept, {each.group for each in found} - groups - {""}
+
+
+def _since_placement(journals: list[Outline], directory: Path) -> list[Outline]:
+    """The last of the `journals` is not quarantined, and always counts."""
+    used = _used_digest(directory / "restore.used")
+    for position, each in reversed(list(enumerate(journals))):
+        if each.digest and used in (None, "", each.digest):
+            return [each, *(later for later in journals[position:] if not later.digest)]
+    return journals if used is None else journals[-1:]
+
+
+def _used_digest(path: Path) -> str | None:
+    """The digest of a placed state, as in `restore_bootstrap`; empty if the file is unreadable."""
+    try:
+        with path.open("rb") as file:
+            data = json.dumps({"restored": json.loads(file.readline())["body"]["head"]})
+    except FileNotFoundError:
+        return None
+    except (OSError, ValueError, TypeError, LookupError):
+        return ""
+    return hashlib.blake2b(data.encode(), digest_size=16).hexdigest()

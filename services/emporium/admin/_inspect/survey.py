@@ -1,0 +1,111 @@
+"""Compares the store that would start with everything that its disks prove to be committed."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Mapping
+from dataclasses import dataclass
+
+from emporium.admin._inspect.findings import Finding
+from emporium.admin._inspect.histories import (
+    History,
+    conflict_in,
+    find_evidence,
+    includes,
+    listed,
+    most_complete,
+    overruled,
+    replayable,
+)
+from emporium.admin._inspect.replay import ReplicaLog, UnsupportedState, choose_log
+from emporium.admin._inspect.salvage import salvage
+from emporium.admin._inspect.standalone import StandaloneFolder
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder, read_json
+
+NO_CONFLICT, COMPLETE = "no conflicting histories", "the store has every committed order"
+PULLED = "pulled"
+"""In the store.json of journals from Kubernetes, whose old votes must never start a store."""
+
+
+@dataclass(frozen=True)
+class GroupSurvey:
+    """The histories on the disks of one group."""
+
+    histories: list[History]  # first that of the group's next leader, unless there is `no_majority`
+    evidence: list[ReplicaLog]
+    overruled: list[str]
+    no_majority: LocalError | None
+    outsiders: tuple[str, ...] = ()  # replicas of another group than the majority's
+
+
+def survey_group(
+    folder: StoreFolder, role: str, logs: list[ReplicaLog], damaged: Container[str] = ()
+) -> GroupSurvey:
+    """Replay every journal that the group's log does not include. Raises LocalError."""
+    evidence = [log for log in find_evidence(folder, logs)[0] if log.name not in damaged]
+    try:
+        group = choose_log(role, logs).report.group
+    except UnsupportedState:
+        raise
+    except LocalError as error:
+        newest = sorted([*logs, *evidence], key=lambda log: log.last_position, reverse=True)
+        return GroupSurvey(list(replayable(role, newest)), evidence, overruled(logs, []), error)
+    members = [log for log in logs if log.contents and log.report.group == group]
+    head = max(members, key=lambda log: log.last_position)
+    others = [log for log in (*members, *evidence) if not includes(head, log)]
+    histories = [History.of(head, salvage(role, head), whole=True), *replayable(role, others)]
+    outsiders = tuple(log.name for log in logs if log.report.group not in ("", group))
+    return GroupSurvey(histories, evidence, overruled(logs, members), None, outsiders)
+
+
+def is_pulled(folder: StoreFolder) -> bool:
+    return PULLED in (read_json(folder.store_file) or {})
+
+
+def remedy(folder: StoreFolder) -> str:
+    """The advice for a store that lacks committed rows."""
+    if isinstance(folder, StandaloneFolder):
+        backup = folder.command("backup FILE")
+        return f"delete nothing; {backup} saves the most complete history for a restore"
+    if is_pulled(folder):
+        return (
+            "delete no volume; scale the catalog to 0, then run `emporium pods pull`, `emporium"
+            " group force-new catalog` and `emporium pods place` with a new directory"
+        )
+    force = folder.command("group force-new catalog")
+    return f"delete nothing; run {folder.command('down')}, {force} and {folder.command('up')}"
+
+
+def history_findings(folder: StoreFolder, logs: Mapping[str, list[ReplicaLog]]) -> list[Finding]:
+    """Findings for conflicts, for committed rows that the catalog lacks, and for each quarantined
+    journal that could not be checked."""
+    try:
+        catalog, order = (survey_group(folder, role, logs[role]) for role in ("catalog", "order"))
+        problems = _problems(catalog, order)
+    except LocalError as error:
+        return [Finding(COMPLETE, passed=False, detail=f"not checked: {error}")]
+    return [
+        *(
+            Finding(name, passed=False, detail=f"{detail}; {remedy(folder)}")
+            for name, detail in problems.items()
+        ),
+        *(
+            Finding(f"{log.name} skipped", passed=True, detail="; ".join(log.report.problems))
+            for log in (*catalog.evidence, *order.evidence)
+            if log.contents is None
+        ),
+    ]
+
+
+def _problems(catalog: GroupSurvey, order: GroupSurvey) -> dict[str, str]:
+    histories, problems = [*catalog.histories, *order.histories], {}
+    if not histories:
+        return {}
+    best = most_complete(histories)
+    if conflict := conflict_in(histories, catalog.overruled + order.overruled):
+        problems[NO_CONFLICT] = conflict
+    if catalog.no_majority:
+        problems[COMPLETE] = f"the catalog has no majority; the best journal is {listed([best])}"
+    elif not best.is_in(catalog.histories[0].state):
+        problems[COMPLETE] = f"{listed(catalog.histories[:1])} lacks rows of {listed([best])}"
+    return problems

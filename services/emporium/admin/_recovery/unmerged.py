@@ -1,0 +1,65 @@
+"""Saves the orders that a disk has but the recovered ledger lacks, for reconciling."""
+
+from __future__ import annotations
+
+import itertools
+import os
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+from emporium.admin._inspect.histories import first_difference
+from emporium.admin._inspect.order_history import OrderHistory
+from emporium.admin._inspect.replay import reading
+from emporium.admin._inspect.tables import write_orders
+from emporium.admin._recovery.catalog_catch_up import records
+from emporium.admin._recovery.recovered_state import contains
+from emporium.admin._recovery.survivors import LedgerCopy
+from emporium.contracts.events import OrderChange
+from emporium.ledger.records import change_of
+from emporium.ledger.sales import Ledger
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.ops.files import sync_folder
+from emporium.storage.row_table import Progress
+
+
+@dataclass(frozen=True)
+class Unmerged:
+    """The orders that one history placed, confirmed or cancelled after it left the new ledger."""
+
+    copy: LedgerCopy
+    numbers: frozenset[int]
+    path: Path
+    decimals: int
+
+    def save(self, progress: Progress) -> str:
+        """Write the file durably, and return a sentence. Raises LocalError."""
+        with reading(self.copy.name):
+            history = OrderHistory(self.copy.ledger, progress)
+            write_orders(self.path, history, self.numbers, self.decimals)
+        try:
+            for directory in self.path.parents[:3]:
+                sync_folder(directory)
+        except OSError as error:
+            raise LocalError(f"{self.path}: {error.strerror}") from None
+        return f"{self.copy.name}: orders to reconcile saved in {self.path}"
+
+
+def find_unmerged(
+    folder: StoreFolder, ledger: Ledger, copies: Iterable[LedgerCopy], decimals: int
+) -> tuple[Unmerged, ...]:
+    """The longest copy of each history with orders that `ledger` lacks."""
+    directories = (folder.output / f"unmerged-{number}" for number in itertools.count(1))
+    directory = next(path for path in directories if not os.path.lexists(path))
+    known, found = [ledger], []
+    for copy in sorted(copies, key=lambda each: -each.ledger.length):
+        if any(contains(each, copy.ledger) for each in known):
+            continue
+        known.append(copy.ledger)
+        shared = (first_difference(ledger, copy.ledger) or ledger.length + 1) - 1
+        changes = map(change_of, records(copy.ledger, shared, copy.ledger.length))
+        if numbers := frozenset(each.number for each in changes if isinstance(each, OrderChange)):
+            path = directory / f"history-{len(found) + 1}.csv"
+            found.append(Unmerged(copy, numbers, path, decimals))
+    return tuple(found)
