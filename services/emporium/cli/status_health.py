@@ -102,7 +102,7 @@ def show(console: Console, health: StoreHealth) -> None:
         console.line("The store can sell.", "green")
     for remedy in dict.fromkeys(each.remedy for each in health.problems):
         for each in health.problems:
-            if each.remedy == remedy:
+            if each.remedy == remedy and each.kind != "cannot_sell":  # which is the verdict
                 console.line(f"  - {each.severity or 'problem'}: {each.text}")
         if remedy:
             console.line(f"    {remedy}", "bold")

@@ -92,6 +92,14 @@ def test_every_kind_is_shown_with_its_remedy(browser, fake, address):
         says(page, "#health", "<i>Run</i>")
 
 
+def test_a_process_that_is_down_is_drawn_as_offline(browser, fake, address):
+    """Being named in a problem does not show that it runs."""
+    fake.silent.add("order-2")
+    fake.health = health(LINK | {"kind": "process_down", "processes": ["order-2"]})
+    with browser.visit(address) as page:
+        page.wait_for_selector('#picture [data-name="order-2"].dead')
+
+
 def test_a_route_change_is_in_the_event_log(browser, fake, address):
     """It names the replica and the leader's title, and does not count as a new leader."""
     with browser.visit(address) as page:

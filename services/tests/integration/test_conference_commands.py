@@ -115,13 +115,14 @@ def test_a_late_uses_reports_earlier_sales_and_deducts_them_once(run, root, caps
         assert (item["stock"], item["uncounted_units"], item["deducted_units"]) == (263, None, 137)
 
 
-def test_status_reports_an_overfull_hall_until_it_is_restocked(run, capsys):
+def test_status_reports_an_overfull_hall_until_it_is_restocked(run, root, capsys):
     """Also through a frontend, whose `/v1/cluster` the web UI shows."""
     url = "http://" + next(n["address"] for n in json.loads(run("status", "--json")) if n["health"])
 
     def overfull():
-        main(["status", "--url", url])
-        return ["Overfull" in text for text in (capsys.readouterr().out, run("status"))]
+        for where in (("--url", url), ("--data", str(root / "data"))):
+            code = main(["status", *where])
+            yield "overfull" in capsys.readouterr().out and code == 1
 
     for item, stock in (("cellar", 1), ("tasting", 2)):
         run("add-item", item, "--price=1", f"--stock={stock}")

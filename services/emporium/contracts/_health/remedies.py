@@ -29,7 +29,7 @@ _FIXED: Final = {
     "reload_failed": "Correct the file before the process restarts. Its log has the cause.",
     "archive": "Check that an archiver runs, and that it can read and write its target.",
     "archive_lag": "Wait. If the lag keeps growing, check the archiver's link to its target.",
-    "overfull": "Restock the items that have more uncounted units than stock, or cancel orders.",
+    "overfull": "Restock each item whose uncounted_units exceed its stock, or cancel orders.",
     "low_disk": "Free space or enlarge the volume. A replica stops when its disk is full.",
     "replica_behind": "Wait for it before you stop another replica.",
 }

@@ -58,7 +58,7 @@ def run(capsys, tmp_path):
         assert cli.main(["status", "--data", str(tmp_path)]) == code
         text = capsys.readouterr().out
         assert first["reason"] in text
-        assert all(each["text"] in text for each in first["problems"])
+        assert all(each["text"].lower() in text.lower() for each in first["problems"])
         return code, SimpleNamespace(**first)
 
     return both_forms

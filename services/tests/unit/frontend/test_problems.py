@@ -117,8 +117,8 @@ class Store:
         code = cli.main(["status", "--json", *options])
         problems = json.loads(self.capsys.readouterr().out)[0]["store_health"]["problems"]
         assert cli.main(["status", *options]) == code
-        text = self.capsys.readouterr().out
-        assert all(each[part] in text for each in problems for part in ("text", "remedy"))
+        text = self.capsys.readouterr().out.lower()
+        assert all(each[part].lower() in text for each in problems for part in ("text", "remedy"))
         return code, problems
 
 

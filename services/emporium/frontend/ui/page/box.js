@@ -25,15 +25,17 @@ const faultOf = (process, kind) => (process.faults || []).find((fault) => fault.
 /** Whether a voter counts for the majority. */
 export const isHere = (process) => process.healthy && !faultOf(process, "paused");
 
-/** Whether other processes show that it runs. Only a missing voter appears in problems without running. */
+/** Whether other processes show that it runs. Link and disk faults name only running processes. */
 const runs = (process) =>
   process.leading ||
-  model.cluster.health?.problems.some(({ kind, processes }) => !kind.startsWith("voter_") && processes.includes(nameOf(process)));
+  model.cluster.health?.problems.some(({ kind, processes }) => ["link_down", "slow_link", "slow_disk"].includes(kind) && processes.includes(nameOf(process)));
 
 /** What a process does: a word, and the kind of its drawing. */
 function stateOf(process) {
   if (faultOf(process, "dead")) return ["down", "dead"];
   if (faultOf(process, "paused")) return ["paused", "paused"];
+  if (process.halted) return ["halted", "learner"];
+  if (process.starting) return ["copying", "learner"];
   if (process.healthy === false && runs(process)) {
     return process.leading ? [leaderWord(process.role), "leader"] : ["unreachable", "learner"];
   }
@@ -45,6 +47,7 @@ function stateOf(process) {
   if (process.shutting_down) return ["stopping", "learner"];
   if (process.leading) return [leaderWord(process.role), "leader"];
   if (!process.voter) return ["learner", "learner"];
+  if (process.stalled) return [process.reaches_majority ? "stuck" : "no majority", "learner"];
   if (!process.caught_up) return ["catching up", "learner"];
   if (!process.reaches_majority) return ["no majority", "learner"];
   return [leaderWord(process.role) === "primary" ? "backup" : "follower", "follower"];
