@@ -14,13 +14,13 @@ from emporium.ops.config.setting_kinds import FLAG, PREFIX, Kind, Setting, whole
 from emporium.ops.config.settings import TABLE
 
 REMEMBERED: Final = tuple(each for each in TABLE if each.scope in ("store", "machine"))
-FRONTENDS: Final = Setting(
+FRONTENDS: Final[Setting[Any]] = Setting(
     whole(1, MOST_FRONTENDS),
     "2",
     f"number of frontends, from 1 to {MOST_FRONTENDS}",
     name="FRONTENDS",
 )
-CONFIG: Final = Setting(
+CONFIG: Final[Setting[Any]] = Setting(
     Kind(str, "a config file", "FILE"),
     "",
     "file with one `role,ip:port` line per process, on loopback only; overrides --catalog, --order"
