@@ -26,7 +26,7 @@ EXPECTED = (
     " fault_pause_holder fault_crash_holder fault_full_disk fault_failing_disk died_of_disk-full"
     " died_of_journal fault_blink fault_shut_down_holder fault_permanent_one_way"
     " fault_crash_for_good fault_crash_after_replacement fault_add_voter fault_remove_voter"
-    " fault_switch_over"
+    " fault_switch_over fault_failing_syncs died_of_failed_sync fault_roll_back rollbacks_detected"
     " crashes_among_two_voters pauses_before_answers"
     " lost_messages duplicated_messages"
     " late_messages reordered_messages cut_messages crash_between_send_early_and_persist"

@@ -16,7 +16,8 @@ from typing import TYPE_CHECKING, Any
 from emporium.ops.errors import DiskFull, JournalError
 from emporium.replication import effects as fx
 from emporium.replication.messages import ChangeVoters, ChooseLeader
-from tests.simulation.replica import Replica
+from tests.simulation.replica import FailedSync, Replica
+from tests.simulation.rollbacks import Rollback
 from tests.simulation.spares import SMALL, Spares
 from tests.simulation.world import World
 
@@ -39,7 +40,7 @@ class Nemesis:
         self.store, self.world = store, store.world
         self._undo: dict[int, Callable[[], None]] = {}
         self._number = 0
-        self._stopped = self._frozen = False
+        self.stopped = self._frozen = False
         self._spares = Spares(store)
         self._away: set[Replica] = set()
         self._clock_wrong_until: dict[Replica, float] = {}
@@ -58,7 +59,7 @@ class Nemesis:
         world.after(self.store.plan.fault_every_ms * world.between(0.5, 1.5), self._next)
 
     def _next(self) -> None:
-        if self._stopped:
+        if self.stopped:
             return
         weights = self.store.plan.faults
         name = self.world.random.choices(list(weights), list(weights.values()))[0]
@@ -69,7 +70,7 @@ class Nemesis:
     def freeze(self) -> None:
         """Cause no more faults, and keep the present ones until `stop`. Random loss and pending
         disk errors end, because they would strike any process."""
-        self._stopped = self._frozen = True
+        self.stopped = self._frozen = True
         self.store.network.loss = self.store.network.late = self.store.network.duplicate = 0.0
         for replica in self.store.everyone:
             replica.disk_error = None
@@ -80,7 +81,7 @@ class Nemesis:
 
     def stop(self) -> None:
         """Undo all faults, and start every dead replica again."""
-        self._stopped, self._frozen = True, False
+        self.stopped, self._frozen = True, False
         for undo in list(self._undo.values()):
             undo()
         self._undo.clear()
@@ -150,12 +151,12 @@ class Nemesis:
 
     def _replaced(self, replica: Replica) -> None:
         """A replica knows that a voter is replaced: the leader may die in the same moment."""
-        if not self._stopped and self.world.chance(0.5):
+        if not self.stopped and self.world.chance(0.5):
             delay = self.world.between(0.0, 3 * self.store.plan.delay_ms)
             self.world.after(delay, self._kill_leader_for_good, replica.role)
 
     def _kill_leader_for_good(self, role: str) -> None:
-        if not self._stopped:
+        if not self.stopped:
             self._kill_for_good(self._leader(role), "crash_after_replacement")
 
     def crash(self) -> None:
@@ -283,7 +284,7 @@ class Nemesis:
             self.world.count("shut_downs" if not leaders else "shut_downs_of_leaders")
             victim.crash()
             self._for_a_while(1.5, lambda: self._back(victim))
-            if self._stopped:
+            if self.stopped:
                 victim.start()
 
     # --- the network ---
@@ -397,12 +398,27 @@ class Nemesis:
         """The next write fails; the journal can't be trusted any more."""
         self._break_disk("failing_disk", JournalError("a sync failed"))
 
+    def failing_syncs(self) -> None:
+        """Any number of replicas share a disk, whose syncs fail for a while."""
+        healthy = [each for each in self.store.everyone if each.alive and each.disk_error is None]
+        count = self.world.random.choice((len(healthy), self.world.random.randint(0, len(healthy))))
+        for victim in self.world.random.sample(healthy, count):
+            self._fail_writes(victim, "failing_syncs", FailedSync("a sync failed"))
+
+    def roll_back(self) -> None:
+        """A follower returns with an older copy of its disk."""
+        if (victim := self._any()).alive:
+            Rollback(self.store, self._spares, victim)
+
     def _break_disk(self, what: str, error: JournalError) -> None:
         victim = self._any()
         if victim in self._spares.without_disk or not victim.alive or victim.disk_error is not None:
             return
         if self._spares.left(victim.role) < 1 or not self.store.formed(victim.role):
             return
+        self._fail_writes(victim, what, error)
+
+    def _fail_writes(self, victim: Replica, what: str, error: JournalError) -> None:
         self.happened(what, victim.name)
         victim.disk_error = error
 
@@ -415,7 +431,7 @@ class Nemesis:
         """It has come to a write."""
         self.world.count("died_of_" + error.slug)
         victim.crash()
-        if not isinstance(error, DiskFull):  # what was said to be on the disk isn't, either
+        if not isinstance(error, DiskFull | FailedSync):  # synced transactions are lost too
             self._spares.without_disk.add(victim)
             victim.journal.set_back(self.world.random.randrange(1, 6))
         self._for_a_while(1.5, lambda: self._back(victim))

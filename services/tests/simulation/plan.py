@@ -74,6 +74,8 @@ CHANGES_OF_VOTERS = {"change_voters": 50}
 """These too, in one seed of four."""
 SWITCHOVERS = {"switch_over": 30}
 """These, in one of four again."""
+BAD_DISKS = {"failing_syncs": 15, "roll_back": 120}
+"""And these. Most rollbacks do not happen, because they need a stable leader."""
 LEVELS = {"new": 14, "upgraded": 4, "old": 2}
 """How often a store starts with events, gains them in mid-run, or stays without them."""
 DRIFT = 0.005
@@ -188,6 +190,8 @@ def full_plan_of(seed: int) -> Plan:
     group whose voters are changing leaves no replica outside the core."""
     plan, random = plan_of(seed), Random(f"liveness {seed}")
     plan = plan.changed(looks=True, spare_batch_ms=Random(f"spare {seed}").choice((0, 5, 25, 25)))
+    if Random(f"disks {seed}").randrange(4) == 0:
+        plan = plan.changed(faults=plan.faults | BAD_DISKS)
     long_liveness, share = random.randrange(40) == 0, random.choice((0.25, 1.0))
     return plan.changed(
         liveness=True,

@@ -27,6 +27,7 @@ from emporium.order.state_machine import OrderState
 from emporium.replication import effects as fx
 from emporium.replication import levels, wire
 from emporium.replication import messages as m
+from emporium.replication._halting import UNTRUSTED_JOURNAL, Halt
 from emporium.replication.core import Core
 from emporium.replication.settings import CoreSettings
 from emporium.replication.state import ReplicaState
@@ -48,6 +49,12 @@ TINY_TABLE = {"refusal_bytes": 2 * COST_BYTES}
 """Nearly all rejections overflow."""
 BRIEF_MS = 3_600_000
 """Rejections in the second table outlast the clock jumps of a run."""
+
+
+class FailedSync(JournalError):
+    """A disk error that leaves the earlier transactions intact."""
+
+    slug = "failed_sync"
 
 
 class Asker(Protocol):
@@ -77,6 +84,7 @@ class Replica:
         self.sync_ms = plan.sync_ms
         self._synced_in_ms: float | None = None
         self.disk_error: JournalError | None = None  # what the next write comes to
+        self.rolled_back_under: Replica | None = None  # the only peer that it hears (`rollbacks`)
         self.node: Node | None = None
         self.life = 0
         self.paused = False
@@ -117,6 +125,7 @@ class Replica:
         if self.alive:
             return
         self.life += 1
+        self.journal.repair()
         opened = open_memory(self.journal)
         self.incarnation = opened.durable.incarnation
         if opened.outcome == AMNESIAC:
@@ -181,6 +190,8 @@ class Replica:
             else:
                 self.world.count("crash_between_send_early_and_persist")
         self.journal.crash()
+        if self.life % 2:  # a power cut also loses the commit index, which is synced later
+            self.journal.mark_committed((0, ""))
         self.disk_error = None
         self.node, self._syncing, self.paused = None, None, False
         self.world.log(self.name, "dead")
@@ -240,6 +251,9 @@ class Replica:
         """An event for the queue."""
         if self.node is None:
             return
+        leader = self.rolled_back_under
+        if leader and isinstance(event, fx.Received) and event.envelope.sender != leader.replica:
+            return
         self._inbox.append(event)
         if not self._run_due and self._syncing is None and not self.paused and self._awaited():
             self._run_soon()
@@ -285,9 +299,9 @@ class Replica:
         stale = self.store.watch.stale_nominations(self, events)
         try:
             effects = node.step(events, self.local, self.clock.wall(self.world.now))
-        except Exception as error:
-            what = f"{type(error).__name__}: {error}"
-            raise SimulationFailure(f"{self.name} raised {what}") from error
+        except Exception as error:  # noqa: BLE001 - it raises again
+            self._halt(error)
+            return
         if self.world.tracing and events:
             self.world.log(self.name, "step", len(events))
         self._watch_spinning(events, effects)
@@ -319,6 +333,18 @@ class Replica:
         self.world.after(sync, self._synced, self.life)
         longest = REPEATING_TIMEOUTS * self.store.plan.timeout_ms
         self._repeat_heartbeats(self.life, self.world.now + min(sync, longest))
+
+    def _halt(self, error: Exception) -> None:
+        """Only a rolled-back replica may stop, and it rejoins as a learner."""
+        expected = isinstance(error, Halt) and error.kind == UNTRUSTED_JOURNAL
+        if not expected or self.rolled_back_under is None:
+            what = f"{type(error).__name__}: {error}"
+            raise SimulationFailure(f"{self.name} raised {what}") from error
+        self.world.count("rollbacks_detected")
+        self.rolled_back_under = None
+        self.crash()
+        self.journal.put_aside()
+        self.start()
 
     def _watch_spinning(self, events: list[Any], effects: fx.Effects) -> None:
         if events or effects.send or effects.send_early or effects.heartbeat or effects.events:
@@ -366,6 +392,9 @@ class Replica:
         come of it, but what needn't wait for the disk."""
         broken = self.disk_error
         try:
+            if isinstance(broken, FailedSync) and self.world.chance(0.5):
+                self.disk_error = None
+                self._write(persist)  # it is in the page cache, and so in the copy
             if broken is not None:
                 self.journal.fail(broken)
             self.journal.write(persist)
@@ -386,6 +415,8 @@ class Replica:
     def _apply(self, effects: fx.Effects) -> None:
         for replica, message in effects.send:
             self._send(replica, message, ">")
+        if effects.committed is not None:
+            self.journal.mark_committed(effects.committed)
         for replica in effects.probe:
             self._probe(replica)
         if effects.heartbeat is not None:

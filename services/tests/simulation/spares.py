@@ -68,6 +68,8 @@ class Spares:
     def _counts_again(self, replica: Replica) -> bool:
         """Whether a replica besides the leader knows that it is a voter. Then the leader may
         die."""
+        if replica.rolled_back_under is not None:
+            return False
         states = [r.state for r in self.store.replicas[replica.role] if r.node is not None]
         number, name = replica.replica, replica.incarnation
         known = [state.voters.counts(number, name, state.commit) for state in states]
