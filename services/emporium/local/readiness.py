@@ -150,11 +150,11 @@ def _not_ready(launcher: Launcher) -> tuple[NotReady | None, dict[str, str]]:
     return found, fetching
 
 
-def _check_halted(launcher: Launcher, name: str, kind: str) -> None:
-    """Raise LocalError if the replica has halted for this kind of reason."""
+def _check_halted(launcher: Launcher, name: str, *kinds: str) -> None:
+    """Raise LocalError if the replica has halted for one of these reasons."""
     endpoint = launcher.plan.endpoint(name)
     status = (endpoint.role in GROUPS and status_of(endpoint)) or {}
-    if status.get("halted") != kind:
+    if status.get("halted") not in kinds:
         return
     raise LocalError(
         f"{name} has halted: {status['halted_reason']}",
@@ -175,7 +175,6 @@ def wait_until_answers(
         for endpoint in launcher.plan.endpoints:
             if launcher.state(endpoint.name) == "dead":
                 raise LocalError(describe_exit(launcher, endpoint.name))
-            _check_halted(launcher, endpoint.name, CONFLICTING_HISTORY)
         found, fetching = _not_ready(launcher)
         now = time.monotonic()
         if found is None:
@@ -183,6 +182,8 @@ def wait_until_answers(
             answers_since = min(answers_since, now)
             if not fetching or now - answers_since >= FETCHES_S:
                 return fetching
+        else:
+            _check_halted(launcher, found.name, CONFLICTING_HISTORY)
         reason = found or NotReady(min(fetching), "is copying data from a peer")
         if fetching != progress:  # a migration may take longer than `seconds`
             deadline, progress = now + seconds, fetching
@@ -192,8 +193,8 @@ def wait_until_answers(
             report(str(reason))
             last = reason
         if found is not None and now > deadline:
-            for endpoint in launcher.plan.of("catalog"):
-                _check_halted(launcher, endpoint.name, UNTRUSTED_JOURNAL)
+            for endpoint in launcher.plan.endpoints:
+                _check_halted(launcher, endpoint.name, CONFLICTING_HISTORY, UNTRUSTED_JOURNAL)
             end = _log_end(launcher, found.name)
             raise LocalError(f"the store is not ready after {seconds:g} s: {found}{end}")
         time.sleep(POLL_S)

@@ -199,11 +199,16 @@ class StreamTransport:
         streams = (*self.server.streams(), *self.connections.streams())
         return min((each.version for each in streams), default=frames.spoken().newest)
 
+    def _version_of(self, replica: int) -> int:
+        streams = (*self.server.streams(), *self.connections.streams())
+        peer = Peer(self._role, replica)
+        return min((each.version for each in streams if each.peer == peer), default=0)
+
     # --- out ---
 
     def send(self, replica: int, message: object) -> None:
         """Send to a replica of the group, in an envelope."""
-        if type(message) is CheckMatch and self.message_version() < CHECK_MATCH_VERSION:
+        if type(message) is CheckMatch and self._version_of(replica) < CHECK_MATCH_VERSION:
             return  # an unknown record would close the stream
         envelope = self._identity.wrap(message)
         stream = self._unlisted.get(replica)

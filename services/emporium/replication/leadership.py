@@ -128,12 +128,12 @@ class Leadership:
     def _stuck(self) -> bool:
         """Whether entries have waited since the last call, while no majority came closer to them.
         A voter's state transfer counts as progress, because it needs a leader to finish."""
-        replica, before = self.replica, self._waiting_at
-        waiting = replica.commit < replica.durable and not any(
+        replica, before, index = self.replica, self._waiting_at, self._majority_index()
+        waiting = index < replica.durable and not any(
             progress.fetches for progress in self._live_voters()
         )
-        self._reviewed, self._waiting_at = replica.now, self._majority_index() if waiting else None
-        return waiting and self._waiting_at == before
+        self._reviewed, self._waiting_at = replica.now, index if waiting else None
+        return waiting and index == before
 
     def can_commit(self) -> bool:
         """Whether this replica leads, and a majority of the voters accepts its entries."""

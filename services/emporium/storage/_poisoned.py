@@ -22,7 +22,7 @@ from emporium.ops.telemetry import logs
 from emporium.replication.rows import KeysOf
 from emporium.storage.backup import read_journal
 from emporium.storage.high_water_mark import Slot, behind, decode
-from emporium.storage.journal_failures import POISONED, poison
+from emporium.storage.journal_failures import POISONED
 from emporium.storage.row_table import Progress
 
 _log = logs.logger("journal")
@@ -49,7 +49,7 @@ def repair(directory: Path, keys_of: KeysOf, progress: Progress) -> None:
                 _rewrite(file)
         _verify(path, acknowledged, keys_of, progress)
     except Corrupt as error:
-        poison(path, f"{reason}, and {error.detail}")
+        _log.warning("cannot reuse the poisoned journal: %s", error.detail)
         return
     note.unlink()
     sync_folder(directory)
@@ -68,7 +68,7 @@ def _verify(path: Path, acknowledged: list[Slot], keys_of: KeysOf, progress: Pro
 
 
 def _rewrite(path: Path) -> None:
-    """Raises Corrupt if the device cannot read the file, and OSError."""
+    """Raises Corrupt if the device fails during the copy, and OSError."""
     copy = path.with_name(f"{path.name}.copy")
     try:
         with path.open("rb") as source, copy.open("wb") as target:

@@ -407,7 +407,12 @@ def _new_place(folder: Path) -> Path:
     """The number is above all others, so that the numbers give the order of the quarantines."""
     used = (each.name.removeprefix(_SET_ASIDE) for each in folder.glob(f"{_SET_ASIDE}*"))
     numbers = [int(each) for each in used if each.isdecimal() and int(each) < _MOST_SET_ASIDE]
-    for number in range(max(numbers, default=0) + 1, _MOST_SET_ASIDE):
+    last = max(numbers, default=0)
+    place = folder / f"{_SET_ASIDE}{last}"
+    here, there = ({n for n in _TRUSTED_FILES if exists(each / n)} for each in (folder, place))
+    if JOURNAL in there and HIGH_WATER_MARK in here and not here & there:
+        return place  # an interrupted move continues
+    for number in range(last + 1, _MOST_SET_ASIDE):
         with contextlib.suppress(FileExistsError):
             place = folder / f"{_SET_ASIDE}{number}"
             place.mkdir(mode=0o700)

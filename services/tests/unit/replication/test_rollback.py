@@ -36,7 +36,7 @@ def test_a_rolled_back_follower_gives_up_its_vote(settings):
 
 
 def test_a_rolled_back_follower_does_not_keep_a_leader_in_office():
-    """Its rejections confirm no round."""
+    """It halts, which leaves the leader without a majority."""
     group = formed()
     group.play(["copy 1"])
     sell(group, "a", 3)
@@ -74,6 +74,18 @@ def test_committed_entries_survive_a_majority_that_forgot_them(settings, electio
     assert set(group.halted.values()) == (set() if continued else {CONFLICTING_HISTORY})
     for replica, entries in enumerate(before[:1] if continued else before):
         assert entries[-1] in group.durable(replica).entries
+
+
+def test_sparse_commits_do_not_look_like_a_standstill():
+    """One review of progress meets an acknowledgement, and the next meets a new entry."""
+    group = formed()
+    leadership = group._processes[0].core.leadership
+    group.play(["propose 0 a", "run 1"])
+    leadership._reviewed = 0
+    group.play(["run 500", "cut 0>1 0>2", "propose 0 b"])
+    leadership._reviewed = 0
+    group.play(["run 100"])
+    assert group.leader == 0
 
 
 def test_a_leader_whose_entries_never_arrive_steps_down(monkeypatch):

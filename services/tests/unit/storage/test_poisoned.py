@@ -6,6 +6,7 @@ import sqlite3
 from contextlib import closing
 from functools import partial
 from itertools import count
+from unittest import mock
 
 import pytest
 
@@ -74,6 +75,23 @@ def test_a_sync_that_fails_during_the_repair_loses_nothing(tmp_path, monkeypatch
             start(tmp_path)
     opened = start(tmp_path)
     assert (opened.outcome, bool(opened.durable.bootstrap)) == (INTACT, True)
+
+
+def test_a_failed_copy_is_repeated_at_the_next_start(tmp_path):
+    """Meanwhile the replica halts, so that a leader can replace an unreadable journal."""
+    fail_at(tmp_path, "COMMIT", sqlite3.SQLITE_IOERR_FSYNC, done_first=False)
+    with mock.patch("shutil.copyfileobj", side_effect=OSError(errno.EIO, "injected")):
+        assert halts(tmp_path) == UNTRUSTED_JOURNAL
+    assert start(tmp_path).outcome == INTACT
+
+
+def test_an_interrupted_quarantine_keeps_the_files_together(tmp_path):
+    """The write-ahead log may have the only copy of an order."""
+    fail_at(tmp_path, "COMMIT", sqlite3.SQLITE_IOERR_FSYNC, done_first=False)
+    (place := tmp_path / "set-aside-1").mkdir()
+    (tmp_path / JOURNAL).rename(place / JOURNAL)
+    start(tmp_path)
+    assert (place / WAL).exists()
 
 
 def test_the_commit_and_a_conflict_outlast_a_restart(tmp_path):
