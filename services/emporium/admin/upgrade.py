@@ -6,7 +6,7 @@ import argparse
 import os
 import sys
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Any, Final
@@ -15,6 +15,7 @@ from emporium.admin._ca_option import ADJACENT, add_ca_file, ca_file_of
 from emporium.client import connection_errors, responses
 from emporium.client._tls import trusting
 from emporium.client.http_client import Client
+from emporium.client.responses import HttpAnswer
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.ops.config._token_files import rejection_hint, token_to_send
 from emporium.ops.config.arguments import whole_number
@@ -54,36 +55,45 @@ class Frontends:
                 shown = str(error)
             time.sleep(RETRY_S)
 
-    def _request(self, method: str, path: str) -> dict[str, Any]:
-        """The response of the first frontend that runs this release or a later one."""
-        problems = []
+    def responses_to(
+        self, method: str, path: str, problems: list[str]
+    ) -> Iterator[tuple[str, HttpAnswer]]:
+        """Ask each frontend in turn, and yield its name and response. One that is unreachable or
+        fails is added to `problems` instead. Raises LocalError, as for a rejected token."""
         for name, url in self.urls.items():
-            with self.client(url) as client:
+            with self._client(url) as client:
                 response, reason = client.attempt(method, path)
             if reason.startswith(connection_errors.TLS_FAILED) and len(self.urls) == 1:
                 raise NotReadyError(reason)  # a rollout may still replace the certificate
             if response is None:
                 problems.append(f"{name} is unreachable ({reason})")
-            elif response.body.get("supported_feature_level", 0) >= levels.NEWEST:
-                return response.body
-            elif responses.problem_of(response) == "upgrade-blocked":
-                problems = [responses.detail_of(response)]
-                break
-            elif responses.problem_of(response) == "not-found" or "feature_level" in response.body:
-                problems.append(f"{name} is running an older release")
             elif response.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
                 problems.append(f"{name}: {responses.describe(response)}")
-            else:
-                denied = response.status == HTTPStatus.UNAUTHORIZED
-                hint = rejection_hint(self.token_file) if denied else "check --url"
+            elif response.status == HTTPStatus.UNAUTHORIZED:
+                hint = rejection_hint(self.token_file)
                 raise LocalError(f"{name}: {responses.describe(response)}", hint)
+            else:
+                yield name, response
+
+    def _request(self, method: str, path: str) -> dict[str, Any]:
+        """The response of the first frontend that runs this release or a later one."""
+        problems: list[str] = []
+        for name, response in self.responses_to(method, path, problems):
+            if response.body.get("supported_feature_level", 0) >= levels.NEWEST:
+                return response.body
+            if responses.problem_of(response) == "upgrade-blocked":
+                problems = [responses.detail_of(response)]
+                break
+            if responses.problem_of(response) == "not-found" or "feature_level" in response.body:
+                problems.append(f"{name} is running an older release")
+            else:
+                raise LocalError(f"{name}: {responses.describe(response)}", "check --url")
         raise NotReadyError(
             "; ".join(problems),
             "retry when every process is upgraded and healthy; see `emporium status`",
         )
 
-    def client(self, url: str) -> Client:
-        """An operator's client of one frontend. Raises CommandLineError."""
+    def _client(self, url: str) -> Client:
         try:
             return Client([url], token=self.token, direct=True)
         except ValueError as error:

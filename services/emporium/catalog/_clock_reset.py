@@ -16,7 +16,7 @@ from emporium.contracts._clock import (
 )
 from emporium.contracts.failures import OutcomeUnknown
 from emporium.contracts.limits import LINEARIZABLE
-from emporium.node.node import Context
+from emporium.node.node import Context, GroupMember
 from emporium.node.pending_requests import (
     CommitCommand,
     HeldReply,
@@ -38,7 +38,7 @@ def reset_clock(state: CatalogState, context: Context, request: ResetClock) -> S
         return unread(context, answer)
     if not context.leading or state.level < request.min_level:
         return not_leader(context)
-    agreed, clocks = context.wall_clocks()
+    agreed, clocks = context.wall_clocks() if isinstance(context, GroupMember) else (0, {})
     if not agreed:
         return HeldReply(ClocksDiffer(tuple(sorted(clocks.items()))))
     stamp = max(state.stamp, context.clock)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import json
 from collections.abc import Iterator, Mapping
-from http import HTTPStatus
 from typing import Any, Final
 
 from emporium.admin.upgrade import Frontends
@@ -50,21 +49,12 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
 
 
 def _request(frontends: Frontends, method: str) -> dict[str, Any]:
-    problems = []
-    for name, url in frontends.urls.items():
-        with frontends.client(url) as client:
-            response, reason = client.attempt(method, "/v1/cluster/clock")
-        if response is None:
-            problems.append(f"{name} is unreachable ({reason})")
-            continue
+    problems: list[str] = []
+    for name, response in frontends.responses_to(method, "/v1/cluster/clock", problems):
         if "offset_seconds" in response.body:
             return response.body
-        problems.append(f"{name}: {responses.describe(response)}")
-        if response.status in (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN):
-            raise LocalError(problems[-1], "pass the operator token with --token-file")
-        if response.status < HTTPStatus.INTERNAL_SERVER_ERROR:
-            hint = _HINTS.get(responses.problem_of(response), "check --url")
-            raise LocalError(problems[-1], hint)
+        hint = _HINTS.get(responses.problem_of(response), "check --url and --token-file")
+        raise LocalError(f"{name}: {responses.describe(response)}", hint)
     raise LocalError("; ".join(problems), "see `emporium status`; the command is safe to repeat")
 
 

@@ -33,9 +33,6 @@ class Context(Protocol):
     def clock(self) -> int:
         """The group's time, ms since 1970, with which a leader stamps (`stamps.StampedTime`)."""
 
-    def wall_clocks(self) -> tuple[int, dict[int, int]]:
-        """See `StampedTime.wall_clocks`."""
-
     @property
     def replica(self) -> int:
         """Own id."""
@@ -134,12 +131,16 @@ class Prefetching(ABC):
         """Called before the events are handled, if there are several."""
 
 
-class Deposable(ABC):
-    """A context in which a service can end its replica's leadership."""
+class GroupMember(ABC):
+    """A context in which a service can end its replica's leadership and read the voters' clocks."""
 
     @abstractmethod
     def step_down(self, why: str) -> None:
         """The next election raises the epoch."""
+
+    @abstractmethod
+    def wall_clocks(self) -> tuple[int, dict[int, int]]:
+        """See `StampedTime.wall_clocks`."""
 
 
 class Timed:
@@ -156,7 +157,7 @@ class HeldMessage:
     message: object
 
 
-class Node(Timed, Deposable):
+class Node(Timed, GroupMember):
     """Core and service together, which a driver or a simulation steps. It is the `Context` of the
     service. A new one is made at every start of the process."""
 
@@ -284,7 +285,7 @@ class Node(Timed, Deposable):
         return self.core.time.now()
 
     def wall_clocks(self) -> tuple[int, dict[int, int]]:
-        """See `Context`."""
+        """See `GroupMember`."""
         return self.core.time.wall_clocks()
 
     @property
@@ -333,7 +334,7 @@ class Node(Timed, Deposable):
         self._to_core.append(fx.Read(correlation_id, level))
 
     def step_down(self, why: str) -> None:
-        """See `Deposable`."""
+        """See `GroupMember`."""
         self._to_core.append(SteppedDown(why))
 
     def call(

@@ -33,7 +33,7 @@ from emporium.contracts.failures import NotLeader
 from emporium.contracts.limits import EPOCH, FOLLOWED_BYTES, FOLLOWED_SALES
 from emporium.ledger._received_rows import records_only, rows_in
 from emporium.ledger.records import payload_bytes
-from emporium.node.node import Context, Deposable
+from emporium.node.node import Context, GroupMember
 from emporium.node.pending_requests import Background, CallReplica, PendingRequests
 from emporium.order.catalog_watch import CatalogWatch
 from emporium.order.recorder import SaleRecorder
@@ -198,7 +198,7 @@ class LedgerFollower:
     def _fenced(self, context: Context, fact: TakeFenced) -> None:
         self._watch.observe_stamp(fact.stamp)
         if fact.reason == EPOCH:  # this leader is deposed and doesn't know it yet: no alarm
-            if isinstance(context, Deposable):  # or its group was rolled back to an earlier epoch
+            if isinstance(context, GroupMember):  # or its group was rolled back to an earlier epoch
                 context.step_down("the catalog knows a later epoch of this group")
             self._register_at = context.now + MISMATCH_RETRY_MS
         else:

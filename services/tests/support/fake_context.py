@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, Protocol
 
 from emporium.editions.activity import line_of
-from emporium.node.node import Service, Timed
+from emporium.node.node import GroupMember, Service, Timed
 from emporium.replication.effects import (
     DONE,
     READY,
@@ -56,7 +56,7 @@ class Sent:
 
 
 @dataclass(slots=True)
-class FakeContext(Timed):
+class FakeContext(Timed, GroupMember):
     """`replication.node.Port` as plain fields and lists."""
 
     now: float = 1_000.0
@@ -126,6 +126,9 @@ class FakeContext(Timed):
         """The messages to other groups since the last look."""
         pushes, self.pushes = self.pushes, []
         return pushes
+
+    def step_down(self, why: str) -> None:
+        """Ignored: a test sets `leading` itself."""
 
     def wall_clocks(self) -> tuple[int, dict[int, int]]:
         """Those of a sole voter."""
