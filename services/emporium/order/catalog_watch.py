@@ -18,7 +18,7 @@ class CatalogWatch:
     def __init__(self) -> None:
         self.group = ""
         self.leader = -1  # its id; -1 before the first heartbeat
-        self.epoch = 0
+        self.epoch = self._commit = 0
         self.stamp = 0  # ms since 1970; 0 before the first heartbeat
         self.number = 0  # counts the known leaders, over all groups
         self._observed_at = -math.inf  # of the last heartbeat of this group's leader
@@ -27,10 +27,11 @@ class CatalogWatch:
         """Take a heartbeat in. Return whether it is of a newer leader."""
         if heartbeat.role != "catalog" or not heartbeat.leading or not heartbeat.group:
             return False
-        if heartbeat.group != self.group and not self._change_group(heartbeat.group, now):
+        went_back = (heartbeat.epoch, heartbeat.commit) < (self.epoch, self._commit)
+        is_other = went_back or heartbeat.group != self.group
+        if is_other and not self._change_group(heartbeat.group, now):
             return False
-        if heartbeat.epoch < self.epoch:
-            return False
+        self._commit = heartbeat.commit
         newer = heartbeat.epoch > self.epoch or self.leader != heartbeat.replica
         self.number += newer
         self.leader, self.epoch, self._observed_at = heartbeat.replica, heartbeat.epoch, now
@@ -45,13 +46,14 @@ class CatalogWatch:
         """Take in who leads, as another replica says. Return whether it is a newer leader."""
         if leader < 0 or epoch <= self.epoch:
             return False
-        self.leader, self.epoch = leader, epoch
+        self.leader, self.epoch, self._commit = leader, epoch, 0
         self.number += 1
         return True
 
     def _change_group(self, group: str, now: float) -> bool:
         """Follow another group, unless this one still sends heartbeats. A restored catalog is a new
-        group, whose epochs start again; a late heartbeat of the old one must not replace it."""
+        group, whose epochs start again; a late heartbeat of the old one must not replace it. A
+        catalog whose disks were rolled back counts as another group."""
         if now - self._observed_at < SILENCE_MS:
             return False
         self.group, self.epoch, self.stamp = group, 0, 0

@@ -101,3 +101,13 @@ def test_a_hint_without_a_newer_leader_changes_nothing(primary: int, epoch: int)
     watch = watching(replica=1, epoch=3, stamp=START)
     assert not watch.hint(primary, epoch)
     assert view(watch) == ("catalog-group", 1, 3, START, 1)
+
+
+@pytest.mark.parametrize("epoch", [2, 3])
+def test_a_rolled_back_catalog_is_followed_after_a_silence(epoch):
+    """It counts as a newer leader, so the order leader compares the ledgers again."""
+    watch = watching(replica=1, epoch=3, commit=50)
+    rolled_back = heartbeat(replica=1, epoch=epoch, commit=10)
+    assert not watch.observe(rolled_back, SILENCE_MS - 1)
+    assert watch.observe(rolled_back, SILENCE_MS)
+    assert watch.epoch == epoch
