@@ -18,13 +18,14 @@ import re
 import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Final
 from unittest import mock
 
 from emporium.cli._usage import arguments, subcommands
 from emporium.cli.commands import GROUPS
 from emporium.cli.main import build_parser
+from emporium.contracts._health.kinds import SEVERITY
+from emporium.contracts.store_health import HealthProblem
 from emporium.ops.config.setting_kinds import PREFIX, Kind
 from emporium.ops.config.setting_records import TABLE
 from emporium.ops.telemetry.meanings import COUNTERS, GAUGES
@@ -149,8 +150,8 @@ def metrics() -> tuple[str, dict[str, str]]:
     frontend = FrontendMetrics(0, deprecated=False)
     frontend.request("route", 200, 0)
     frontend.watch_replicas({"member": bool})
-    problem = SimpleNamespace(kind=mock.ANY, processes=("member", "peer"), ms=0)
-    frontend.registry.register(ProblemCollector(lambda: [problem], 0))
+    problems = [HealthProblem(kind, ("member", "peer"), 0, "") for kind in SEVERITY]
+    frontend.registry.register(ProblemCollector(lambda: problems, 0))
     families = {each.name: each for one in (replica, frontend) for each in one.registry.collect()}
     rows = {}
     for name, family in families.items():

@@ -119,7 +119,8 @@ def _report(
     if endpoint.role not in GROUPS or not status:
         return report
     stopped = status.get("up") is False
-    why = fetches(status) or ("shut down, not serving" if stopped else "")
+    busy = "waiting_events" in status  # it has a driver, which did not respond in time
+    why = fetches(status) or ("busy" if busy else "shut down, not serving") * stopped
     if not why and status.get("reaches_majority") is False:
         why = "cannot reach a majority"
     why = divergence_note(status) or why
@@ -128,7 +129,7 @@ def _report(
     gauges["gauges"] = catalog_fields(status) | condition_fields(status) | more
     report = replace(report, note=", ".join(filter(None, [endpoint.note, why])), **gauges)
     if stopped:
-        explained = status.get("halted") or status.get("starting")
+        explained = busy or status.get("halted") or status.get("starting")
         return report if explained else replace(report, state="silent")
     applied = _number(status, "applied")
     return replace(

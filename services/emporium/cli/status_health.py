@@ -13,6 +13,7 @@ from emporium.contracts._bugs import CANNOT_APPLY
 from emporium.contracts._health.kinds import NEEDS_OPERATOR, SEEN_BY_FRONTENDS, SEVERITY
 from emporium.contracts._health.processes import process_of
 from emporium.contracts._health.verdict import diagnose
+from emporium.contracts.roles import GROUPS
 from emporium.contracts.store_health import FrontendHealth, HealthProblem
 
 NOT_SELLING: Final = "not_selling"
@@ -48,6 +49,7 @@ def assess(
         reported = [each for each in reported if each.kind != "cannot_sell"] + _not_selling(views)
     if command:
         reported = [replace(each, remedy="") for each in reported if each.kind in SEEN_BY_FRONTENDS]
+        reported += _unreachable(reports, views)
     processes = [process_of(asdict(each) | (each.gauges or {})) for each in reports]
     obstacle = "" if sells else _obstacle(views, len(frontends))
     reason, problems = diagnose(processes, reported, obstacle, local=command is not None)
@@ -70,6 +72,20 @@ def _failed_entries(reports: list[ProcessReport]) -> Iterator[HealthProblem]:
         if each.role not in led and each.note.startswith(CANNOT_APPLY):
             text = f"the {each.role} group cannot apply a log entry"
             yield HealthProblem("failed_entry", (each.role,), None, text)
+
+
+def _unreachable(
+    reports: list[ProcessReport], views: dict[str, FrontendHealth]
+) -> Iterator[HealthProblem]:
+    """Frontends and caches report no links, so a frontend takes an unreachable one for down."""
+    others = (each for each in reports if each.role not in GROUPS and each.state == "up")
+    running = {f"{each.role}-{each.id}" for each in others}
+    for name, view in views.items():
+        for each in view.problems:
+            if each.kind == "process_down" and running.issuperset(each.processes):
+                ends = tuple(sorted((name, *each.processes)))
+                text = f"the link between {' and '.join(ends)} is down"
+                yield HealthProblem("link_down", ends, None, text)
 
 
 def _obstacle(views: dict[str, FrontendHealth], frontends: int) -> str:

@@ -15,11 +15,11 @@ SEVERITY: Final = {
     "diverged": CRITICAL,
     "ledger_mismatch": CRITICAL,
     "cannot_sell": CRITICAL,
+    "clock_offset": WARNING,  # a replica that starts adopts the clocks, and may expire all holds
     "process_down": ERROR,
     "voter_down": ERROR,
     "replica_halted": ERROR,
     "replica_stuck": ERROR,
-    "clock_offset": ERROR,
     "voter_without_address": ERROR,
     "replica_without_vote": ERROR,
     "reload_failed": ERROR,

@@ -86,7 +86,12 @@ class Remedies:
             return self._match_ledger()
         if COPYING_LEDGER in reason:
             return "Wait. Sales resume when the copy is complete."
-        if "process_down" in self._kinds and "link_down" not in self._kinds:
+        frontends = [each.down for each in self._processes if each.role == "frontend"]
+        blocked = {
+            each.role for each in self._processes if each.leading and each.can_commit is False
+        }
+        lacks_voter = any(each.down and each.role in blocked for each in self._processes)
+        if lacks_voter or (frontends and all(frontends)):
             return self._start()
         return self._heal() or "Check the logs, disks and network links of both leaders."
 
@@ -129,6 +134,11 @@ class Remedies:
         )
 
     def _start(self) -> str:
+        if any(each.down for group in self._leaderless.values() for each in group):
+            return f"{self._start_all()} If too few can ever start again, see {_LOST_MAJORITY}."
+        return self._start_all()
+
+    def _start_all(self) -> str:
         """All processes in one command, because it waits for a majority."""
         down = [each for each in self._processes if each.down]
         if not self._local or not down:
@@ -156,8 +166,9 @@ class Remedies:
     def _reset_clock(self) -> str:
         where = "" if self._local else " with the --url of a frontend"
         return (
-            "Correct the clocks of the catalog's machines. If the offset remains, run"
-            f" `emporium reset-clock --yes`{where}."
+            "Before you start or restart a catalog replica, correct the clocks of its group's"
+            f" machines. If the offset remains, run `emporium reset-clock --yes`{where}."
+            " It requires a finalized upgrade."
         )
 
     def _repair_links(self) -> str:

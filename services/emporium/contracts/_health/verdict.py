@@ -34,7 +34,7 @@ def diagnose(
     *,
     local: bool = False,
 ) -> tuple[str, tuple[HealthProblem, ...]]:
-    """Why the store cannot sell (empty if nothing prevents it), and its problems, worst first.
+    """Why the store cannot sell (empty if nothing prevents it), and its problems by urgency.
 
     `reported` are the problems that frontends have found, which keep their remedies. `obstacle` is
     why they cannot sell. `local` selects the remedies for a store of `emporium up`."""

@@ -43,7 +43,7 @@ def cluster(dependencies: FrontendDependencies) -> Document:
         "price_decimals": dependencies.price_decimals,
         "request_timeout_ms": dependencies.limits.request_timeout_ms + client.extra_time_ms,
         "sales": {**observer.sales.figures(), "stopped_since": observer.stopped_since()},
-        "checks": _checks(dependencies, replicas),
+        "checks": asdict(observer.checks()),
         "load": None if clients is None else {"clients": clients},
         "controls": {
             **dependencies.controls.describe(),
@@ -71,15 +71,6 @@ def _health(
     rows = [*({**row, "role": FRONTEND} for row in frontends), *replicas]
     own = dependencies.observer.peers.own
     return assess(dependencies.cluster, dependencies.divergence(), dependencies.faults, own, rows)
-
-
-def _checks(dependencies: FrontendDependencies, replicas: list[Document]) -> Document:
-    """The checks compare stock with what orders took, so they pass for an overfull item."""
-    checks = asdict(dependencies.observer.checks())
-    if checks["oversold"] is not None:
-        counts = (int(str(row.get("overfull_items", 0))) for row in replicas if row["leading"])
-        checks["oversold"] += sum(counts)
-    return checks
 
 
 def _replicas(dependencies: FrontendDependencies) -> list[Document]:

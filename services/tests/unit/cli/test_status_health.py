@@ -115,6 +115,19 @@ def test_a_leader_whose_health_port_is_silent_may_still_sell(statuses, run):
     assert (code, health.selling) == (1, True)
 
 
+def test_a_running_process_that_a_frontend_misses_has_a_broken_link(statuses, run):
+    """Starting it would be no remedy."""
+    statuses["frontend-0"] = frontend("", problem("process_down", "frontend-1"))
+    assert [each["kind"] for each in run()[1].problems] == ["link_down"]
+
+
+@pytest.mark.parametrize(("driver", "code"), [({"waiting_events": 9}, 0), ({}, 1)])
+def test_a_busy_replica_is_not_shut_down(statuses, run, driver, code):
+    """Neither reports its role."""
+    statuses["order-1"] = {"up": False} | driver
+    assert run()[0] == code
+
+
 def test_a_store_without_frontends_does_not_sell(statuses, run):
     """A missing leader is reported as well."""
     del statuses["frontend-0"], statuses["frontend-1"]

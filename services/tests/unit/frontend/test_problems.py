@@ -141,8 +141,8 @@ CASES = [  # the kinds, the fault, and the exit codes of `status` and the smoke 
     ("process_down", {"order-1": DEAD}, 1, 1),
     ("replica_halted", {"order-1": HALTED, "observed": "voter_down"}, 1, 1),
     ("replica_stuck", {"order-1": WAITING}, 1, 1),
-    ("clock_offset", {"catalog-0": {"clock_offset_seconds": 11}}, 1, 1),
-    ("clock_offset", {"catalog-0": {"clock_offset_seconds": -3e7}}, 1, 1),
+    ("clock_offset", {"catalog-0": {"clock_offset_seconds": 11}}, 1, 0),
+    ("clock_offset", {"catalog-0": {"clock_offset_seconds": -3e7}}, 1, 0),
     ("archive", {"catalog-0": ARCHIVE | {"archive_problem": "denied"}}, 1, 1),
     *((kind, {"observed": kind}, 1, 1) for kind in ("voter_down", "voter_without_address")),
     *((kind, {"observed": kind}, 1, 1) for kind in ("replica_without_vote", "reload_failed")),
@@ -191,13 +191,24 @@ def test_a_stuck_replica_is_not_caught_up(store):
     [
         {"order-0": {"copying_ledger": True}},
         {"catalog-2": {"diverged": True}},
-        {"catalog-0": {"clock_offset_seconds": 11}},
     ],
 )
 def test_the_smoke_test_finds_what_an_older_frontend_does_not_list(store):
     """Release 0.4.0 has these facts only in `reason` and in the rows."""
     store.cluster["health"]["problems"] = []
     assert smoke.main(["--seconds", "0"]) == 1
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"catalog-0": {"clock_offset_seconds": 99}, "catalog-2": DEAD},
+        {"order-0": {"unlinked": True}, "catalog-2": DEAD},
+    ],
+)
+def test_a_start_that_harms_or_cannot_help_is_not_the_first_remedy(store):
+    """A catalog replica that starts during a clock offset may expire every hold."""
+    assert ["`emporium start" in each["remedy"] for each in store.status()[1]] == [False, True]
 
 
 def catalog(*statuses):

@@ -35,12 +35,14 @@ function showLeader(role) {
   set(figure, "class", `figure leads ${leader ? epochClass(leader.epoch) : "bad"}`);
 }
 
-function showPromises({ checks, health, feature_level: level }) {
+function showPromises({ checks, replicas, feature_level: level }) {
   const figure = byId("promises");
   figure.hidden = !checks;
   if (!checks) return;
-  const { lost, double, oversold, replicas_equal: equal, at } = checks;
-  const overfull = health?.problems.some(({ kind }) => kind === "overfull");
+  const { lost, double, replicas_equal: equal, at } = checks;
+  // The checks compare stock with what orders took, so they pass for a hall that earlier sales overfill.
+  const overfull = Math.max(0, ...replicas.map((each) => each.overfull_items ?? 0));
+  const oversold = checks.oversold + overfull;
   const seatless = overfull ? "Includes " : level === 5 && "Excludes "; // level 6 counts them
   seats.firstChild.data = seatless;
   if (!seatless) seats.remove();
