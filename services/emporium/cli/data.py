@@ -15,10 +15,7 @@ from emporium.admin._inspect.findings import Finding
 from emporium.admin._inspect.orders_files import compare_files, compare_orders_files
 from emporium.admin._inspect.rules import broken_rules
 from emporium.admin._inspect.standalone import (
-    DEFAULT_ROOT,
     StandaloneFolder,
-    find_standalone,
-    replica_directories,
 )
 from emporium.admin._inspect.survey import history_findings
 from emporium.admin._inspect.tables import export
@@ -32,6 +29,7 @@ from emporium.admin._inspect.verify import (
     read_groups,
 )
 from emporium.cli import _archive, _audit
+from emporium.cli._stored_data import data_of, description_of
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, folder_of, store_in
 from emporium.contracts._price_decimals import decimals_in
@@ -94,20 +92,6 @@ def register(commands: Commands) -> None:
         help="discard changes that are not in the backup without asking (default: ask)",
     )
     restore.set_defaults(run=restore_store)
-
-
-def _data_of(arguments: argparse.Namespace) -> StoreFolder:
-    """The store that `up` has made in the data directory, otherwise the replicas that were started
-    by hand there, or without `--data` in ./data."""
-    folder = folder_of(arguments)
-    if not exists(folder.store_file):
-        return find_standalone(folder.root if arguments.data else DEFAULT_ROOT) or folder
-    if not arguments.data and replica_directories(DEFAULT_ROOT):
-        Console(sys.stderr).line(
-            f"Using {folder.root}. For manually started services, add --data {DEFAULT_ROOT}.",
-            "yellow",
-        )
-    return folder
 
 
 def _edition(name: str) -> Edition:
@@ -185,7 +169,7 @@ def _check(arguments: argparse.Namespace, console: Console) -> tuple[str, list[F
         return f"The archive in {target}.", _archive.findings(arguments, console)
     if _chooses_in_archive(arguments):
         raise CommandLineError("--until and --history need --archive")
-    folder = _data_of(arguments)
+    folder = data_of(arguments)
     if isinstance(folder, StandaloneFolder):
         findings = _check_standalone(folder, arguments, console)
     else:
@@ -233,7 +217,7 @@ def show_findings(console: Console, findings: list[Finding]) -> None:
 def export_store(arguments: argparse.Namespace, console: Console) -> int:
     """Write the tables of all replicas, and print the SHA-256 of each. Raises LocalError unless all
     were written."""
-    folder = _data_of(arguments)
+    folder = data_of(arguments)
     if isinstance(folder, StandaloneFolder):
         names, edition, like = sorted(folder.directories), folder.edition, folder.like
         decimals = folder.price_decimals
@@ -255,10 +239,10 @@ def export_store(arguments: argparse.Namespace, console: Console) -> int:
 
 def backup_store(arguments: argparse.Namespace, console: Console) -> int:
     """Write a backup, and print how much is in it."""
-    folder = _data_of(arguments)
+    folder = data_of(arguments)
     path = Path(arguments.file)
     store_backup.check_target(path)
-    store = folder.description() if isinstance(folder, StandaloneFolder) else store_in(folder)
+    store = description_of(folder)
     backup = store_backup.back_up(
         folder, store, path, lambda text: console.line(text, "yellow"), console.progress
     )

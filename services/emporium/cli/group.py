@@ -8,9 +8,11 @@ from collections.abc import Callable
 from functools import partial
 
 from emporium.admin import group_size
+from emporium.admin._inspect.standalone import StandaloneFolder
 from emporium.admin._recovery import force_new, new_group
+from emporium.cli._stored_data import data_of, description_of
 from emporium.cli.console import Console
-from emporium.cli.options import Commands, add_data, add_json, folder_of, store_in
+from emporium.cli.options import Commands, add_data, add_json, folder_of
 from emporium.cli.shop import operate
 from emporium.contracts.roles import GROUPS
 from emporium.local.folder import StoreFolder
@@ -114,7 +116,9 @@ def _show_voters(console: Console, role: str, voters: list[int]) -> None:
 
 def run_force_new(arguments: argparse.Namespace, console: Console) -> int:
     """Explain what a new group would lose; with the confirmation, make it."""
-    folder, role = folder_of(arguments), arguments.role
+    folder, role = data_of(arguments), arguments.role
+    if isinstance(folder, StandaloneFolder):
+        folder.check_replaceable()
     explanation, place = _prepare_force_new(folder, role, console)
     console.progress("")
     for line in explanation:
@@ -127,8 +131,10 @@ def run_force_new(arguments: argparse.Namespace, console: Console) -> int:
         return NOT_CONFIRMED
     for line in place():
         console.line(f"  {line}")
+    by_hand = isinstance(folder, StandaloneFolder)
+    start = "Start the replicas" if by_hand else f"Run {folder.command('up')}"
     console.line(
-        f"Run {folder.command('up')} to form the new group, then {folder.command('verify')}."
+        f"{start} to form the new group, then run {folder.command('verify')}."
         " For journals pulled from Kubernetes, run `emporium pods place` instead."
     )
     return 0
@@ -145,6 +151,6 @@ def _prepare_force_new(
             f" {unfinished.source.name}."
         )
         return [text], unfinished.finish
-    store = store_in(folder) if unfinished is None else unfinished.store
+    store = description_of(folder) if unfinished is None else unfinished.store
     plan = force_new.make_plan(folder, role, store, console.progress)
     return force_new.explain(plan), partial(force_new.force_new, plan, console.progress)

@@ -176,7 +176,8 @@ def test_in_a_pod_the_journals_come_by_the_api_server(
         path.rename(volumes / f"{STORE}-{path.name}")
     (volumes / f"{STORE}-order-1").rename(tmp_path / "away")
     broken = volumes / f"{STORE}-catalog-2" / JOURNAL
-    broken.write_bytes(b"no database" * 100)
+    broken.unlink()
+    broken.mkdir()
     account, folder = tmp_path / "account", tmp_path / "backups"
     account.mkdir()
     folder.mkdir()
@@ -201,4 +202,4 @@ def test_in_a_pod_the_journals_come_by_the_api_server(
     (made,) = folder.iterdir()
     assert read_store_backup(made, lambda _: None).order.ledger_length == 3
     assert "order-1: NOT pulled" in output
-    assert f"catalog-2: NOT pulled: {STORE}-catalog-2: DatabaseError" in output
+    assert f"catalog-2: NOT pulled: {STORE}-catalog-2: OperationalError" in output

@@ -35,7 +35,7 @@ from tests.integration.test_force_new_ledger import expect_same, with_sales
 from tests.support.catalog_data import START
 from tests.support.forced_groups import force, new_catalog, recovered
 from tests.support.store_history import History, data_files, key, write_disk, write_disks
-from tests.support.store_journals import VOTERS, bring_to_disk, extend, state_at_start
+from tests.support.store_journals import VOTERS, bring_to_disk, damage_row, extend, state_at_start
 
 
 @pytest.fixture
@@ -137,15 +137,22 @@ def test_every_journal_is_untrusted(folder, tmp_path, monkeypatch, fail, pulled)
 
 
 @pytest.mark.parametrize("name", ["catalog-0", "order-0"])
-def test_only_a_quarantined_journal_has_the_last_orders(folder, name):
+@pytest.mark.parametrize("corrupt", [False, True])
+def test_only_a_quarantined_journal_has_the_last_orders(folder, capsys, name, corrupt):
     """A store that is consistent in itself fails `verify` until it has them back."""
-    history, early = with_sales(3, level=3), with_sales(1, level=3)
+    history, early = with_sales(6, level=3), with_sales(4, level=3)
     write_disks(folder, {"catalog": early.catalog, "order": early.order})
     rejoin(folder.replica(name), getattr(history, name[:-2]))
     bring_to_disk(folder, name)
+    if corrupt:
+        damage_row(folder, name, 2)
     rejoin(folder.replica(name), getattr(early, name[:-2]))
     assert run(folder, "verify") == 1
+    assert backed_up(folder) == (6 if name == "catalog-0" and not corrupt else 4)
     expect_same(recovered(folder), history)
+    capsys.readouterr()
+    run(folder, "verify")
+    assert "group force-new" not in capsys.readouterr().out
     expect_healthy(folder, history)
 
 
@@ -178,17 +185,45 @@ def test_a_restore_supersedes_the_later_orders(folder, tmp_path):
     expect_same(recovered(folder), early)
 
 
-def test_a_disk_from_before_a_recovery_returns(folder, tmp_path):
-    """Its group is superseded, although it has the higher log position."""
-    history = with_sales(3, level=3)
-    write_disks(folder, {"catalog-0": history.catalog[:-1], "order": history.order})
-    shutil.copytree(folder.replica("catalog-0"), tmp_path / "old")
-    recovered(folder)
+@pytest.mark.parametrize("pulled", [False, True])
+@pytest.mark.parametrize("nodes", ["*-1", "*-[12]"])
+def test_disks_from_before_a_restore_return(folder, tmp_path, monkeypatch, capsys, nodes, pulled):
+    """Their group is superseded, even if it has a majority."""
+    history, early = with_sales(5, level=3), with_sales(1, level=3)
+    source = StoreFolder(tmp_path / "source")
+    write_disks(source, {"catalog": history.catalog, "order": history.order})
+    write_disks(folder, {"catalog": early.catalog, "order": early.order})
+    backed_up(source)
+    assert run(folder, "restore", tmp_path / "backup", "--yes") == 0
     start(folder)
-    for path in replicas(folder, "catalog-[12]"):
+    for path in replicas(folder, nodes):
         shutil.rmtree(path)
-    (tmp_path / "old").rename(folder.replica("catalog-1"))
+        write_disk(folder, path.name, getattr(early, path.name[:-2]))
+    if pulled:
+        volumes, folder = folder, StoreFolder(tmp_path / "pulled")
+        list(pods.pull(FakePods(volumes, monkeypatch), folder))
+    assert run(folder, "verify") == 1
+    assert "group force-new catalog" in capsys.readouterr().out
+    assert backed_up(folder) == 5
     expect_same(recovered(folder), history)
+    expect_healthy(folder, history)
+
+
+@pytest.mark.parametrize("name", ["catalog-0", "order-0"])
+def test_an_abandoned_history_does_not_displace_a_working_store(folder, capsys, name):
+    """The backup names it, and `force-new` rejects it because it began with other items."""
+    own, foreign = with_sales(1, level=3), History(items=4)
+    for number in range(3):
+        foreign.buy(number)
+    write_disks(folder, {"catalog": own.catalog, "order": own.order})
+    rejoin(folder.replica(name), getattr(foreign, name[:-2]))
+    bring_to_disk(folder, name)
+    rejoin(folder.replica(name), getattr(own, name[:-2]))
+    assert backed_up(folder) == 1
+    assert f"{name}/set-aside-2" in capsys.readouterr().out
+    assert (run(folder, "verify"), force(folder, "catalog")) == (1, 1)
+    shutil.move(folder.replica(name) / "set-aside-2", folder.root.parent)
+    expect_healthy(folder, own)
 
 
 def write_fork(folder, majority, intact, roles=("catalog", "order")):
@@ -321,11 +356,13 @@ def test_the_program_in_a_pod_copies_quarantined_journals(folder, tmp_path, comm
 
 
 def test_a_corrupt_journal_in_a_pod_blocks_no_recovery(folder, tmp_path, monkeypatch):
-    """It is pulled as it is, so nobody has to delete its volume."""
+    """It is pulled as it is, and a quarantined journal with a read error is left out."""
     history, pulled = with_sales(2, level=3), StoreFolder(tmp_path / "pulled")
     write_disks(folder, {"catalog": history.catalog, "order": history.order})
     for path in replicas(folder, "catalog-[01]"):
         (path / JOURNAL).write_text("corrupt" * 999)
+    rejoin(folder.replica("order-0"), history.order)
+    (folder.replica("order-0") / "set-aside-1" / "poisoned").mkdir()
     cluster = FakePods(folder, monkeypatch)
     cluster.claim = lambda pod: f"data-{pod}"
     list(pods.pull(cluster, pulled))

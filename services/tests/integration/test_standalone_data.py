@@ -1,4 +1,4 @@
-"""`verify`, `export` and `backup` on the data directories of replicas that were started by hand."""
+"""The offline commands on the data directories of replicas that were started by hand."""
 
 import shutil
 from pathlib import Path
@@ -6,9 +6,11 @@ from pathlib import Path
 import pytest
 
 from emporium.admin._inspect import orders_files, verify
+from emporium.cli.group import ACCEPT
 from emporium.cli.main import main
 from emporium.local.folder import StoreFolder
 from emporium.ops.files import JOURNAL
+from emporium.storage.data_folder import locked
 from tests.support.store_journals import logs_with, state_at_start, write_store
 
 
@@ -38,6 +40,19 @@ def test_a_backup_finds_the_same_replicas(words):
     assert main(["backup", "file", *words]) == 0
     assert main(["restore", "file", "--data", "restored"]) == 0
     assert state_at_start(Path("restored/replicas/order-2"), "order").orders.orders == 3
+
+
+def test_force_new_replaces_both_groups_in_place(data):
+    """Even poisoned journals identify their replicas, all of which must be stopped."""
+    for path in data.iterdir():
+        (path / "poisoned").touch()
+    (data / "third" / "conflict").touch()
+    with locked(data / "third"):
+        assert main(["group", "force-new", "catalog", ACCEPT]) == 1
+    assert not list(data.glob("*/restore"))
+    assert main(["group", "force-new", "catalog", ACCEPT]) == 0
+    assert state_at_start(data / "catalog-1", "catalog").ledger.orders == 3
+    assert state_at_start(data / "third", "order").orders.orders == 3
 
 
 def test_one_replica_can_be_checked_alone():

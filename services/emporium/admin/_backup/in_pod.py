@@ -22,7 +22,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import BinaryIO
 
-from emporium.admin._inspect.quarantine import Outline, outline, quarantined
+from emporium.admin._inspect.quarantine import SUPERSEDED, Outline, outline, quarantined
 
 # Released paths only: the pod may run an older image than the command that sends this program.
 try:
@@ -54,9 +54,34 @@ def copy(folder: Path, out: BinaryIO, *, overtaken: bool = True) -> None:
     )
     with tarfile.open(fileobj=out, mode="w|") as tar:
         _add(tar, folder, "")
-        for old in quarantined(folder, _connect)[0]:
-            if old.group and not _has_overtaken(live, old):
+        kept, superseded = quarantined(folder, _connect)
+        if superseded:
+            _add_note(tar, SUPERSEDED, " ".join(sorted(superseded)))
+        for old in kept:
+            if _has_overtaken(live, old):
+                continue
+            if old.group and _is_readable(old.directory):
                 _add(tar, old.directory, f"{old.directory.name}/")
+            else:
+                _add_note(tar, f"{old.directory.name}/{POISONED}", "empty or unreadable in its pod")
+
+
+def _add_note(tar: tarfile.TarFile, name: str, text: str) -> None:
+    member, data = tarfile.TarInfo(name), f"{text}\n".encode()
+    member.size = len(data)
+    tar.addfile(member, io.BytesIO(data))
+
+
+def _is_readable(folder: Path) -> bool:
+    """A read error in the middle of the tar would also lose the replica's current journal."""
+    try:
+        for name in COPIED:
+            with contextlib.suppress(FileNotFoundError), (folder / name).open("rb") as file:
+                while file.read(1 << 20):
+                    pass
+    except OSError:
+        return False
+    return True
 
 
 def _has_overtaken(live: Outline, old: Outline) -> bool:

@@ -37,6 +37,7 @@ from emporium.migrations import backups
 from emporium.migrations.offline import read_any_journal
 from emporium.ops._paths import exists
 from emporium.ops.errors import JournalError
+from emporium.ops.files import JOURNAL
 from emporium.storage._decimals_file import stored_decimals
 from emporium.storage.backup import backup_lines
 from emporium.storage.data_folder import RESTORE, use_up
@@ -258,7 +259,11 @@ def _unpack(stream: IO[bytes], folder: Path) -> None:
             content = tar.extractfile(member)
             parent, slash, name = member.name.rpartition("/")
             is_inside = not slash or quarantine.SET_ASIDE.fullmatch(parent)
-            if not is_inside or name not in in_pod.COPIED or content is None:
+            if (
+                not is_inside
+                or name not in (*in_pod.COPIED, quarantine.SUPERSEDED)
+                or content is None
+            ):
                 raise OSError(f"unexpected file {member.name!r} in the archive")
             (folder / parent).mkdir(exist_ok=True)
             with (folder / member.name).open("xb") as file:
@@ -366,7 +371,10 @@ def pull_checked(pods: Source, folder: StoreFolder) -> Iterator[tuple[str, bool]
             continue
         report, _ = read_any_journal(target)
         state = f"intact, up to entry {report.last_index}" if report.group else "empty journal"
-        extra = "".join(f"; also pulled {each.name}" for each in sorted(target.glob("set-aside-*")))
+        extra = "".join(
+            f"; {'also pulled' if exists(each / JOURNAL) else 'nothing readable in'} {each.name}"
+            for each in sorted(target.glob("set-aside-*"))
+        )
         intact = report.whole and bool(report.group)
         yield f"{name}: {'; '.join(report.problems) or state}{extra}", intact
         try:

@@ -29,7 +29,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from emporium.admin._inspect.histories import History, listed, most_complete
+from emporium.admin._inspect.histories import KEEP_CURRENT, History, listed, most_complete
 from emporium.admin._inspect.replay import (
     DamagedState,
     ReplayedState,
@@ -157,10 +157,10 @@ def back_up(
     if failure := chosen["catalog"].state.failure or chosen["order"].state.failure:
         raise LocalError(str(failure), f"{saved}; {failure.hint}")
     if omitted:
-        conflict = f"conflicting histories: the backup contradicts {listed(omitted)}"
-        if any("/" not in each.log.name for each in omitted):  # not merely in quarantine
+        conflict = f"conflicting histories: the backup lacks rows of {listed(omitted)}"
+        if not all(each.is_quarantined for each in omitted):
             raise LocalError(conflict, f"{saved}; {remedy(folder)}")
-        warn(f"{conflict}; {remedy(folder)}")
+        warn(f"{conflict}; {remedy(folder)}; or, {KEEP_CURRENT}")
     return backup
 
 
@@ -198,8 +198,10 @@ def _survey(folder: StoreFolder, role: str, replicas: int, damaged: set[str]) ->
     logs = [read_log(name, folder.replica(name)) for name in names]
     logs = [replace(log, contents=None) if log.name in damaged else log for log in logs]
     group = survey_group(folder, role, logs, damaged)
-    disks = {each.log.name.partition("/")[0] for each in group.histories}
-    has_evidence = any(log.contents for log in group.evidence)
+    disks = {each.log.name.partition("/")[0] for each in group.histories} | {*group.outsiders}
+    has_evidence = group.histories and (
+        group.outsiders or any(log.contents for log in group.evidence)
+    )
     if group.no_majority and not (has_evidence and len(disks) >= majority(replicas)):
         raise group.no_majority
     return group
@@ -210,7 +212,11 @@ def _choose(
 ) -> tuple[dict[str, History], list[History]]:
     """Each group's part of the most complete history, and the histories that contradict it."""
     catalogs, orders = groups["catalog"].histories, groups["order"].histories
-    best = most_complete([*catalogs, *orders])
+    candidates = [*catalogs, *orders]
+    if not groups["catalog"].no_majority:  # a quarantined journal may only extend a working store
+        current = most_complete([each for each in candidates if not each.is_quarantined])
+        candidates = [current, *(each for each in catalogs if current.is_in(each.state))]
+    best = most_complete(candidates)
     catalog = next((each for each in catalogs if best.is_in(each.state)), None)
     if catalog is None:
         if failure := catalogs[0].state.failure:

@@ -30,6 +30,11 @@ from emporium.storage.journal import HIGH_WATER_MARK
 from emporium.storage.row_table import Progress
 from emporium.storage.sqlite_access import connect_read_only
 
+KEEP_CURRENT = (
+    "to keep the current history without a quarantined journal's orders, move its set-aside-N"
+    " directory elsewhere"
+)
+
 
 @dataclass(frozen=True)
 class History:
@@ -55,6 +60,10 @@ class History:
                 rows = ledger.visible(commit)
             chain = ledger.chain_at(rows) or ""
             return History(log, state, commit, rows, ledger.orders_at(rows), chain)
+
+    @property
+    def is_quarantined(self) -> bool:
+        return "/" in self.log.name
 
     def is_in(self, state: ReplayedState) -> bool:
         """Whether `state` has all the committed rows. Raises DamagedState."""
@@ -140,6 +149,12 @@ def find_evidence(
         if groups.get(name) not in superseded
     ]
     return found, superseded
+
+
+def outdated(logs: Sequence[ReplicaLog], superseded: set[str]) -> set[str]:
+    """The replicas that have returned to a superseded group, while another has its successor."""
+    groups = {log.report.group for log in logs} - {""}
+    return {log.name for log in logs if log.report.group in superseded and groups - superseded}
 
 
 def replayable(role: str, logs: Iterable[ReplicaLog]) -> Iterator[History]:

@@ -17,6 +17,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 SET_ASIDE = re.compile(r"set-aside-([0-9]+)")
+SUPERSEDED = "superseded"
+"""A file with group ids, which `pods pull` writes instead of copying those groups' journals."""
 Connect = Callable[[Path], sqlite3.Connection]
 _OUTLINE = """
 SELECT bootstrap, last_index, (SELECT coalesce(max(number), 0) FROM rows),
@@ -52,14 +54,17 @@ def quarantined(
     names = (SET_ASIDE.fullmatch(path.name) for path in directory.glob("set-aside-*"))
     ordered = sorted(filter(None, names), key=lambda name: int(name[1]))
     found = [outline(directory / name[0], connect) for name in ordered]
+    noted = set[str]()
+    with contextlib.suppress(OSError):
+        noted.update((directory / SUPERSEDED).read_text("ascii", "replace").split())
     if not found:
-        return [], set()
+        return [], noted
     live = outline(directory, connect)
     is_placed = not interrupted and (directory / "restore").exists()
     current = [live] if live.digest or is_placed else _since_placement([*found, live], directory)
     groups = {each.group for each in current} - {""}
     kept = [each for each in found if each in current or each.group in groups]
-    return kept, {each.group for each in found} - groups - {""}
+    return kept, noted | ({each.group for each in found} - groups - {""})
 
 
 def _since_placement(journals: list[Outline], directory: Path) -> list[Outline]:

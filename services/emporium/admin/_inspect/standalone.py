@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import fcntl
 import json
+import os
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -18,6 +19,7 @@ from typing import Any, Final
 
 import msgspec
 
+from emporium.admin._inspect.histories import find_evidence
 from emporium.admin._inspect.replay import read_log, voters_at_end
 from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_record
 from emporium.contracts.roles import GROUPS
@@ -28,7 +30,7 @@ from emporium.local.folder import StoreFolder
 from emporium.ops.config.csv_directory import csv_directory, output_directory
 from emporium.ops.config.settings import ReplicaSettings
 from emporium.ops.errors import JournalError
-from emporium.ops.files import JOURNAL, replace_file
+from emporium.ops.files import JOURNAL, RESTORE, replace_file
 from emporium.storage._decimals_file import DECIMALS_FILE, stored_decimals
 
 DEFAULT_ROOT: Final = Path("data")
@@ -126,6 +128,16 @@ class StandaloneFolder(StoreFolder):
         """The replicas of a group."""
         return sorted(name for name in self.directories if name.startswith(role))
 
+    def check_replaceable(self) -> None:
+        """Raise LocalError if a replica runs, or could not read the files that this user writes."""
+        for name, data in sorted(self.directories.items()):
+            if data.is_dir() and (owner := data.stat().st_uid) != os.geteuid():
+                raise LocalError(
+                    f"{data} belongs to user ID {owner}", "run the command as that user"
+                )
+            if _in_use(data):
+                raise LocalError(f"{name} is running", "stop all catalog and order replicas first")
+
     def all_running(self) -> bool:
         """Whether every replica has a process."""
         return all(map(_in_use, self.directories.values()))
@@ -140,7 +152,9 @@ class StandaloneFolder(StoreFolder):
 def replica_directories(root: Path) -> list[Path]:
     """`root` if it is a replica's data directory, otherwise those of its children that are."""
     for prefix in ("", "*/"):
-        files = [path for name in (JOURNAL, SERVICE_FILE) for path in root.glob(prefix + name)]
+        files = [
+            path for name in (JOURNAL, SERVICE_FILE, RESTORE) for path in root.glob(prefix + name)
+        ]
         if found := {path.parent for path in files}:
             return sorted(found)
     return []
@@ -188,6 +202,9 @@ def _identify(data: Path) -> tuple[ServiceRecord, list[str]]:
     record = _record(data)
     record.name = record.name or data.name
     log = read_log(record.name, data)
+    if log.contents is None or not log.report.group:
+        evidence, _ = find_evidence(StandaloneFolder(data, {log.name: data}, "", ""), [log])
+        log = next((each for each in evidence if each.report.group), log)
     if log.contents is None or log.contents.bootstrap is None:
         return record, []
     group = json.loads(log.contents.bootstrap.command)

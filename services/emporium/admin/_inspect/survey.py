@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Container, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from emporium.admin._inspect.findings import Finding
 from emporium.admin._inspect.histories import (
+    KEEP_CURRENT,
     History,
     conflict_in,
     find_evidence,
     includes,
     listed,
     most_complete,
+    outdated,
     overruled,
     replayable,
 )
@@ -21,6 +24,7 @@ from emporium.admin._inspect.salvage import salvage
 from emporium.admin._inspect.standalone import StandaloneFolder
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_json
+from emporium.ops.files import RESTORE
 
 NO_CONFLICT, COMPLETE = "no conflicting histories", "the store has every committed order"
 PULLED = "pulled"
@@ -35,21 +39,25 @@ class GroupSurvey:
     evidence: list[ReplicaLog]
     overruled: list[str]
     no_majority: LocalError | None
-    outsiders: tuple[str, ...] = ()  # replicas of another group than the majority's
+    outsiders: tuple[str, ...] = ()  # replicas whose journal belongs to another group
 
 
 def survey_group(
     folder: StoreFolder, role: str, logs: list[ReplicaLog], damaged: Container[str] = ()
 ) -> GroupSurvey:
     """Replay every journal that the group's log does not include. Raises LocalError."""
-    evidence = [log for log in find_evidence(folder, logs)[0] if log.name not in damaged]
+    found, superseded = find_evidence(folder, logs)
+    old = outdated(logs, superseded)
+    evidence = [log for log in found if log.name not in damaged and log.name not in old]
+    logs = [replace(log, contents=None) if log.name in old else log for log in logs]
     try:
         group = choose_log(role, logs).report.group
     except UnsupportedState:
         raise
     except LocalError as error:
         newest = sorted([*logs, *evidence], key=lambda log: log.last_position, reverse=True)
-        return GroupSurvey(list(replayable(role, newest)), evidence, overruled(logs, []), error)
+        histories = list(replayable(role, newest))
+        return GroupSurvey(histories, evidence, overruled(logs, []), error, tuple(sorted(old)))
     members = [log for log in logs if log.contents and log.report.group == group]
     head = max(members, key=lambda log: log.last_position)
     others = [log for log in (*members, *evidence) if not includes(head, log)]
@@ -64,31 +72,29 @@ def is_pulled(folder: StoreFolder) -> bool:
 
 def remedy(folder: StoreFolder) -> str:
     """The advice for a store that lacks committed rows."""
-    if isinstance(folder, StandaloneFolder):
-        backup = folder.command("backup FILE")
-        return f"delete nothing; {backup} saves the most complete history for a restore"
     if is_pulled(folder):
         return (
             "delete no volume; scale the catalog to 0, then run `emporium pods pull`, `emporium"
             " group force-new catalog` and `emporium pods place` with a new directory"
         )
     force = folder.command("group force-new catalog")
+    if isinstance(folder, StandaloneFolder):
+        return f"delete nothing; stop all replicas, run {force}, and start them"
     return f"delete nothing; run {folder.command('down')}, {force} and {folder.command('up')}"
 
 
 def history_findings(folder: StoreFolder, logs: Mapping[str, list[ReplicaLog]]) -> list[Finding]:
     """Findings for conflicts, for committed rows that the catalog lacks, and for each quarantined
     journal that could not be checked."""
+    if all(os.path.lexists(folder.replica(log.name) / RESTORE) for log in logs["catalog"]):
+        return []  # a new catalog waits for its first start
     try:
         catalog, order = (survey_group(folder, role, logs[role]) for role in ("catalog", "order"))
-        problems = _problems(catalog, order)
+        problems = _problems(catalog, order, remedy(folder))
     except LocalError as error:
         return [Finding(COMPLETE, passed=False, detail=f"not checked: {error}")]
     return [
-        *(
-            Finding(name, passed=False, detail=f"{detail}; {remedy(folder)}")
-            for name, detail in problems.items()
-        ),
+        *(Finding(name, passed=False, detail=detail) for name, detail in problems.items()),
         *(
             Finding(f"{log.name} skipped", passed=True, detail="; ".join(log.report.problems))
             for log in (*catalog.evidence, *order.evidence)
@@ -97,15 +103,19 @@ def history_findings(folder: StoreFolder, logs: Mapping[str, list[ReplicaLog]]) 
     ]
 
 
-def _problems(catalog: GroupSurvey, order: GroupSurvey) -> dict[str, str]:
+def _problems(catalog: GroupSurvey, order: GroupSurvey, advice: str) -> dict[str, str]:
     histories, problems = [*catalog.histories, *order.histories], {}
     if not histories:
         return {}
     best = most_complete(histories)
     if conflict := conflict_in(histories, catalog.overruled + order.overruled):
         problems[NO_CONFLICT] = conflict
+    elif names := ", ".join(catalog.outsiders + order.outsiders):
+        problems[NO_CONFLICT] = f"the journals of {names} belong to another group"
     if catalog.no_majority:
         problems[COMPLETE] = f"the catalog has no majority; the best journal is {listed([best])}"
     elif not best.is_in(catalog.histories[0].state):
         problems[COMPLETE] = f"{listed(catalog.histories[:1])} lacks rows of {listed([best])}"
-    return problems
+    if not catalog.no_majority and best.is_quarantined:
+        advice += f"; or, {KEEP_CURRENT}"
+    return {name: f"{detail}; {advice}" for name, detail in problems.items()}

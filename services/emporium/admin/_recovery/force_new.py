@@ -13,14 +13,16 @@ from functools import partial
 from typing import Any, cast
 
 from emporium.admin._backup.store_backup import check_stopped
-from emporium.admin._inspect.histories import conflict_in
+from emporium.admin._inspect.histories import KEEP_CURRENT, conflict_in
 from emporium.admin._inspect.replay import ReplayedState, require_access
+from emporium.admin._inspect.standalone import StandaloneFolder
 from emporium.admin._inspect.survey import is_pulled
 from emporium.admin._recovery.force_new_plan import ForceNewPlan
 from emporium.admin._recovery.force_new_report import explain
 from emporium.admin._recovery.new_group import place_group
 from emporium.admin._recovery.recovered_state import (
     FOREIGN_HINT,
+    contains,
     longest_orders,
     recover_catalog,
     recover_orders,
@@ -104,13 +106,18 @@ def _conflict(catalog: Remains, order: Remains) -> str:
 
 def _is_fenced(order: Remains, catalog: ReplayedState) -> bool:
     """Whether the order group was rolled back to a group that the catalog has replaced."""
-    return order.electable and order.group in cast("CatalogState", catalog.machine).former_groups
+    former = cast("CatalogState", catalog.machine).former_groups
+    return order.electable and order.survivors[0].log.report.group in former
 
 
 def _is_complete(catalog: Remains, order: Remains) -> bool:
     """Whether the catalog would start, with every committed row."""
-    histories = (*catalog.histories, *order.histories)
-    return catalog.starts and all(each.is_in(catalog.states[0].state) for each in histories)
+    if not catalog.starts:
+        return False
+    state = catalog.states[0].state
+    return all(each.is_in(state) for each in (*catalog.histories, *order.histories)) and all(
+        contains(state.sales, each.ledger) for each in (*catalog.continued, *order.continued)
+    )
 
 
 def _plan_orders(folder: StoreFolder, catalog: Remains, order: Remains) -> ForceNewPlan:
@@ -162,9 +169,11 @@ def _plan_catalog(
 
 def _require_all_disks(folder: StoreFolder, group: Remains) -> None:
     """Reject a journal that may be intact but could not be read, here or from its volume."""
-    # A quarantined journal of format 1 predates the migration, and is never read.
-    unread = [log for log in group.unreadable if log.report.format_version != journal_1.VERSION]
-    require_access([*group.logs, *group.removed, *unread])
+    require_access([*group.logs, *group.removed])
+    for log in group.unreadable:
+        # A quarantined journal of format 1 predates the migration, and is never read.
+        if log.report.inaccessible and log.report.format_version != journal_1.VERSION:
+            raise LocalError(f"{log.name}: {defect(log)}", f"make it readable; or, {KEEP_CURRENT}")
     marks = {log.name: folder.replica(log.name) / NOT_PULLED for log in group.logs}
     reasons = [
         f"{name}: {mark.read_text('utf-8').strip()}" for name, mark in marks.items() if exists(mark)
@@ -179,7 +188,7 @@ def _require_all_disks(folder: StoreFolder, group: Remains) -> None:
 
 def _require_one_group(group: Remains) -> None:
     groups = {log.name: log.report.group for log in group.logs if not defect(log)}
-    if groups and not group.group:
+    if group.ambiguous:
         names = ", ".join(f"{name}: {group[:8]}" for name, group in groups.items())
         raise LocalError(
             f"the surviving journals belong to different groups ({names})",
@@ -200,10 +209,15 @@ def _next(folder: StoreFolder, catalog: Remains, order: Remains) -> str:
         return f"the catalog needs recovery; run {folder.command('group force-new catalog')}"
     if order.survivors and not order.starts:
         return f"the order group needs recovery; run {folder.command('group force-new order')}"
-    if is_pulled(folder):
+    step = f"run {folder.command('up')} to start it"
+    if isinstance(folder, StandaloneFolder):
+        step = "start the replicas"
+    elif is_pulled(folder):
         is_prepared = catalog.prepared or order.prepared
-        return "run `emporium pods place`" if is_prepared else "start the store's pods"
-    return f"run {folder.command('up')} to start it"
+        step = "run `emporium pods place`" if is_prepared else "start the store's pods"
+    if names := ", ".join(log.name for log in (*catalog.unreadable, *order.unreadable)):
+        step += f". Skipped as corrupt: {names}; {KEEP_CURRENT}"
+    return step
 
 
 def _sells_within_stock(store: dict[str, Any]) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import cast
 
+from emporium.admin._inspect.histories import KEEP_CURRENT
 from emporium.admin._inspect.rules import broken_rules, cut_batch
 from emporium.admin._recovery.force_new_plan import ForceNewPlan
 from emporium.admin._recovery.survivors import defect
@@ -54,9 +55,11 @@ def explain(plan: ForceNewPlan) -> list[str]:
 def _evidence(plan: ForceNewPlan) -> Iterator[str]:
     if names := ", ".join(log.name for log in plan.evidence if log.contents):
         yield f"Untrusted or quarantined journals whose checksums hold: {names}."
+        if plan.electable and plan.unmerged:
+            yield f"Alternatively, {KEEP_CURRENT}."
     for log in plan.evidence:
         if log.contents is None:
-            yield f"Skipped {log.name}: {defect(log)}."
+            yield f"No group can start from {log.name}: {defect(log)}."
 
 
 def _failed_entry(plan: ForceNewPlan) -> Iterator[str]:

@@ -20,6 +20,7 @@ from typing import Any
 
 from emporium.admin._backup.store_backup import check_stopped
 from emporium.admin._inspect.replay import ReplayedState
+from emporium.admin._inspect.standalone import StandaloneFolder
 from emporium.admin._recovery.catalog_catch_up import records
 from emporium.ledger.sales import keys_of_rows
 from emporium.local.errors import LocalError
@@ -69,7 +70,7 @@ def unfinished(folder: StoreFolder, role: str) -> UnfinishedRun | None:
     """The interrupted replacement of this group, if there is one. Raises LocalError."""
     if forced_role(folder) != role:
         return None
-    store = read_json(folder.store_file) or {}
+    store = _store(folder)
     if not isinstance(store.get(role), int):
         raise LocalError(f"{folder.store_file} is missing or has no {role} replica count")
     marker = read_json(folder.restoring_file) or {}
@@ -128,10 +129,16 @@ def _replace_orders(folder: StoreFolder, source: Path) -> list[str]:
     for record in records(machine.orders, 0, catalog.ledger_length):
         machine.count_records([record])
     state = ReplayedState(source.name, 0, 0, "", machine)
-    replicas = int((read_json(folder.store_file) or {})["order"])
+    replicas = int(_store(folder)["order"])
     lines = backup_lines(state.backup("order", catalog.group, replicas), state.row_texts())
     done = place_restore(_directories(folder, "order", replicas), lines, keys_of_rows)
     return done + retire(folder.removed("order", replicas))
+
+
+def _store(folder: StoreFolder) -> dict[str, Any]:
+    if isinstance(folder, StandaloneFolder):
+        return folder.description()
+    return read_json(folder.store_file) or {}
 
 
 def _directories(folder: StoreFolder, role: str, replicas: int) -> list[Path]:

@@ -169,7 +169,7 @@ def _longest(copies: Iterable[LedgerCopy], own: Ledger, *others: Ledger) -> Ledg
 
 def _require_one_store(catalog: Remains, order: Remains) -> None:
     """Reject ledgers that began with different items."""
-    for own, other in product(catalog.states, _copies(order.states)):
+    for own, other in product(catalog.histories, _copies([*order.histories, *catalog.evidence])):
         first = other.ledger.sale(1)
         base = own.state.sales.base  # unknown in a catalog that was rebuilt from the ledger
         if first and base and first.chain != chain_of(base, other.ledger.rows.text(1)):

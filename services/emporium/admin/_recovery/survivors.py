@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import contextlib
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from pathlib import Path
 
-from emporium.admin._inspect.histories import History, find_evidence, overruled, replayable
+from emporium.admin._inspect.histories import (
+    History,
+    find_evidence,
+    outdated,
+    overruled,
+    replayable,
+)
 from emporium.admin._inspect.replay import (
     DamagedState,
     ReplayedState,
@@ -66,8 +73,9 @@ class Remains:
     evidence: tuple[History, ...] = ()  # untrusted and quarantined journals
     outsiders: tuple[History, ...] = ()  # intact journals of other groups
     overruled: tuple[str, ...] = ()  # replicas with committed entries that the next leader lacks
-    group: str = ""  # the id of the survivors' group; empty if it is ambiguous
-    unreadable: tuple[ReplicaLog, ...] = ()  # quarantined journals
+    ambiguous: bool = False  # several groups have an equal claim to be the current one
+    unreadable: tuple[ReplicaLog, ...] = ()  # corrupt or inaccessible evidence
+    continued: tuple[LedgerCopy, ...] = ()  # the `transfers` with later rows of corrupt evidence
 
     @cached_property
     def histories(self) -> list[History]:
@@ -118,8 +126,9 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
     paths = [folder.replica(f"{role}-{number}") for number in range(replicas)]
     found = [_check(path, progress) for path in (*paths, *folder.removed(role, replicas))]
     evidence, superseded = find_evidence(folder, found[:replicas], progress)
-    current = [log for log in found[:replicas] if log.report.group not in superseded]
-    group = _group_of(next(filter(_groups, (current, found[:replicas])), found))
+    old = outdated(found[:replicas], superseded)
+    current = [log for log in found[:replicas] if log.name not in old]
+    group = _group_of(current if old or _groups(current) else found)
     read = [_replay(role, log, group) for log in found]
     logs = tuple(log for log, _ in read[:replicas])
     survivors = [Survivor(log, state) for log, state in read if state is not None]
@@ -132,6 +141,11 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
         spreads = survivors[0].state.failure  # through log sync, to any new leader
         working = [] if spreads else [log for log in working if log.name not in failed]
     transfers = [_transferred(log, state) for log, state in read if log.report.group in ("", group)]
+    unreadable = {log.name: log for log in evidence if log.contents is None}
+    unchecked = find_evidence(folder, found[:replicas])[0] if unreadable else []
+    corrupt = replayable(role, (log for log in unchecked if log.name in unreadable))
+    continued = tuple(copy for each in corrupt for copy in _continued(role, survivors, each))
+    transfers += continued
     placed = [each for each in map(partial(_placed, role), paths, logs) if each is not None]
     states = [Survivor(log, state) for _, log, state in placed]
     states.sort(key=lambda each: each.state.sales.length, reverse=True)
@@ -141,6 +155,8 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
     # An interrupted run may have left a partial state of its own, but has quarantined nothing.
     marks = () if forced_role(folder) == role else (RESTORE, RESTORED)
     electable = can_elect(working)
+    outsiders = [log for log in logs if log.report.group != group]
+    outsiders += [log for log in evidence if log.name in old]
     return Remains(
         role,
         logs,
@@ -155,12 +171,31 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
             for path, log in zip(paths, logs, strict=True)
             if not log.report.inaccessible and any(exists(path / mark) for mark in marks)
         ),
-        tuple(replayable(role, evidence)),
-        tuple(replayable(role, [log for log in logs if log.report.group != group])),
+        tuple(replayable(role, [log for log in evidence if log.name not in old])),
+        tuple(replayable(role, outsiders)),
         tuple(overruled(logs, working if electable else [])),
-        group,
-        tuple(log for log in evidence if log.contents is None),
+        not group and bool(_groups(current)),
+        tuple(unreadable.values()),
+        continued,
     )
+
+
+def _continued(role: str, survivors: list[Survivor], corrupt: History) -> Iterator[LedgerCopy]:
+    """A survivor's ledger with the later rows of a journal in which an earlier row is corrupt."""
+    source = corrupt.state.sales
+    for survivor in sorted(survivors, key=lambda each: -each.state.sales.length):
+        if survivor.state.sales.length >= corrupt.rows:
+            continue
+        with contextlib.suppress(DamagedState), reading(corrupt.log.name):
+            ledger = salvage(role, survivor.log).sales
+            for number in range(ledger.length + 1, corrupt.rows + 1):
+                row = (source.record(number), source.rows.text(number))
+                if not ledger.following([row]):
+                    break
+                ledger.append(survivor.state.index, *row)
+            else:
+                yield LedgerCopy(corrupt.log.name, ledger)
+                return
 
 
 def _check(path: Path, progress: Progress) -> ReplicaLog:

@@ -52,7 +52,7 @@ def find_unmerged(
     """The longest copy of each history with orders that `ledger` lacks."""
     directories = (folder.output / f"unmerged-{number}" for number in itertools.count(1))
     directory = next(path for path in directories if not os.path.lexists(path))
-    known, found = [ledger], []
+    known, found = [ledger], list[Unmerged]()
     for copy in sorted(copies, key=lambda each: -each.ledger.length):
         if any(contains(each, copy.ledger) for each in known):
             continue
