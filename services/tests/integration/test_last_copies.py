@@ -280,6 +280,8 @@ def test_a_confirmation_in_the_other_history_is_saved(folder):
     poor.apply(poor.submit(SettleOrder(key("paid"), 4, "confirmed")))
     write_fork(folder, rich, poor)
     expect_same(recovered(folder), rich)
+    before = data_files(folder)
+    assert (force(folder, "order"), data_files(folder)) == (0, before)
     saved = {(row["name"], row["state"], row["customer"]) for row in unmerged(folder)}
     assert saved == {("ticket", "confirmed", "zoe"), ("1", "confirmed", "zoe")}
     assert not next(folder.output.rglob("*.csv")).stat().st_mode & 0o077

@@ -43,6 +43,12 @@ from emporium.storage.row_table import Progress
 __all__ = ["ForceNewPlan", "explain", "force_new", "make_plan"]
 
 
+class _AlreadyReplaced(LocalError):
+    """A procedure may name both groups, although the catalog's run has replaced both."""
+
+    exit_code = 0
+
+
 def make_plan(
     folder: StoreFolder, role: str, store: dict[str, Any], progress: Progress = lambda _: None
 ) -> ForceNewPlan:
@@ -59,7 +65,8 @@ def make_plan(
     _require_one_group(own)
     conflict = _conflict(catalog, order)
     if own.prepared is not None and not conflict:
-        raise LocalError(f"a new {role} group is already prepared", _next(folder, catalog, order))
+        kind = _AlreadyReplaced if role == "order" and catalog.prepared else LocalError
+        raise kind(f"a new {role} group is already prepared", _next(folder, catalog, order))
     if role == "catalog":
         plan = _plan_catalog(folder, catalog, order, store, conflict)
     elif conflict:

@@ -161,7 +161,10 @@ class Remedies:
 
     def _restart(self, name: str) -> str:
         how = f"run `emporium restart {name}`" if self._local else "restart it with its volume"
-        return f"Check the log and the network links of {name}. If the links work, {how}."
+        return (
+            f"Check the log and the network links of {name}. If the links work, {how}. If its data"
+            f" predates a restore or a new group, follow {_manual('Conflicting histories')}."
+        )
 
     def _reset_clock(self) -> str:
         where = "" if self._local else " with the --url of a frontend"
