@@ -14,7 +14,7 @@ import msgspec
 
 from emporium.contracts.roles import ROLES
 from emporium.local import _https
-from emporium.local._place import Place, may_be_copy, place_of
+from emporium.local._place import Place, is_occupied, may_be_copy, place_of
 from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder, read_json
 from emporium.local.layout import Plan
@@ -44,20 +44,28 @@ def next_run(
     folder: StoreFolder, plan: Plan, *, restart: bool, names_archive: bool, is_new: bool
 ) -> tuple[Run, list[str]]:
     """The run of this plan, and lines about how it differs from the last run. Raises
-    CommandLineError if a copy would archive to a target that no option has named."""
+    CommandLineError if a copy would archive to its original's target or to one that no option has
+    named."""
     last = _read(folder)
     before = last.settings if last else {}
     now = _settings(folder, plan) | {"--restart": str(restart).lower()}
     is_copy = may_be_copy(folder, last.place if last else None)
     run = Run(now, is_copy or bool(last and last.was_copied))
+    original = last.place if last and is_copy else None
+    if original and now.get(_ARCHIVE) == before.get(_ARCHIVE, "") and is_occupied(original):
+        raise CommandLineError(
+            f"{folder.root} is a copy of {original.path}, which archives to {now[_ARCHIVE]}",
+            "pass --archive '' or a target of its own; if this directory replaces the original,"
+            " rename the original first",
+        )
     # The original's variable may still be exported when a copy starts for the second time.
     confirmed = "" if is_copy else before.get(_ARCHIVE, "")
     if run.was_copied and not names_archive and now.get(_ARCHIVE, "") not in ("", confirmed):
         raise CommandLineError(
             f"{folder.root} seems to have been copied or moved, and the archive in"
             f" {now[_ARCHIVE]} may belong to the original",
-            "for a copy, add --archive '' or a target of its own; if this directory replaces the"
-            f" original, add --archive {shlex.quote(now[_ARCHIVE])} once",
+            "for a copy, add --archive '' or a target of its own; if this directory is or replaces"
+            f" the original, add --archive {shlex.quote(now[_ARCHIVE])} once",
         )
     if is_new:
         return run, []

@@ -48,6 +48,12 @@ def may_be_copy(folder: StoreFolder, before: Place | None) -> bool:
     return now.path != before.path and now.device != before.device
 
 
+def is_occupied(place: Place) -> bool:
+    """Whether the same directory is still at this place."""
+    folder = StoreFolder(Path(place.path))
+    return os.path.lexists(folder.store_file) and not may_be_copy(folder, place)
+
+
 def _events_were_rewritten(folder: StoreFolder) -> bool:
     """Releases before 0.5.0 recorded no place. Their event file last changed at the time of its
     last event, and no program that copies files can preserve a ctime."""

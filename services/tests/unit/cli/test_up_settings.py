@@ -173,6 +173,14 @@ def test_a_copy_never_inherits_the_target(up, data, target, monkeypatch, choice)
     assert up().archive == target
 
 
+def test_a_copy_cannot_repeat_the_command_line_of_its_original(up, data, target):
+    """It can once it has replaced the original."""
+    copy = shutil.copytree(data, data.with_name("copy"))
+    up("--archive", target, root=copy, code=2)
+    data.rename(data.with_name("retired"))
+    assert up("--archive", target, root=copy).archive == target
+
+
 def test_a_renamed_directory_keeps_archiving(up, data, target):
     """A copy that takes its old path does not."""
     moved = data.rename(data.with_name("moved"))
