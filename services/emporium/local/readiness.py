@@ -152,8 +152,7 @@ def _not_ready(launcher: Launcher) -> tuple[NotReady | None, dict[str, str]]:
 
 def _check_halted(launcher: Launcher, name: str, *kinds: str) -> None:
     """Raise LocalError if the replica has halted for one of these reasons."""
-    endpoint = launcher.plan.endpoint(name)
-    status = (endpoint.role in GROUPS and status_of(endpoint)) or {}
+    status = (name.startswith(GROUPS) and status_of(launcher.plan.endpoint(name))) or {}
     if status.get("halted") not in kinds:
         return
     raise LocalError(

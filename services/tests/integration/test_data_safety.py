@@ -225,10 +225,10 @@ def test_copy_in_a_pod_is_whole_if_the_replica_stops_meanwhile(tmp_path, monkeyp
         [sys.executable, "-c", WRITER, tmp_path], cwd=SERVICES, **pipes
     ) as writer:
 
-        def stop_before_the_log(path, *more):
+        def stop_before_the_log(path, *more, **named):
             if path.name.endswith("-wal"):
                 writer.communicate()
-            return real(path, *more)
+            return real(path, *more, **named)
 
         writer.stdout.readline()
         with monkeypatch.context() as patch:

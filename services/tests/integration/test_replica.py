@@ -307,8 +307,8 @@ def test_a_damaged_row_makes_a_running_replica_a_learner(
         assert ["row 150" in each for each in ends] == [True]
         group.stop(number)
         again = group.start(number)
-        assert again.status()["incarnation"] != before
         eventually(lambda: again.serving and again.status()["voter"], "a voter again")
+        assert again.status()["incarnation"] != before
         assert (journal.parent / "set-aside-1" / JOURNAL).exists()
         assert RowsOfFile(journal).text(150) == text
 

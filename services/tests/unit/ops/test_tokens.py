@@ -89,7 +89,7 @@ def test_every_line_of_a_token_file_is_checked(folder, lines):
 
 def test_clients_send_the_old_token_until_it_is_removed(folder, monkeypatch):
     """Processes that have not restarted yet do not know the new token."""
-    monkeypatch.setattr(upgrade, "Frontends", lambda _urls, token: token)
+    monkeypatch.setattr(upgrade, "Frontends", lambda _urls, token, _file: token)
     arguments = argparse.Namespace(url="", token_file=str(folder.token_file))
     old = folder.token()
     for text, sent in ((f"{NEW}\n{old}\n\n", old), (NEW, NEW)):
