@@ -41,11 +41,16 @@ class Run:
 
 
 def next_run(
-    folder: StoreFolder, plan: Plan, *, restart: bool, names_archive: bool, is_new: bool
+    folder: StoreFolder,
+    plan: Plan,
+    *,
+    restart: bool,
+    names_archive: bool,
+    existing: dict[str, Any] | None,
 ) -> tuple[Run, list[str]]:
     """The run of this plan, and lines about how it differs from the last run. Raises
     CommandLineError if a copy would archive to its original's target or to one that no option has
-    named."""
+    named. `existing` is the store.json of an existing store."""
     last = _read(folder)
     before = last.settings if last else {}
     now = _settings(folder, plan) | {"--restart": str(restart).lower()}
@@ -67,8 +72,10 @@ def next_run(
             "for a copy, add --archive '' or a target of its own; if this directory is or replaces"
             f" the original, add --archive {shlex.quote(now[_ARCHIVE])} once",
         )
-    if is_new:
+    if existing is None:
         return run, []
+    if last is None and existing.get("settings_restored"):
+        return run, ["Settings that are in neither the backup nor the options have their defaults."]
     return run, (_changes(before, now) if last else []) + _warnings(before, now)
 
 

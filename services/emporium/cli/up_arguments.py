@@ -130,7 +130,7 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
         plan,
         restart=getattr(arguments, "restart", True),
         names_archive=bool(getattr(arguments, "archive", "")),
-        is_new=existing is None,
+        existing=existing,
     )
     return RequestedStore(
         plan, text, existing, (*notes, *changes), design, missing, remembered, run
@@ -343,8 +343,9 @@ def record_store(folder: StoreFolder, requested: RequestedStore) -> list[str]:
     """Write store.json and the items file into a fresh folder. Returns the lines that tell a user
     which existing data is used instead."""
     if requested.existing is not None:
-        made = requested.existing.get("made", "earlier")
-        lines = [f"Using the existing store in {folder.root} (created {made})"]
+        made = str(requested.existing.get("made", "earlier"))
+        origin = "restored from" if made.startswith("the backup") else "created"
+        lines = [f"Using the existing store in {folder.root} ({origin} {made})"]
         if any(folder.root.glob(f"replicas/*/{FORMAT_1_MARKER}")):
             lines.append(
                 f"  Migrating from journal format 1; the originals stay in replicas/*/{ORIGINAL}."

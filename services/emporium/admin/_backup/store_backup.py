@@ -80,6 +80,8 @@ ROLES = ("order", "catalog")
 """The parts of a file, in their order."""
 PRESET = ("like", "dialect")
 """Fields of store.json that a backup keeps. Backups of earlier releases lack them."""
+_ALL_SETTINGS_VERSION = 9
+"""An older backup may come from a release that did not remember every option of `up`."""
 SHOWN_ROWS = 100_000
 
 Progress = Callable[[str], None]
@@ -536,6 +538,7 @@ def restore(
     folder.make()
     store = {"edition": backup.edition, **backup.replicas, **_preset(folder, backup)}
     store |= modes.as_record(backup.modes | chosen) | decimals_record(backup.price_decimals)
+    store["settings_restored"] = backup.catalog.version >= _ALL_SETTINGS_VERSION
     settings = _portable(backup.settings) | _settings(folder)
     try:
         done = _replace_groups(folder, backup, progress)

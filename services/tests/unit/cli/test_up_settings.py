@@ -6,12 +6,14 @@ from types import SimpleNamespace
 
 import pytest
 
+from emporium.admin._backup import store_backup
 from emporium.admin._backup.store_backup import portable_settings
 from emporium.cli import store
 from emporium.cli.main import main
 from emporium.local.event_file import add_event
 from emporium.local.folder import StoreFolder, read_json, write_json
 from emporium.local.launcher import Launcher
+from emporium.local.modes import recorded
 from emporium.ops.config import settings
 
 PRESCRIBED = [
@@ -122,6 +124,20 @@ def test_an_unknown_last_run_warns_once_about_the_acknowledgement(up, data, last
     edit(data / "settings.json", last_run=last_run)
     assert "--acknowledge" in up().text
     assert "--acknowledge" not in up().text
+
+
+@pytest.mark.parametrize("version", [8, 9])
+def test_only_an_old_backup_leaves_the_options_unknown(up, data, monkeypatch, version):
+    """Releases that write version 9 remember every option."""
+    part = SimpleNamespace(version=version)
+    sizes = {"catalog": 3, "order": 3}
+    backup = store_backup.StoreBackup("shop", "2026-01-02", sizes, part, part, recorded({}), list)
+    monkeypatch.setattr(store_backup, "_replace_groups", lambda *_: (data / "restoring").touch())
+    store_backup.restore(StoreFolder(data), backup, {}, print)
+    (data / "replicas/catalog-0/journal").mkdir(parents=True)
+    text = up().text
+    assert ("Warning" in text) == (version == 8)
+    assert "from the backup of 2026-01-02" in text
 
 
 def test_leaving_raft_mode_reports_the_lower_acknowledgement(up, data):
