@@ -10,7 +10,14 @@ from pathlib import Path
 from emporium.cli import _audit
 from emporium.cli._release import add_release, release_of
 from emporium.cli.console import Console
-from emporium.cli.options import Commands, add_data, add_names, chosen_names, folder_of
+from emporium.cli.options import (
+    Commands,
+    add_data,
+    add_names,
+    check_settings,
+    chosen_names,
+    folder_of,
+)
 from emporium.contracts.text import in_a_line
 from emporium.local import _https
 from emporium.local.errors import CommandLineError, LocalError
@@ -95,9 +102,18 @@ def kill_names(arguments: argparse.Namespace, console: Console) -> int:
 
 
 def start_names(arguments: argparse.Namespace, console: Console) -> int:
-    """Start each process with the settings of `up`, then wait until it serves."""
+    """Start each dead process with the settings of `up`, then wait until it serves. Fails if none
+    is dead."""
     launcher = Launcher.running(folder_of(arguments))
-    _start(launcher, chosen_names(launcher, arguments.names, ("dead",)), console)
+    names = chosen_names(launcher, arguments.names, ("dead",))
+    states = {name: launcher.state(name) for name in names}
+    dead = [name for name in names if states[name] == "dead"]
+    if not dead:
+        raise LocalError(f"{', '.join(names)} {'are' if names[1:] else 'is'} already running")
+    for name, state in states.items():
+        if state != "dead":
+            console.line(f"{name} is {'already running' if state == 'up' else state}")
+    _start(launcher, dead, console)
     return 0
 
 
@@ -112,13 +128,22 @@ def restart_names(arguments: argparse.Namespace, console: Console) -> int:
     """Restart the processes that are not serving, then each other one while its peers are ready."""
     launcher = Launcher.running(folder_of(arguments))
     names = chosen_names(launcher, arguments.names)
-    _https.check(launcher.plan, launcher.folder, {})
+    _check_can_start(launcher, names)
     serving = [name for name in names if _serves(launcher, name)]
     _restart(launcher, [name for name in names if name not in serving], console)
     for name in serving:
         _require_peers(launcher, name, console)
         _restart(launcher, [name], console)
     return 0
+
+
+def _check_can_start(launcher: Launcher, names: list[str]) -> None:
+    """Raise LocalError for a file or setting that one of these processes would reject."""
+    _https.check(launcher.plan, launcher.folder, {})
+    with launcher.folder.locked():
+        launcher.folder.make_scoped_tokens()
+    for endpoint in map(launcher.plan.endpoint, names):
+        check_settings(launcher.environment(endpoint), endpoint.role, {})
 
 
 def _serves(launcher: Launcher, name: str) -> bool:
