@@ -180,13 +180,20 @@ def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> N
     count = plural(len(launcher.plan.endpoints), "process", "processes")
     console.line(f"Starting {count}; data in {launcher.folder.root}")
     launcher.start_all(fork=True)
-    fetching = wait_until_answers(
-        launcher, READY_S, lambda reason: console.line(f"  waiting: {reason}", "dim")
+    absent = wait_until_answers(
+        launcher,
+        READY_S,
+        lambda reason: console.line(f"  waiting: {reason}", "dim"),
+        reopening=requested.existing is not None,
     )
     create_missing_table(requested)
     console.line(f"The store is ready after {time.monotonic() - started:.1f} s.", "green")
-    for name, how_far in fetching.items():
-        console.line(f"{name} is still recovering: {how_far}.", "yellow")
+    for name, how_far in absent.items():
+        if how_far:
+            console.line(f"{name} is still recovering: {how_far}.", "yellow")
+        else:
+            see = launcher.folder.command("status")
+            console.line(f"{name} is not ready, so the store runs without it; see {see}.", "yellow")
     console.line()
     status.show_short(console, status.read_reports(launcher))
     console.line()

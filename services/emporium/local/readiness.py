@@ -7,6 +7,7 @@ neither copies in a cache nor lines in an activity log.
 
 A replica that has lost its disk may need minutes to fetch what a large store has sold. The store
 sells meanwhile, so it is ready without that replica, and a replica that fetches is waited for.
+An existing store also reopens without a minority that has a disk fault or does not become ready.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ import http.client
 import json
 import math
 import time
-from collections.abc import Callable, Container
+from collections.abc import Callable, Collection, Container
 from dataclasses import dataclass
 from http import HTTPStatus
 from itertools import chain
@@ -28,6 +29,7 @@ from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.lost_data import record_formed
+from emporium.ops.errors import Corrupt, DiskFull, JournalError
 from emporium.ops.telemetry.scrape import read_status
 from emporium.replication._halting import CONFLICTING_HISTORY, UNTRUSTED_JOURNAL
 
@@ -38,6 +40,9 @@ FETCHES_S = 5.0
 there by then."""
 REPORT_S = 10.0
 _RECOVER = "group force-new catalog"
+_DISK_FAULTS = tuple(
+    text for kind in (JournalError, DiskFull, Corrupt) for text in (kind.title, kind.__name__)
+)
 NOBODYS_ID = "is-the-store-ready"
 """The outcome of a request id is asked of the order group, which asks the catalog for one that it
 doesn't know; both answer as they do to a linearizable read."""
@@ -161,26 +166,62 @@ def _check_halted(launcher: Launcher, name: str, *kinds: str) -> None:
     )
 
 
+def _is_minority(launcher: Launcher, names: Collection[str]) -> bool:
+    """Whether these processes are all replicas, and fewer than half of each group."""
+    roles = [launcher.plan.endpoint(name).role for name in names]
+    return all(
+        role in GROUPS and 2 * roles.count(role) < len(launcher.plan.of(role)) for role in roles
+    )
+
+
+def _check_exits(launcher: Launcher, *, reopening: bool) -> None:
+    """Raise LocalError if a process has exited and the store must not start without it."""
+    dead = [each.name for each in launcher.plan.endpoints if launcher.state(each.name) == "dead"]
+    fatal = [
+        name for name in dead if not (reopening and launcher.exit_message(name, *_DISK_FAULTS))
+    ]
+    if fatal or not _is_minority(launcher, dead):
+        raise LocalError(describe_exit(launcher, (fatal or dead)[0]))
+
+
+def _unready_minority(launcher: Launcher) -> dict[str, str]:
+    """The replicas without which the store is ready, each with the result of `fetches`. Empty if it
+    needs one of them. Raises LocalError for a conflicting history."""
+    absent: dict[str, str] = {}
+    while found := first_not_ready(launcher, absent):
+        _check_halted(launcher, found.name, CONFLICTING_HISTORY)
+        if found.name in absent or not _is_minority(launcher, [*absent, found.name]):
+            return {}
+        absent[found.name] = fetches(status_of(launcher.plan.endpoint(found.name)))
+    return absent
+
+
 def wait_until_answers(
-    launcher: Launcher, seconds: float, report: Callable[[str], None] = lambda _: None
+    launcher: Launcher,
+    seconds: float,
+    report: Callable[[str], None] = lambda _: None,
+    *,
+    reopening: bool = False,
 ) -> dict[str, str]:
     """Wait until the store is ready. `report` gets each new reason to wait. Returns the replicas
     that still fetch rows, and how far they are. Raises LocalError, with the end of a log, when a
-    process dies or `seconds` pass without progress."""
+    process dies or `seconds` pass without progress.
+
+    `reopening` means that `up` is starting an existing store. The result then also has the faulty
+    replicas that the store can sell without, each with an empty text."""
     deadline = time.monotonic() + seconds
     last, answers_since = None, math.inf
     progress: dict[str, str] = {}
     while True:
-        for endpoint in launcher.plan.endpoints:
-            if launcher.state(endpoint.name) == "dead":
-                raise LocalError(describe_exit(launcher, endpoint.name))
+        _check_exits(launcher, reopening=reopening)
         found, fetching = _not_ready(launcher)
+        absent = _unready_minority(launcher) if reopening and found else {}
         now = time.monotonic()
-        if found is None:
+        if found is None or absent:
             record_formed(launcher.folder)
             answers_since = min(answers_since, now)
-            if not fetching or now - answers_since >= FETCHES_S:
-                return fetching
+            if not (absent or fetching) or now - answers_since >= FETCHES_S:
+                return absent or fetching
         else:
             _check_halted(launcher, found.name, CONFLICTING_HISTORY)
         reason = found or NotReady(min(fetching), "is copying data from a peer")
@@ -191,11 +232,12 @@ def wait_until_answers(
         if reason != last:
             report(str(reason))
             last = reason
-        if found is not None and now > deadline:
+        if found is not None and not absent and now > deadline:
             for endpoint in launcher.plan.endpoints:
                 _check_halted(launcher, endpoint.name, CONFLICTING_HISTORY, UNTRUSTED_JOURNAL)
             end = _log_end(launcher, found.name)
-            raise LocalError(f"the store is not ready after {seconds:g} s: {found}{end}")
+            hint = f"check its data with {launcher.folder.command('verify')}" if reopening else ""
+            raise LocalError(f"the store is not ready after {seconds:g} s: {found}{end}", hint)
         time.sleep(POLL_S)
 
 

@@ -182,3 +182,17 @@ def test_the_only_copy_survives_a_rolled_back_majority(store):
     assert store.run("verify").returncode
     recover(store)
     assert original <= store.orders()
+
+
+@pytest.mark.long
+def test_a_store_reopens_without_a_faulty_follower(tmp_path):
+    """`up` restarts it until its disk works again."""
+    with closing(FaultyStore(tmp_path)) as store:
+        store.up()
+        store.close()
+        store.set_faults(syncs=["order-2"])
+        store.up()
+        assert any("order-2" in line and "emporium status" in line for line in store.process.lines)
+        store.sell(1)
+        store.set_faults(syncs=[])
+        eventually(lambda: store.status("order-2").get("serving"), "the follower returns")

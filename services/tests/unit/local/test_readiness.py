@@ -13,6 +13,8 @@ from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint, Plan, default_endpoints
+from emporium.ops.errors import DiskFull, JournalError, SettingsError
+from emporium.replication import unsupported
 
 COPIES = "copies the rows of catalog-2: 7 of 9"
 SERVES: dict[str, Any] = {"voter": True, "serving": True, "leading": False}
@@ -135,3 +137,53 @@ def test_a_replica_is_waited_for_while_it_fetches(store: Store) -> None:
     store.statuses["catalog-1"], store.changes = LEARNS, {}
     with pytest.raises(LocalError, match="not caught up"):
         readiness.wait_until_serves(store, "catalog-1", 0.0)
+
+
+def exits(store: Store, name: str, message: str) -> None:
+    """Let a replica exit with this line in its log."""
+    store.folder.make()
+    store.log_event(name, message)
+    store.statuses[name], store.dead = {}, name
+
+
+@pytest.mark.parametrize("fault", ["", JournalError.title, DiskFull.title, "JournalError"])
+def test_only_an_existing_store_starts_without_a_faulty_minority(store: Store, fault: str) -> None:
+    """The replica never becomes ready, or exits because of its disk."""
+    store.statuses["catalog-1"] = LEARNS
+    if fault:
+        exits(store, "catalog-1", f"{fault}: I/O error")
+    assert list(readiness.wait_until_answers(store, 0, reopening=True)) == ["catalog-1"]
+    with pytest.raises(LocalError, match="catalog-1"):
+        readiness.wait_until_answers(store, 0)
+
+
+@pytest.mark.parametrize(
+    ("name", "fault"),
+    [
+        ("catalog-1", SettingsError.title),
+        ("catalog-1", unsupported.TITLE),
+        ("order-0", DiskFull.title),
+        ("frontend-0", DiskFull.title),
+    ],
+)
+def test_other_exits_fail_an_existing_store_at_once(store: Store, name: str, fault: str) -> None:
+    """The cause is not the disk, or the store needs the process."""
+    exits(store, name, fault)
+    with pytest.raises(LocalError, match=f"^{name}"):
+        readiness.wait_until_answers(store, 0, reopening=True)
+
+
+def test_a_conflicting_history_fails_an_existing_store(store: Store) -> None:
+    """The minority has orders that the majority has lost."""
+    store.statuses["catalog-2"] = {"halted": "conflicting_history", "halted_reason": "entry 7"}
+    with pytest.raises(LocalError, match="entry 7"):
+        readiness.wait_until_answers(store, 0, reopening=True)
+
+
+@pytest.mark.parametrize("names", ["catalog-1 catalog-2", "catalog-0", "order-0", "frontend-0"])
+def test_an_existing_store_that_cannot_sell_points_to_verify(store: Store, names: str) -> None:
+    """It lacks a majority, a leader or a frontend."""
+    store.statuses |= dict.fromkeys(names.split(), LEARNS)
+    with pytest.raises(LocalError, match=names.split(maxsplit=1)[0]) as raised:
+        readiness.wait_until_answers(store, 0, reopening=True)
+    assert store.folder.command("verify") in raised.value.hint
