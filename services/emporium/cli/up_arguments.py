@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from emporium.admin._inspect.superseded import require_current_majorities
 from emporium.cli._last_run import Run, next_run
 from emporium.cli._up_options import CONFIG, FRONTENDS, OPTIONS, chosen_text
 from emporium.cli.item_files import read_item_file, write_new
@@ -123,6 +124,8 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
     _https.check(plan, folder, os.environ)
     _check_settings(plan, folder)
     _check_same_store(existing, describe(plan) | _like(arguments.like), folder)
+    if existing:
+        require_current_majorities(folder, existing)
     missing = arguments.items if not existing and _is_missing_table(arguments, edition) else ""
     text = items_as_lines(items, decimals)
     run, changes = next_run(

@@ -10,6 +10,8 @@ ROWS_PATH: Final = "/internal/ledger-rows"
 LATE_S: Final = 5
 """An archive is expected to have every row within this time."""
 MAX_PROBLEM: Final = 200
+ROLLED_BACK: Final = "the store may be missing orders"
+"""Begins the one problem of an archive that has its own remedy."""
 
 
 class StoreInfo(Struct, frozen=True):

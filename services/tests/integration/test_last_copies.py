@@ -14,7 +14,8 @@ import pytest
 from emporium.admin._backup import pods
 from emporium.admin._backup.store_backup import read_store_backup
 from emporium.admin._recovery import force_new
-from emporium.cli.main import main
+from emporium.cli.main import build_parser, main
+from emporium.cli.up_arguments import requested_store
 from emporium.contracts.catalog_requests import OrdersRegistered, Register, RegisterOrders
 from emporium.contracts.shop_requests import SettleOrder
 from emporium.local.errors import LocalError
@@ -85,9 +86,20 @@ def start(folder):
             use_up(path)
 
 
+def up_objection(folder):
+    """Why `up` would start no process; empty if it would."""
+    try:
+        requested_store(build_parser("up").parse_args(["up"]), folder)
+    except LocalError as error:
+        return f"{error} {error.hint}"
+    return ""
+
+
 def expect_healthy(folder, history):
     """The store starts with this history, and no command objects to the old journals."""
+    assert "force-new" not in up_objection(folder)
     start(folder)
+    assert "force-new" not in up_objection(folder)
     assert run(folder, "verify", "--all") == 0
     assert backed_up(folder) == history.state.ledger.orders
     assert force(folder, "catalog") == 1
@@ -186,7 +198,7 @@ def test_a_restore_supersedes_the_later_orders(folder, tmp_path):
 
 
 @pytest.mark.parametrize("pulled", [False, True])
-@pytest.mark.parametrize("nodes", ["*-1", "*-[12]"])
+@pytest.mark.parametrize("nodes", ["*-1", "*-[12]", "order-[01]", "catalog-[01]"])
 def test_disks_from_before_a_restore_return(folder, tmp_path, monkeypatch, capsys, nodes, pulled):
     """Their group is superseded, even if it has a majority."""
     history, early = with_sales(5, level=3), with_sales(1, level=3)
@@ -199,13 +211,17 @@ def test_disks_from_before_a_restore_return(folder, tmp_path, monkeypatch, capsy
     for path in replicas(folder, nodes):
         shutil.rmtree(path)
         write_disk(folder, path.name, getattr(early, path.name[:-2]))
+    assert ("group force-new catalog" in up_objection(folder)) is (nodes != "*-1")
     if pulled:
         volumes, folder = folder, StoreFolder(tmp_path / "pulled")
         list(pods.pull(FakePods(volumes, monkeypatch), folder))
     assert run(folder, "verify") == 1
     assert "group force-new catalog" in capsys.readouterr().out
     assert backed_up(folder) == 5
+    capsys.readouterr()
     expect_same(recovered(folder), history)
+    reason = capsys.readouterr().out.splitlines()[0]
+    assert all(path.name in reason for path in replicas(folder, nodes))
     expect_healthy(folder, history)
 
 

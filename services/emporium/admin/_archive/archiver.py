@@ -21,7 +21,7 @@ from emporium.admin._archive.markers import End, find_end, follow_end, mark
 from emporium.admin._archive.source import NoLeader, OtherHistory, Source, next_object, read_after
 from emporium.admin._archive.target_check import check_target
 from emporium.admin._backup.object_store import Objects, StorageError
-from emporium.contracts._archive import LATE_S, MAX_PROBLEM, ReadRows, RowPage
+from emporium.contracts._archive import LATE_S, MAX_PROBLEM, ROLLED_BACK, ReadRows, RowPage
 from emporium.contracts._attribute_kinds import time_text
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.ledger.sales import orders_in
@@ -32,8 +32,9 @@ IDLE_MARK_MS: Final = 10_000
 """How often the archive is marked as complete while nothing is sold."""
 MAINTENANCE_S: Final = 300
 _EVERY_ROW: Final = 2**53  # the highest row that a leader accepts
-_UPLOAD, _CHECK, _TARGET, _WRITERS = _DUTIES = (
+_UPLOAD, _BRANCHES, _CHECK, _TARGET, _WRITERS = _DUTIES = (
     "upload",
+    "comparison with the store",
     "check, base backup or retention",
     "test of the target",
     "search for other stores",
@@ -63,6 +64,7 @@ class Archiver:
         self._id, self._failures = secrets.token_hex(8), 0
         self._problems = dict.fromkeys(_DUTIES, "")
         self._announced: History | None = None
+        self._compared: History | None = None
         self._succeeded_at = time.monotonic()
 
     def sync(self, *, is_last: bool = False, copied: Callable[[], None] = lambda: None) -> bool:
@@ -76,6 +78,8 @@ class Archiver:
                 done = self.copy()
                 if self._searched:  # it has written a marker since its start or last failure
                     self._note(_UPLOAD, "")
+                    if self.history and self.history != self._compared:
+                        self._compare_branches(self.history)
                     self._report()
                     copied()
         except Exception as error:  # noqa: BLE001 - it is reported, and archiving must go on
@@ -190,6 +194,7 @@ class Archiver:
             with self._doing(_TARGET):
                 history.expect_mounted()
                 self._note(_TARGET, check_target(self._objects))
+        self._compare_branches(history)
         with self._doing(_WRITERS):
             rivals = ", ".join(Survey(self._objects).rivals(history.name, tip.origin.time))
             problem = rivals and f"another store has written to its target (history {rivals})"
@@ -198,6 +203,25 @@ class Archiver:
             yield from self._maintenance.run(tip)
             self._note(_CHECK, "")
             self.checks += 1
+
+    def _compare_branches(self, history: History) -> None:
+        """Report the rows that the store's own group has archived, but no longer has."""
+        self._compared = history
+        with self._doing(_BRANCHES):
+            names = ", ".join(
+                each.name
+                for each in History.all(self._objects)
+                if each != history and each.belongs_to(history.name) and self._lacks_rows_of(each)
+            )
+            self._note(
+                _BRANCHES,
+                names and f"{ROLLED_BACK}, because it lacks changes of its history {names}",
+                'keep buyers away, and follow "A rolled-back store" in docs/operating/backup.md',
+            )
+
+    def _lacks_rows_of(self, history: History) -> bool:
+        tip = find_end(history).tip
+        return tip is not None and self._source(ReadRows(tip.last)).previous != tip.chain
 
     @property
     def is_uploading(self) -> bool:

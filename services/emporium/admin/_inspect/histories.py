@@ -18,6 +18,7 @@ from pathlib import Path
 from emporium.admin._inspect.quarantine import quarantined
 from emporium.admin._inspect.replay import ReplayedState, ReplicaLog, reading
 from emporium.admin._inspect.salvage import salvage
+from emporium.admin._inspect.superseded import outdated
 from emporium.ledger.sales import Ledger, keys_of_rows
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, forced_role
@@ -129,7 +130,7 @@ def find_evidence(
     folder: StoreFolder, logs: Sequence[ReplicaLog], show_rows: Progress | None = None
 ) -> tuple[list[ReplicaLog], set[str]]:
     """The untrusted and quarantined journals of the replicas with these `logs`, whether readable
-    or not, and the groups that an operator has superseded. `show_rows` is as in `read_log`."""
+    or not, and the replicas that are `outdated`. `show_rows` is as in `read_log`."""
     paths, groups, superseded = {}, {}, set[str]()
     for log in logs:
         directory = folder.replica(log.name)
@@ -148,13 +149,7 @@ def find_evidence(
         for name, path in paths.items()
         if groups.get(name) not in superseded
     ]
-    return found, superseded
-
-
-def outdated(logs: Sequence[ReplicaLog], superseded: set[str]) -> set[str]:
-    """The replicas that have returned to a superseded group, while another has its successor."""
-    groups = {log.report.group for log in logs} - {""}
-    return {log.name for log in logs if log.report.group in superseded and groups - superseded}
+    return found, outdated({log.name: log.report.group for log in logs}, superseded)
 
 
 def replayable(role: str, logs: Iterable[ReplicaLog]) -> Iterator[History]:

@@ -15,7 +15,6 @@ from emporium.admin._inspect.histories import (
     includes,
     listed,
     most_complete,
-    outdated,
     overruled,
     replayable,
 )
@@ -46,8 +45,7 @@ def survey_group(
     folder: StoreFolder, role: str, logs: list[ReplicaLog], damaged: Container[str] = ()
 ) -> GroupSurvey:
     """Replay every journal that the group's log does not include. Raises LocalError."""
-    found, superseded = find_evidence(folder, logs)
-    old = outdated(logs, superseded)
+    found, old = find_evidence(folder, logs)
     evidence = [log for log in found if log.name not in damaged and log.name not in old]
     logs = [replace(log, contents=None) if log.name in old else log for log in logs]
     try:

@@ -83,6 +83,7 @@ def make_plan(
         plan,
         unmerged=find_unmerged(folder, kept.sales, copies, decimals_in(store)),
         evidence=(*evidence, *catalog.unreadable, *order.unreadable),
+        outdated=(*(catalog.outdated if role == "catalog" else ()), *order.outdated),
     )
     if own.stopped:
         return replace(plan, state=replace(plan.state, failure=own.stopped[0].state.failure))

@@ -29,6 +29,7 @@ class ForceNewPlan:
     with_orders: bool = False  # the order group is replaced along with the catalog
     unmerged: tuple[Unmerged, ...] = ()
     evidence: tuple[ReplicaLog, ...] = ()  # untrusted and quarantined journals, readable or not
+    outdated: tuple[str, ...] = ()  # replicas that have returned to a superseded group
 
     @property
     def missing(self) -> list[str]:

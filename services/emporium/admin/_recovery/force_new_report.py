@@ -7,6 +7,7 @@ from typing import cast
 
 from emporium.admin._inspect.histories import KEEP_CURRENT
 from emporium.admin._inspect.rules import broken_rules, cut_batch
+from emporium.admin._inspect.superseded import outdated_text
 from emporium.admin._recovery.force_new_plan import ForceNewPlan
 from emporium.admin._recovery.survivors import defect
 from emporium.catalog.state_machine import CatalogState
@@ -21,15 +22,16 @@ def explain(plan: ForceNewPlan) -> list[str]:
     left = ", ".join(
         f"{log.name} up to entry {log.report.last_index} of epoch {log.report.last_epoch}"
         for log in plan.logs
-        if not defect(log)
+        if not defect(log) and log.name not in plan.outdated
     )
     reason = (
         "has a majority, but other journals have orders that it lacks or belong to another group"
         if plan.electable
         else "cannot elect a leader, because too few journals belong to confirmed voters"
     )
-    if plan.conflict:
-        reason = f"must be replaced, because {plan.conflict}"
+    causes = (outdated_text(plan.outdated) if plan.outdated else "", plan.conflict)
+    if any(causes):
+        reason = f"must be replaced, because {', and '.join(filter(None, causes))}"
     if plan.state.failure:
         reason = f"is stopped by a bug. {plan.state.failure}"
     return [

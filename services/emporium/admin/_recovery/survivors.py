@@ -11,7 +11,6 @@ from pathlib import Path
 from emporium.admin._inspect.histories import (
     History,
     find_evidence,
-    outdated,
     overruled,
     replayable,
 )
@@ -76,6 +75,7 @@ class Remains:
     ambiguous: bool = False  # several groups have an equal claim to be the current one
     unreadable: tuple[ReplicaLog, ...] = ()  # corrupt or inaccessible evidence
     continued: tuple[LedgerCopy, ...] = ()  # the `transfers` with later rows of corrupt evidence
+    outdated: tuple[str, ...] = ()  # replicas that have returned to a superseded group
 
     @cached_property
     def histories(self) -> list[History]:
@@ -125,8 +125,7 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
     """Check and replay every journal of a group. Raises UnsupportedState."""
     paths = [folder.replica(f"{role}-{number}") for number in range(replicas)]
     found = [_check(path, progress) for path in (*paths, *folder.removed(role, replicas))]
-    evidence, superseded = find_evidence(folder, found[:replicas], progress)
-    old = outdated(found[:replicas], superseded)
+    evidence, old = find_evidence(folder, found[:replicas], progress)
     current = [log for log in found[:replicas] if log.name not in old]
     group = _group_of(current if old or _groups(current) else found)
     read = [_replay(role, log, group) for log in found]
@@ -177,6 +176,7 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
         not group and bool(_groups(current)),
         tuple(unreadable.values()),
         continued,
+        tuple(old),
     )
 
 

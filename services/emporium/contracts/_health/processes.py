@@ -22,6 +22,7 @@ class Process:
     voter: bool | None = None
     caught_up: bool | None = None
     can_commit: bool | None = None
+    group: str = ""
     group_voters: int = 0
     starting: str = ""
     halted: str = ""

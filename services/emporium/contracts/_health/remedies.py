@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from emporium.contracts._archive import ROLLED_BACK
 from emporium.contracts._health.processes import Process
 from emporium.contracts._replica_gauges import COPYING_LEDGER
 from emporium.contracts.roles import GROUPS
@@ -21,6 +22,10 @@ def _manual(section: str, page: str = "recovery") -> str:
 
 _MATCH_VOTERS: Final = f"Run a full sync, or follow {_manual('Changing the voters', 'kubernetes')}."
 _LOST_MAJORITY: Final = _manual("Loss of a majority")
+_RECONCILE: Final = (
+    "Keep buyers away, and delete nothing. Restore that history to a new directory, reconcile its"
+    f" orders, and then move it out of the archive: see {_manual('A rolled-back store', 'backup')}."
+)
 _FIXED: Final = {
     "failed_entry": f"Keep all data, and follow {_manual('An entry that cannot be applied')}.",
     "diverged": f"Stop any rollout, and rebuild the replica: see {_manual('Diverged replicas')}.",
@@ -71,6 +76,8 @@ class Remedies:
                 remedy = self._reset_clock()
             case "replica_without_vote" if self._local:
                 remedy = f"Run `emporium group add {name.replace('-', ' ')}`."
+            case "archive" if ROLLED_BACK in problem.text:
+                remedy = _RECONCILE
             case "slow_disk":
                 remedy = self._heal() or "Move other work off the disk, or use a faster disk."
             case "link_down" | "slow_link" | "not_selling":

@@ -41,6 +41,12 @@ def diagnose(
     reason = "; ".join(_outages(processes)) or obstacle or _leaders_obstacle(processes)
     found = [_problem("cannot_sell", f"the store cannot sell: {reason}")] if reason else []
     led = {each.role for each in processes if each.leading}
+    for role in GROUPS:
+        if sides := _different_groups(processes, role):
+            text = f"the {role} replicas belong to different groups ({sides})"
+            text += ", and each group may have orders that another lacks"
+            found.append(_problem("conflicting_history", text, role))
+            led.discard(role)  # the leader may be the outdated one
     for process in processes:
         found += _process_problems(process, has_leader=process.role in led)
         if process.leading and process.role == "catalog":
@@ -88,6 +94,16 @@ def _leaders_obstacle(processes: Sequence[Process]) -> str:
     if witnesses and all(each.unlinked for each in witnesses):
         return "the catalog does not accept orders from the order leader"
     return ""
+
+
+def _different_groups(processes: Sequence[Process], role: str) -> str:
+    """The voters of each group id, if there are several. A removed replica is no voter, and a
+    restore stops all replicas before it starts any."""
+    members: dict[str, list[str]] = {}
+    for each in processes:
+        if each.role == role and each.group and each.voter:
+            members.setdefault(each.group, []).append(each.name)
+    return " versus ".join(map(", ".join, members.values())) if len(members) > 1 else ""
 
 
 def _process_problems(process: Process, *, has_leader: bool) -> Iterator[HealthProblem]:

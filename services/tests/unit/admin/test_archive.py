@@ -237,7 +237,7 @@ def test_another_store_leaves_the_history_alone(objects, restore, group, sales):
     for _ in range(5):
         other.now += 25 * HOUR
         own = other.sell_and_archive(objects).history.name
-        maintained(other, objects)
+        assert bool(other.maintained(other.archiver(objects)).problem) is (group == "a")
     assert everything(objects, A) == before
     with pytest.raises(LocalError, match=f"(?s){A}.*{own}"):
         restore()
@@ -245,6 +245,26 @@ def test_another_store_leaves_the_history_alone(objects, restore, group, sales):
     assert contents(restore([], history=own)) == contents(other.state)
     with pytest.raises(LocalError, match=A):
         restore(history="../unknown")
+
+
+@pytest.mark.parametrize("resold", [0, 1, 5])
+def test_a_rolled_back_store_has_a_problem_until_the_history_is_moved(objects, restore, resold):
+    """From the first report of every archiver on, while new orders are archived."""
+    Shop().sell_and_archive(objects, 3)
+    shop = Shop()
+    shop.sell()
+    shop.now += HOUR
+    shop.sell(resold)
+    for _ in range(2):
+        assert shop.maintained(archiver := shop.archiver(objects)).uploading
+        assert A in archiver.shortfall()
+        assert contents(restore([], history=archiver.history.name)) == contents(shop.state)
+        shop.sell()
+    assert all(A in report.problem for report in shop.reports)
+    assert restore([], history=A).ledger.orders == 3
+    layout.History(objects, A).delete()
+    assert not shop.maintained(archiver).problem
+    maintained(shop, objects)
 
 
 def test_an_untouched_store_does_not_hide_the_lost_one(objects, restore):

@@ -15,6 +15,7 @@ from emporium.admin import smoke
 from emporium.cli import main as cli
 from emporium.cli import status
 from emporium.client.http_client import Client
+from emporium.contracts._archive import ROLLED_BACK
 from emporium.contracts._bugs import EntryFailed
 from emporium.contracts._health.kinds import SEVERITY
 from emporium.frontend.api import cluster_document
@@ -37,6 +38,7 @@ COPYING = {"up": False, "starting": "copying rows"}
 FOLLOWER = {"leading": False}
 WAITING = FOLLOWER | {"stalled": True, "caught_up": False}
 EMPTY = WAITING | {"voter": False}
+OTHER_GROUP = WAITING | {"group": "other"}
 ARCHIVE = {"archive_lag_seconds": 0, "archive_lag_rows": 0, "archive_problem": ""}
 
 
@@ -74,7 +76,8 @@ class Store:
         changed, leads = changes.get(name, {}), name.endswith("0")
         if changed is DEAD or "up" in changed:
             return changed
-        return {"leading": leads, "can_commit": leads, "voter": True, "caught_up": True} | changed
+        usual = {"voter": True, "caught_up": True, "group": name[:-2]}
+        return usual | {"leading": leads, "can_commit": leads} | changed
 
     def having(self, field):
         """The replicas with this field."""
@@ -84,7 +87,8 @@ class Store:
         """Deliver a replica's heartbeat and gauges."""
         own, who, sent = self.statuses[name], (name[:-2], int(name[-1])), []
         if "up" not in own:
-            self.shop.connections.heartbeat(*who, leading=own["leading"], voter=own["voter"])
+            fields = {field: own[field] for field in ("leading", "voter", "group")}
+            self.shop.connections.heartbeat(*who, **fields)
         frontend = SimpleNamespace(
             peer=Peer("frontend", 0), version=11, send=sent.append, rows_requested_at=-math.inf
         )
@@ -137,6 +141,9 @@ CASES = [  # the kinds, the fault, and the exit codes of `status` and the smoke 
     ("ledger_mismatch cannot_sell", {"order-0": {"ledger_mismatch": True}}, 1, 1),
     ("failed_entry", {"message": EntryFailed(7, "KeyError")}, 1, 1),
     ("conflicting_history", {"catalog-2": CONFLICT}, 1, 1),
+    ("conflicting_history", {"catalog-2": OTHER_GROUP}, 1, 1),
+    ("replica_stuck", {"order-2": OTHER_GROUP | {"voter": False}}, 1, 1),  # it was removed
+    ("replica_behind", {"order-2": {"group": "", "voter": False}}, 0, 1),  # during a restore
     ("diverged", {"catalog-2": {"diverged": True}}, 1, 1),
     ("process_down", {"order-1": DEAD}, 1, 1),
     ("replica_halted", {"order-1": HALTED, "observed": "voter_down"}, 1, 1),
@@ -211,6 +218,13 @@ def test_a_start_that_harms_or_cannot_help_is_not_the_first_remedy(store):
     assert ["`emporium start" in each["remedy"] for each in store.status()[1]] == [False, True]
 
 
+@pytest.mark.parametrize("changes", [{"catalog-0": ARCHIVE | {"archive_problem": ROLLED_BACK}}])
+def test_a_rolled_back_store_is_referred_to_its_procedure(store):
+    """The usual remedy cannot help, because the archiver works."""
+    code, (problem,) = store.status()
+    assert code == 1 and "backup.md" in problem["remedy"]
+
+
 def catalog(*statuses):
     """The changes for the three catalog replicas."""
     return dict(zip(CATALOG, statuses, strict=True))
@@ -233,6 +247,7 @@ MISMATCH = {"order-0": {"ledger_mismatch": True}}
         (catalog(WAITING, HALTED, HALTED), NEW_CATALOG),
         (catalog(WAITING, EMPTY, EMPTY), NEW_CATALOG),
         (catalog({}, {}, CONFLICT), NEW_CATALOG),
+        ({"order-2": OTHER_GROUP}, NEW_CATALOG),
         (MISMATCH, NEW_CATALOG),
         (MISMATCH | {"catalog-2": DEAD}, ["start catalog-2"]),
         (dict.fromkeys(CATALOG + ORDER, HALTED), [*NEW_CATALOG[:2], "group force-new order", "up"]),
