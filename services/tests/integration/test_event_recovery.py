@@ -54,6 +54,7 @@ def test_export(store, tmp_path):
     def read(name):
         return list(csv.DictReader((tmp_path / name).read_text("utf-8-sig").splitlines()))
 
+    level_3.call(level_3.sender(store), "GET /v1/orders/4")  # the order group has recorded it then
     run(store, "export", tmp_path)
     assert read("order0/orders.csv") == [
         {"order_no": "3", "name": "ticket", "quantity": "2", "price": "0.05"},

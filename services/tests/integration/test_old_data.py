@@ -208,8 +208,9 @@ def test_a_migrated_store_finalizes(tmp_path, run):
     calls, root = unpack("c35b047-restored", tmp_path)["calls"], tmp_path / "store"
     with running(root, "--like", "001") as send:
         level_3.expect_disabled(send)
-        assert "upgrade finalize" in run(root, "status")
+        assert "upgrade finalize" in run(root, "status", code=1)  # the fixture's clock is ahead
         run(root, "upgrade", "finalize", "--wait", "30")
+        run(root, "reset-clock", "--yes")
         assert "upgrade finalize" not in run(root, "status")
         assert level_3.use_everything(send) == len(sales_in(calls)) + 4
         check_retries(send, calls)
