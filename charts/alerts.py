@@ -126,9 +126,7 @@ NOT_SELLING: Final = frontends("selling", constant(0))
 LINK_DOWN: Final = frontends("link_down", constant(1), **LINK)
 SLOW_LINK: Final = frontends("slow_link_seconds", constant(0.6), **LINK)
 SLOW_DISK: Final = frontends("slow_disk_seconds", constant(0.4), member="order-2")
-LOW_SPACE: Final = {
-    series("disk_free_bytes", "catalog", 1): constant(100 * verdict.LOW_FRACTION - 1)
-}
+LOW_SPACE: Final = {series("disk_free_bytes", "catalog", 1): constant(10)}
 RESIDENT, ANONYMOUS = "process_resident_memory_bytes", "container_memory_rss"
 OWN_ALERTS: Final[dict[str, tuple[str, Series]]] = {
     "cannot_sell": ("CannotSell", NOT_SELLING),

@@ -25,9 +25,9 @@ from tests.support.waiting import eventually
 
 HOST = "127.0.0.1"
 IGNORED_LABELS = ("namespace", "pod", "container", "store", "status")  # of Kubernetes, or a failure
-# The tests of HTTPS and of the store's health scrape these, which need a certificate or a resize.
+# The tests of HTTPS and of the store's health scrape these, which need a certificate or a fault.
 ELSEWHERE = re.compile(
-    "certificate_expiry|reload_failed|voter_without_address|replica_without_vote"
+    "certificate_expiry|reload_failed|voter_without_address|replica_without_vote|emporium_problem$"
 )
 PARTS = {"catalog": (CatalogState, CatalogService, DATA), "order": (OrderState, OrderService, "")}
 
