@@ -1,22 +1,65 @@
-"""Predicts how many units the earlier orders of items will lack after a change of `uses`."""
+"""Predicts what a change of `uses` does to the units of earlier orders, and words the warnings."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Any, Final
 
 from emporium.client.http_client import Client, ReadItem, StoreError
 
 DEDUCT: Final = "deduct_earlier_sales"
+OCCUPANCY_LEVEL: Final = 7
 _PAGE_ITEMS: Final = 25  # the limit of /v1/sales
 
 
-def added_shortfall(client: Client, uses: Mapping[str, Mapping[str, int]]) -> Counter[str]:
-    """By used item, how many more units are lacking once existing items have these `uses`. Below
-    feature level 6, it assumes that none are lacking now. Raises StoreError."""
-    added: Counter[str] = Counter()
+@dataclass(frozen=True)
+class Forecast:
+    """The effect on earlier orders in a store at feature `level`, in units of each used item."""
+
+    level: int = OCCUPANCY_LEVEL
+    moved: Counter[str] = field(default_factory=Counter)  # the change in what they need
+    added: Counter[str] = field(default_factory=Counter)  # the change in what they lack
+    kept: Counter[str] = field(default_factory=Counter)  # taken, and no longer needed
+
+    @property
+    def rooms(self) -> list[str]:
+        """The items that the changed items use, or that their orders leave."""
+        return list({**self.moved, **self.kept})
+
+    def notice(self, used: Mapping[str, Any]) -> str:
+        """What staff must know about a used item, if anything. `used` has its stored fields,
+        overlaid with those that are written."""
+        name = used["item"]
+        if used.get("capacity") is not None:
+            return overfull({**used, "occupied": (used.get("occupied") or 0) + self.moved[name]})
+        returned, kept = returning(used, self.added[name]), self.kept[name]
+        lacking = (used.get("uncounted_units") or 0) + returned + self.added[name]
+        parts = []
+        if lacking > 0:
+            parts.append(_shortfall(used, lacking, used["stock"] + returned))
+        elif returned:
+            parts.append(
+                f"earlier orders lose {returned:,} of the units of {name}, which can be sold again"
+            )
+        if kept:
+            parts.append(
+                f"earlier orders still occupy {kept:,} of the units of {name} that they no longer"
+                " need; do not restock those, because a refund returns them too"
+            )
+        if self.level >= OCCUPANCY_LEVEL and (kept or lacking > 0):
+            parts.append(capacity_advice(name))
+        elif lacking > 0 and not used.get(DEDUCT):
+            parts.append(f"pass --deduct or run `emporium edit-item {name} --deduct-earlier-sales`")
+        return "; ".join(parts)
+
+
+def forecast(client: Client, uses: Mapping[str, Mapping[str, int]]) -> Forecast:
+    """The effect of giving existing items these `uses`. Below feature level 6, it assumes that
+    their orders took the current `uses`. Raises StoreError."""
+    result = Forecast(level_of(client))
     for entry in _sales(client, list(uses)):
         item = entry["item"]
         ordered = entry["sold"] + item["held"]
@@ -25,9 +68,44 @@ def added_shortfall(client: Client, uses: Mapping[str, Mapping[str, int]]) -> Co
             for each in (item.get("uses", {}), uses[item["item"]])
         )
         taken = before if entry.get("taken") is None else Counter(entry["taken"])
-        added.update(after - taken)
-        added.subtract(before - taken)
-    return added
+        result.moved.update(after)
+        result.moved.subtract(before)
+        result.added.update(after - taken)
+        result.added.subtract(before - taken)
+        result.kept.update(taken - after)
+    return result
+
+
+def level_of(client: Client) -> int:
+    """The store's feature level, or 0 if it is unknown. Raises StoreError."""
+    return client.get("/v1/cluster").get("feature_level") or 0
+
+
+def capacity_advice(name: str) -> str:
+    """How to convert a room. A bundle's part should keep its stock, because its units are gone."""
+    command = f"emporium edit-item {name} --capacity N"
+    return f"if {name} is a room, run `{command}`, where N counts all its seats, sold or not"
+
+
+def overfull(item: Mapping[str, Any]) -> str:
+    """The warning for an item with these fields, if it exceeds its capacity."""
+    capacity, occupied = item.get("capacity"), item.get("occupied") or 0
+    if capacity is None or occupied <= capacity:
+        return ""
+    return (
+        f"{item['item']} is overfull by {occupied - capacity:,} (capacity {capacity:,}, occupied"
+        f" {occupied:,}); it sells nothing until enough orders are cancelled or moved"
+    )
+
+
+def added_shortfall(client: Client, uses: Mapping[str, Mapping[str, int]]) -> Counter[str]:
+    """See `Forecast.added`."""
+    return forecast(client, uses).added
+
+
+def notice(used: Mapping[str, Any], added: int) -> str:
+    """See `Forecast.notice`."""
+    return Forecast(0, added=Counter({used["item"]: added})).notice(used)
 
 
 def deducted(item: ReadItem) -> int:
@@ -36,28 +114,22 @@ def deducted(item: ReadItem) -> int:
 
 
 def returning(used: Mapping[str, Any], added: int) -> int:
-    """How many deducted units return to the stock. The arguments are those of `notice`."""
+    """How many deducted units return to the stock of an item, given its `Forecast.added`."""
+    if used.get("capacity") is not None:
+        return 0
     if not used.get(DEDUCT):
         return used.get("deducted_units") or 0
     return max(0, -added - (used.get("uncounted_units") or 0))
 
 
-def notice(used: Mapping[str, Any], added: int) -> str:
-    """What staff must know about a used item with these fields and its `added_shortfall`, if
-    anything."""
-    returned = returning(used, added)
-    name, stock = used["item"], used["stock"] + returned
-    lacking = (used.get("uncounted_units") or 0) + returned + added
-    if lacking <= 0:
-        text = f"earlier orders lose {returned:,} of the units of {name}, which can be sold again"
-        return text if returned else ""
+def _shortfall(used: Mapping[str, Any], lacking: int, stock: int) -> str:
+    name = used["item"]
     text = f"earlier orders have not taken {lacking:,} of the units of {name} that they need"
     if lacking > stock:
-        text += f", so it is overfull by {lacking - stock:,}"
+        text += f", which is {lacking - stock:,} more than its stock"
     if used.get(DEDUCT):
-        return f"{text}; the store deducts them from its stock"
-    command = f"emporium edit-item {name} --deduct-earlier-sales"
-    return f"{text}; they can be sold again until you pass --deduct or run `{command}`"
+        return f"{text}; the store deducts them"
+    return f"{text}; they can be sold again"
 
 
 def _sales(client: Client, names: list[str]) -> Iterator[dict[str, Any]]:
