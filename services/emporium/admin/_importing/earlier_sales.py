@@ -60,7 +60,7 @@ def forecast(client: Client, uses: Mapping[str, Mapping[str, int]]) -> Forecast:
     """The effect of giving existing items these `uses`. Below feature level 6, it assumes that
     their orders took the current `uses`. Raises StoreError."""
     result = Forecast(level_of(client))
-    for entry in _sales(client, list(uses)):
+    for entry in sales_of(client, list(uses)):
         item = entry["item"]
         ordered = entry["sold"] + item["held"]
         before, after = (
@@ -132,7 +132,8 @@ def _shortfall(used: Mapping[str, Any], lacking: int, stock: int) -> str:
     return f"{text}; they can be sold again"
 
 
-def _sales(client: Client, names: list[str]) -> Iterator[dict[str, Any]]:
+def sales_of(client: Client, names: list[str]) -> Iterator[dict[str, Any]]:
+    """The entries of /v1/sales for these items. Raises StoreError."""
     for start in range(0, len(names), _PAGE_ITEMS):
         page = names[start : start + _PAGE_ITEMS]
         report = client.get(f"/v1/sales?items={','.join(page)}")
