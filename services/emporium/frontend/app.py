@@ -7,6 +7,7 @@ from flask import Flask, Response, request
 from emporium.frontend.api import (
     _availability,
     _clock,
+    _item_export,
     _order_reports,
     _sales,
     openapi,
@@ -37,6 +38,7 @@ def create_app(dependencies: FrontendDependencies) -> Flask:
         routes_events,
         routes_upgrade,
         _sales,
+        _item_export,
         _order_reports,
         _availability,
         _clock,

@@ -84,6 +84,7 @@ ROUTES = {
         GET /v1/orders.csv
         GET /v1/orders/<number>/history     /v1/orders/1/history
         GET /v1/sales
+        GET /v1/item-export
         GET /v1/events                      /v1/events /v1/events?wait=1
     """,
     "purchase": """

@@ -22,6 +22,15 @@ class FileCell(NamedTuple):
 NO_CELL: Final = FileCell("", 0, "")
 
 
+class ExportCells(NamedTuple):
+    """Cells of a row in the store's own export. `record` is None in a file without records."""
+
+    record: str | None
+    name: str
+    stock: str
+    held: str
+
+
 class Draft(NamedTuple):
     """An item before validation. An empty stock or topic gets the default."""
 

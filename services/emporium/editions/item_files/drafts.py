@@ -11,6 +11,7 @@ from emporium.contracts.text import in_a_line
 from emporium.editions.item_files import _invalid_rows
 from emporium.editions.item_files._draft import NO_CELL as NO_CELL  # noqa: PLC0414 - released here
 from emporium.editions.item_files._draft import Draft as Draft  # noqa: PLC0414 - released here
+from emporium.editions.item_files._draft import ExportCells
 from emporium.editions.item_files._draft import FileCell as FileCell  # noqa: PLC0414 - released here
 from emporium.editions.item_files._options import ReadOptions as ReadOptions  # noqa: PLC0414
 
@@ -48,6 +49,7 @@ class ItemFile:
     sources: list[ItemSource] = field(default_factory=list)  # one for each item of an import
     inactive: dict[str, int] = field(default_factory=dict)  # id -> line, of drafts and the like
     invalid: dict[int, CellError] = field(default_factory=dict)  # by line
+    exported: dict[int, ExportCells] = field(default_factory=dict)  # by line
 
     def summary(self) -> list[str]:
         """The report for the user."""

@@ -6,6 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 from typing import Final
 
+from emporium.editions.item_files._export_columns import read_export_columns
 from emporium.editions.item_files._offers import Offers, without_entities
 from emporium.editions.item_files._variants import Variants, with_options
 from emporium.editions.item_files.decoration import item_rows
@@ -24,8 +25,9 @@ def drafts(sheet: Sheet) -> Iterator[Draft]:
 
 class _Table:
     def __init__(self, sheet: Sheet) -> None:
+        is_export = read_export_columns(sheet)
         self._sheet, self._offers = sheet, Offers(sheet)
-        self._is_ours = {"title", "topic"} <= {*sheet.header}  # such as an export; it has no HTML
+        self._is_ours = is_export or {"title", "topic"} <= {*sheet.header}  # it has no HTML
         rows = list(item_rows(sheet))
         self._variants = Variants(sheet, rows)
         self._rows = []
@@ -54,10 +56,9 @@ class _Table:
     def _name(self, row: SheetRow) -> FileCell:
         """The source of the row's id."""
         item = self._sheet.field(row, "id")
-        header = self._sheet.header
-        if self._is_ours and (header[0], header[-1]) == ("name", "id"):
+        if self._sheet.report.exported:
             name = self._sheet.column(row, "name")  # an export that protects its ids has both
-            item = item if item.text else name
+            item = name if name.text and not item.text else item
         if item.text.strip().lower() in {"", "-", "n/a"} and "title" in self._sheet.fields:
             title = self._named(row)
             return title.holding(title.text.strip() or self._titles[row.line])

@@ -46,6 +46,7 @@ LOOKING = {
         *("/page/<rest:file>", "/v1/ledger", "/v1/audit", "/v1/scenarios", "/v1/cluster/upgrade"),
         "/v1/cluster/clock",
         "/v1/availability",
+        "/v1/item-export",
         *("/v1/events", "/v1/access", "/v1/sales", "/v1/orders.csv", "/v1/orders/<number>/history"),
     },
     "catalog": {"/query_by_item", "/query_by_topic", "/v1/digest", "/v1/faults", "/v1/status"},

@@ -1,0 +1,29 @@
+"""Reads the editable export from a running store."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from http import HTTPStatus
+
+from emporium.client.http_client import Client, StoreError
+from emporium.local.errors import LocalError
+
+
+def exported_pages(client: Client) -> Iterator[tuple[str, int]]:
+    """The parts of the file, each with its number of items. Raises StoreError and LocalError."""
+    query = ""
+    while True:
+        page = client.get(f"/v1/item-export{query}")
+        if page.get("status") in {HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT}:
+            raise LocalError(
+                f"the store cannot export its items: {page.get('detail')}",
+                "upgrade the store, or use `emporium export DIR` on its data directory",
+            )
+        if "csv" not in page:
+            raise StoreError(f"cannot export the items: {page.get('detail')}")
+        yield page["csv"], page["count"]
+        if not page["next"]:
+            return
+        former, query = query, f"?after={page['next']}"
+        if query == former:
+            raise StoreError("/v1/item-export: received the same page twice")

@@ -1,0 +1,39 @@
+"""Recognizes the store's own exports, and keeps the cells that an import compares."""
+
+from __future__ import annotations
+
+from emporium.editions.item_files._draft import ExportCells
+from emporium.editions.item_files.drafts import CellError, FileCell
+from emporium.editions.item_files.sheet import Sheet
+from emporium.ledger._item_export import RECORD_COLUMN, RECORD_PREFIX
+
+
+def read_export_columns(sheet: Sheet) -> bool:
+    """Fill `ItemFile.exported` if the table has records, or has each id twice as some earlier
+    exports do. Returns whether it does. Raises CellError."""
+    header, at = sheet.header, sheet.keys.get(RECORD_COLUMN)
+    texts = () if at is None else sheet.distinct(at)
+    if has_records := any(text.lower().startswith(RECORD_PREFIX) for text in texts):
+        _keep_the_id_column(sheet)
+    elif not ({"title", "topic"} <= {*header} and (header[0], header[-1]) == ("name", "id")):
+        return False
+    has_name = sheet.report.columns.get("title") != "name" and "id" not in sheet.options.columns
+    for row in sheet.rows:
+        sheet.report.exported[row.line] = ExportCells(
+            sheet.column(row, RECORD_COLUMN).text if has_records else None,
+            sheet.column(row, "name").text if has_name else "",
+            sheet.field(row, "stock").text,
+            sheet.cell(row, sheet.keys.get("held")).text,
+        )
+    return True
+
+
+def _keep_the_id_column(sheet: Sheet) -> None:
+    """Deleting a column must not turn ids into titles, or titles into ids."""
+    columns = sheet.report.columns
+    if columns.get("title") == "name" and "title" not in sheet.options.columns:
+        columns.setdefault("id", columns.pop("title"))
+        sheet.fields.setdefault("id", sheet.fields.pop("title"))
+    if "id" not in columns:
+        cause = "the export has lost its id column; restore it, or pass --column id=NAME"
+        raise CellError(FileCell("", sheet.rows[0].line, ""), cause)

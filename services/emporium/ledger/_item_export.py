@@ -1,0 +1,106 @@
+"""The editable export of items, whose column `exported` records what each row was.
+
+    was-STOCK-HELD-SUPPLY-FIELDS-CHECKSUM
+
+No spreadsheet reads that as a number, a date or a formula. FIELDS has a hash of the name and of the
+value of each field that is not at its default, so neither the file's columns, nor the formatting of
+cells, nor later attributes matter. Staff keep these files, so the format must remain readable.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from functools import cache
+from typing import Any, Final, NamedTuple
+from zlib import crc32
+
+from emporium.contracts._attributes import ITEM_ATTRIBUTES
+from emporium.contracts._extended import item_values
+from emporium.contracts._reports import ItemFigures
+from emporium.contracts.csv_table import csv_lines
+from emporium.contracts.prices import format_price
+from emporium.ledger.tables import ITEM_COLUMNS
+
+RECORD_COLUMN: Final = "exported"
+RECORD_PREFIX: Final = "was-"
+BOM: Final = "\ufeff"  # without it, Excel reads a CSV file in the system's legacy encoding
+DEFAULTS: Final[Mapping[str, Any]] = {
+    **dict.fromkeys(("item", "title", "topic", "price"), ""),
+    **{each.name: each.default for each in ITEM_ATTRIBUTES},
+}
+"""The fields whose hashes are recorded."""
+_COLUMNS: Final = (
+    *("id", "title", "topic", "price", "stock", "held"),
+    *(each.name for each in ITEM_ATTRIBUTES if each.name != "deduct_earlier_sales"),
+    RECORD_COLUMN,
+)
+_RECORD: Final = re.compile(RECORD_PREFIX + r"(\d{1,19})-" * 3 + "((?:[0-9a-f]{12})+)")
+
+
+class RowRecord(NamedTuple):
+    """An item at the time of an export."""
+
+    stock: int
+    held: int
+    supply: int
+    hashes: dict[str, str]
+
+    def had(self, name: str, value: object) -> bool:
+        """Whether the field had this value, which is in its stored form."""
+        return self.hashes.get(_tag(name), "") == _hash_of(name, value)
+
+
+def parse_record(cell: str) -> RowRecord | None:
+    """The record in a cell, or None if it is missing or corrupt."""
+    text, _, checksum = cell.lower().rpartition("-")
+    if not (found := _RECORD.fullmatch(text)) or checksum != _crc(text):
+        return None
+    stock, held, supply, hashes = found.groups()
+    return RowRecord(int(stock), int(held), int(supply), dict(re.findall("(.{4})(.{8})", hashes)))
+
+
+def supply_of(stock: int, ordered: int, deducted: int) -> int:
+    """All units that an item has received. Unlike the stock, orders do not change this number, so
+    it shows whether an edited stock has been imported already."""
+    return stock + ordered + deducted
+
+
+def fields_of(item: object) -> dict[str, Any]:
+    """The stored values of an item from the catalog or from a file."""
+    values = item_values(item)
+    return values | {name: getattr(item, name) for name in DEFAULTS if name not in values}
+
+
+def page_text(
+    items: Iterable[ItemFigures], decimals: int, *, header: bool, columns: Sequence[str] = _COLUMNS
+) -> str:
+    """A row for each item. With `header`, the text is the start of a file."""
+    rows = csv_lines(_row(each, columns, decimals) for each in items)
+    return BOM + csv_lines([columns]) + rows if header else rows
+
+
+def _row(item: ItemFigures, columns: Sequence[str], decimals: int) -> list[object]:
+    view, fields = item.view, fields_of(item.view)
+    supply = supply_of(view.stock, view.held + item.sold, fields["deducted_units"])
+    hashes = "".join(_tag(name) + h for name in DEFAULTS if (h := _hash_of(name, fields[name])))
+    record = f"{RECORD_PREFIX}{view.stock}-{view.held}-{supply}-{hashes}"
+    cells = {each.name: each.kind.cell(fields[each.name]) for each in ITEM_ATTRIBUTES} | {
+        "price": format_price(view.price, decimals),
+        RECORD_COLUMN: f"{record}-{_crc(record)}",
+    }
+    return [cells[name] if name in cells else ITEM_COLUMNS[name](view) for name in columns]
+
+
+def _hash_of(name: str, value: object) -> str:
+    value = value.strip() if isinstance(value, str) else value  # the reader trims cells
+    return "" if value == DEFAULTS[name] else _crc(str(value))
+
+
+@cache
+def _tag(name: str) -> str:
+    return _crc(name)[:4]
+
+
+def _crc(text: str) -> str:
+    return f"{crc32(text.encode('utf-8', 'surrogatepass')):08x}"
