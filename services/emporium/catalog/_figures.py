@@ -14,6 +14,8 @@ def revision_of(item: Item) -> str:
     """A hash of what staff have set, including the total supply. `apply` compares it, so it omits
     defaults: a new attribute must not change it."""
     supply = item.initial + item.restocked + item.attributes.deducted_units
+    if item.attributes.capacity is not None:  # its `restocked` also changes when orders move
+        supply = item.attributes.capacity
     values = {
         each.name: value
         for each in ITEM_ATTRIBUTES

@@ -1,7 +1,8 @@
-"""What a cart takes, and why it would be rejected (PROTOCOL 6.2, 6.8 to 6.10)."""
+"""What a cart takes, and why it would be rejected (PROTOCOL 6.2, 6.8 to 6.10, 6.14)."""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Final
 
@@ -13,7 +14,7 @@ from emporium.catalog.inventory import Inventory, Item
 from emporium.contracts import shop_limits
 from emporium.contracts import shop_requests as shop
 from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES
-from emporium.contracts._extended import later_of
+from emporium.contracts._extended import attributes_of, later_of
 from emporium.contracts._used_items import Use, uses_of
 from emporium.contracts.catalog_requests import (
     MOST_STOCK,
@@ -45,7 +46,9 @@ _NO_USES: Final[Sequence[Use]] = ()
 class Predecessor:
     """The order that a cart replaces, in its current state."""
 
-    def __init__(self, placed: LedgerRecord, order: Order, stamp: int) -> None:
+    def __init__(
+        self, placed: LedgerRecord, order: Order, stamp: int, inventory: Inventory
+    ) -> None:
         self.placed, self.order = placed, order
         self.lapsed = order.state == EXPIRED or (order.state == HELD and order.expires_at <= stamp)
         self.lines = {line.item: line for line in order.lines}
@@ -54,6 +57,18 @@ class Predecessor:
         self.uses: dict[str, list[tuple[str, int]]] = {}  # per unit, as they were then
         for user, item, units in uses_of(change):
             self.uses.setdefault(user, []).append((item, units // self.lines[user].quantity))
+        self._occupied: Counter[str] = Counter()
+        for line in order.lines if self.returned else ():
+            for item, units in ((line.item, 1), *inventory[line.item].attributes.uses):
+                self._occupied[item] += units * line.quantity
+
+    def reusable(self, item: Item) -> int:
+        """The units of an item that the successor can have besides its stock. A hold that has run
+        out has no claim on the seats that an overfull item lacks."""
+        if item.attributes.capacity is None:
+            return self.returned.get(item.item, 0)
+        lacking = item.attributes.uncounted_units if self.lapsed else 0
+        return max(self._occupied[item.item] - lacking, 0)
 
     def kept(self, item: str, quantity: int) -> Line | None:
         """The item's line, unless this quantity increases it."""
@@ -98,15 +113,23 @@ class SaleRule:
         return Basket(customer, ordered, needed, uses, old)
 
     def _uses(self, name: str, quantity: int, old: Predecessor | None) -> Iterable[tuple[str, int]]:
-        """A line that does not grow keeps its `uses`, unless its hold has run out."""
-        if old and old.kept(name, quantity) and not (old.lapsed and self._capacity.enabled):
-            return old.uses.get(name, ())
+        """A line that does not grow keeps its `uses`, unless its hold has run out. Items with
+        a capacity always follow the current `uses`."""
         item = self._inventory.get(name)
-        return () if item is None else item.attributes.uses
+        current = () if item is None else item.attributes.uses
+        if old and old.kept(name, quantity) and not (old.lapsed and self._capacity.enabled):
+            kept = [each for each in old.uses.get(name, ()) if not self._has_capacity(each[0])]
+            return kept + [each for each in current if self._has_capacity(each[0])]
+        return current
+
+    def _has_capacity(self, name: str) -> bool:
+        return attributes_of(self._inventory.get(name)).capacity is not None
 
     def _predecessor(self, cart: PlaceOrder, stamp: int) -> Predecessor | None:
         placed = self._book.placement(later_of(cart).replaces)
-        return Predecessor(placed, self._book.current(placed), stamp) if placed else None
+        if not placed:
+            return None
+        return Predecessor(placed, self._book.current(placed), stamp, self._inventory)
 
     def rejection(
         self, cart: PlaceOrder, basket: Basket, side: str, stamp: int, *, sells_within_stock: bool
@@ -126,7 +149,7 @@ class SaleRule:
             item = inventory.get(line.item)
             if item is None:
                 return Rejection(UNKNOWN_ITEM, position)
-            found = _unoffered(item, position, line.price, basket, stamp)
+            found = _unoffered(item, position, cart, basket, stamp)
             if found := found or _short(item, position, basket, owned, side):
                 return self.explained(found, cart)
             if side == SELL and sells_within_stock and basket.ordered[item.item] > item.stock:
@@ -178,14 +201,15 @@ def _irreplaceable(cart: PlaceOrder, old: Predecessor | None) -> Rejection | Non
 
 
 def _unoffered(
-    item: Item, position: int, expected: int, basket: Basket, stamp: int
+    item: Item, position: int, cart: PlaceOrder, basket: Basket, stamp: int
 ) -> Rejection | None:
     """Whether the item can be ordered now, and at this price."""
     old, window = basket.old, item.attributes
     price = price_of(item, old)
-    if not (old and old.kept(item.item, basket.ordered[item.item])):
-        if not item.on_sale:
-            return Rejection(shop.NOT_ON_SALE, position)
+    is_kept = old and old.kept(item.item, basket.ordered[item.item])
+    if not item.on_sale and (not is_kept or later_of(cart).require_on_sale):
+        return Rejection(shop.NOT_ON_SALE, position)
+    if not is_kept:
         if window is not NO_ITEM_ATTRIBUTES:
             if stamp < window.sale_starts_at:
                 return Rejection(shop.NOT_ON_SALE, position, TOO_EARLY)
@@ -193,7 +217,7 @@ def _unoffered(
                 return Rejection(shop.NOT_ON_SALE, position, TOO_LATE)
         if price != item.price:  # a line has one price
             return Rejection(shop.PRICE_CHANGED, position, item.price)
-    if expected not in (shop.ANY_PRICE, price):
+    if cart.lines[position].price not in (shop.ANY_PRICE, price):
         return Rejection(shop.PRICE_CHANGED, position, price)
     return None
 
@@ -209,15 +233,19 @@ def _short(
     """Whether the stock and the customer's limit allow the needed units."""
     quantity, old = basket.needed[item.item], basket.old
     if side == SELL:
-        full = quantity > MOST_STOCK - item.stock - item.held
+        full = (
+            quantity > MOST_STOCK - item.stock - item.held or item.attributes.capacity is not None
+        )
         return Rejection(STOCK_LIMIT, position) if full else None
-    returned = old.returned.get(item.item, 0) if old else 0
+    reusable = old.reusable(item) if old else 0
     if limit := item.limit_per_customer:
-        added = quantity - (returned if old and old.order.customer == basket.customer else 0)
-        if added > 0 and (not basket.customer or owned[item.item] + added > limit):
+        added, grows = quantity, True
+        if old and old.order.customer == basket.customer:
+            added, grows = quantity - old.returned.get(item.item, 0), quantity > reusable
+        if grows and (not basket.customer or owned[item.item] + added > limit):
             reason = shop.CUSTOMER_LIMIT if basket.customer else shop.CUSTOMER_REQUIRED
             return Rejection(reason, position, limit)
-    if quantity > item.stock + returned:
+    if quantity > item.stock + reusable:
         # Cancellations can raise the stock beyond what the rejection table can store.
-        return Rejection(OUT_OF_STOCK, position, min(item.stock + returned, MOST_STOCK))
+        return Rejection(OUT_OF_STOCK, position, min(item.stock + reusable, MOST_STOCK))
     return None

@@ -18,6 +18,7 @@ from msgspec.structs import replace
 
 from emporium.catalog._item import Item as Item  # noqa: PLC0414 - released here
 from emporium.catalog._item import stored_attributes
+from emporium.catalog._moved_units import MovedUnits
 from emporium.catalog.search import SearchIndex
 from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
 from emporium.contracts._extended import edited_values, extended, extension, split
@@ -79,6 +80,7 @@ class Inventory:
         self._extended_items = 0
         self.use_counts: Counter[str] = Counter()  # how many items use an item; never 0
         self.overfull: set[str] = set()  # the items with more uncounted units than stock
+        self.moved = MovedUnits(self.attributes_of)
         self.columns = Columns(self._all, self._column_names)
         self._threshold = 0  # of the last call of `below`
         self._low = bytearray()  # by place: whether the item is below that threshold
@@ -178,6 +180,11 @@ class Inventory:
                 del self.use_counts[used]
         item.attributes = attributes if is_set else NO_ITEM_ATTRIBUTES
         self._column_names[len(_COLUMNS) :] = [_ATTRIBUTES] if self._extended_items else []
+        self.moved.update(item.item, former, attributes)
+
+    def occupied(self, name: str) -> int:
+        """The held and confirmed units of an item and of its users, under the current `uses`."""
+        return self[name].bought + self.moved[name]
 
     def problem(self, written: Mapping[str, ItemAttributes]) -> ItemProblem | None:
         """What would be wrong if these new or existing items had these later attributes."""
@@ -284,7 +291,8 @@ class Inventory:
         return found
 
     def _is_low(self, item: Item) -> bool:
-        return item.stock + item.held < self._threshold and item.on_sale
+        is_low = item.stock + item.held < self._threshold
+        return is_low and item.on_sale and item.attributes.capacity is None
 
     def buy(self, item: Item, quantity: int) -> None:
         """Take `quantity` pieces out of the stock. Raises BrokenInventory when there are fewer."""

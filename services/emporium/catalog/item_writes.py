@@ -9,19 +9,14 @@ from msgspec.structs import replace
 
 from emporium.catalog._capacity import Capacity
 from emporium.catalog._figures import revision_of
+from emporium.catalog._supply import apply_edit, supply_rejection
 from emporium.catalog.cache_keys import cache_keys, list_keys
 from emporium.catalog.inventory import Inventory, Item, details_of
 from emporium.contracts import shop_limits
 from emporium.contracts._extended import attributes_of, batch_of, extension
 from emporium.contracts._item_rules import ITEM_CHANGED
 from emporium.contracts.activity import ItemUpdated
-from emporium.contracts.catalog_requests import (
-    MOST_STOCK,
-    OUT_OF_STOCK,
-    STOCK_LIMIT,
-    UNKNOWN_ITEM,
-    TakeConflict,
-)
+from emporium.contracts.catalog_requests import UNKNOWN_ITEM, TakeConflict
 from emporium.contracts.events import BASELINE, CHANGED, CREATED, ItemAction, ItemBatch, ItemState
 from emporium.contracts.shop_requests import (
     INVALID_ITEM,
@@ -85,11 +80,8 @@ class ItemWrites:
                 return Rejection(UNKNOWN_ITEM, position)
             if (seen := attributes_of(edit).if_revision) and seen != revision_of(item):
                 return Rejection(ITEM_CHANGED, position)
-            stock = item.stock + (edit.restock or 0) if edit.stock is None else edit.stock
-            if stock < 0:
-                return Rejection(OUT_OF_STOCK, position, item.stock)
-            if stock > max(MOST_STOCK - item.held, item.stock):
-                return Rejection(STOCK_LIMIT, position, MOST_STOCK)
+            if found := supply_rejection(self._inventory, edit, position):
+                return found
         return None
 
     def write(
@@ -105,7 +97,7 @@ class ItemWrites:
             former_lists = list_keys(items)
             for item, edit in zip(items, request.items, strict=True):
                 before, uses = item.stock, item.attributes.uses
-                inventory.edit(item, edit)
+                apply_edit(inventory, edit)
                 self._capacity.uses_changed(item, uses)
                 if edit.price is not None or item.stock != before:
                     updates.append(ItemUpdated(item.item, edit.price, item.stock - before or None))

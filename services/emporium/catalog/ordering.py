@@ -117,7 +117,10 @@ class Ordering:
         )
         if basket.uses or type(cart) is not PlaceOrder:
             used = positions(list(basket.needed), basket.uses)
-            change = extended(change, replace(later_of(cart), replaces_request_id="", used=used))
+            stored = replace(
+                later_of(cart), replaces_request_id="", require_on_sale=False, used=used
+            )
+            change = extended(change, stored)
         updates += self._allocate(change)
         row = (append or self._ledger.add_event)(index, stamp, change, cart.request_id, fingerprint)
         fact = _result(order_of(row), row, repeated=False) if fingerprint else StockTaken(row)

@@ -23,6 +23,7 @@ from emporium.catalog._capacity import Capacity
 from emporium.catalog._earlier_levels import EarlierLevels
 from emporium.catalog._overflow import Overflow, is_early
 from emporium.catalog._sale_rule import Basket
+from emporium.catalog._supply import apply_edit, supply_rejection
 from emporium.catalog.cache_keys import cache_keys, merged
 from emporium.catalog.data_sets import (
     DATA_KEYS,
@@ -40,6 +41,7 @@ from emporium.catalog.outcomes import Outcomes
 from emporium.catalog.refusals import Refusals
 from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
+from emporium.contracts._attributes import COUNTING_LEVELS
 from emporium.contracts._clock import MIN_RESET_MS, ClockShifted, ShiftClock
 from emporium.contracts._housekeeping import ExpireBatch, LimitRejections
 from emporium.contracts._plain_purchases import as_cart, as_refusal
@@ -47,8 +49,6 @@ from emporium.contracts.activity import InitialItem, ItemUpdated
 from emporium.contracts.catalog_requests import (
     BUY,
     MOST_STOCK,
-    OUT_OF_STOCK,
-    STOCK_LIMIT,
     Change,
     ChangeItem,
     ItemChanged,
@@ -321,11 +321,11 @@ class CatalogState:
         return cache_keys([self.inventory[each] for each in self.inventory.with_used(name)])
 
     def _apply_level(self, index: int, command: SetLevel) -> Outcome:
-        had_events, had_counts = self.has_events, self._capacity.enabled
+        had_events, former = self.has_events, self.level
         self.level = max(self.level, levels.checked(command.level))
         if self.has_events and not had_events:
             self._item_writes.record_baseline(index, self.cluster_time)
-        if self._capacity.enabled and not had_counts:
+        if any(former < each <= self.level for each in COUNTING_LEVELS):
             self._capacity.count_ledger(self.ledger, self.holds)
         return Outcome(command)
 
@@ -380,6 +380,9 @@ class CatalogState:
             # The row of a plain purchase is its own fingerprint.
             digest = fingerprint_digest(fingerprint_of(cart)).hex() if request is cart else ""
             append = None if self.has_events else self._earlier.add_sale
+            if basket.old:
+                lent = self._capacity.lend(basket.needed, basket.old.returned)
+                self._item_writes.record_changes(index, time, lent)
             return self.ordering.place(index, time, cart, digest, side, append, basket)
         if self._earlier.table_full:
             return Outcome(Overloaded(0))
@@ -467,13 +470,11 @@ class CatalogState:
         item = self.inventory.get(request.item)
         if item is None:
             return Outcome(ItemMissing(request.item, index))
-        stock = item.stock + (request.restock or 0)
-        if stock < 0:
-            return Outcome(TakeRefused(OUT_OF_STOCK))
-        too_much = stock > max(MOST_STOCK - item.held, item.stock)
-        if too_much and not self._earlier.waives(STOCK_LIMIT):
-            return Outcome(TakeRefused(STOCK_LIMIT))
-        self.inventory.change(item, request.price, request.restock)
+        edit = shop.ItemEdit(item.item, price=request.price, restock=request.restock)
+        found = supply_rejection(self.inventory, edit)
+        if found and not self._earlier.waives(found.reason):
+            return Outcome(TakeRefused(found.reason))
+        apply_edit(self.inventory, edit)
         self._capacity.adjust([item])
         updated = ItemUpdated(item.item, request.price, request.restock)
         if self.has_events:

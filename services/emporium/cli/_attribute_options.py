@@ -67,4 +67,6 @@ def _argument(kind: Kind, text: str) -> Any:
         value = kind.parse(text)
     except ValueError as error:
         raise argparse.ArgumentTypeError(f"{text!r} {error}") from None
+    if value is None:  # which the SDK takes for an omitted argument
+        return ""
     return value if value == kind.empty else kind.to_json(value)

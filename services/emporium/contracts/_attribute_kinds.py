@@ -88,9 +88,10 @@ class _Switch(_Flag):
 
 class _Count(Kind):
     json_type = Annotated[int, Meta(ge=1, le=MAX_COUNT)]
-    empty, metavar, hint = 0, "N", "; 0 for no limit"
+    empty: int | None = 0
+    metavar, hint = "N", "; 0 for no limit"
 
-    def parse(self, text: str) -> int:
+    def parse(self, text: str) -> int | None:
         if not re.fullmatch("[0-9]{1,18}", text) or int(text) > MAX_COUNT:
             raise ValueError(f"must be an integer from 0 to {MAX_COUNT}")
         return int(text)
@@ -99,6 +100,24 @@ class _Count(Kind):
 class _Total(_Count):
     json_type = Annotated[int, Meta(ge=1)]
     sparse = True
+
+
+class _Size(_Count):
+    json_type = Annotated[int, Meta(ge=0, le=MAX_COUNT)]
+    empty, hint, sparse = None, "; empty for none", True
+
+    def parse(self, text: str) -> int | None:
+        return super().parse(text) if text else None
+
+    def cell(self, value: int | None) -> str:
+        return "" if value is None else str(value)
+
+    def shown(self, value: int | None) -> str:
+        return self.cell(value) or "-"
+
+
+class _Occupancy(_Size):
+    json_type = Annotated[int, Meta(ge=0)]
 
 
 class _Label(Kind):
@@ -219,6 +238,12 @@ Balances = Annotated[tuple[tuple[_Id, int], ...], Meta(), _Uses()]
 """Like `Uses`, but of any sign and size."""
 Count = Annotated[int, Meta(ge=0, le=MAX_COUNT), _Count()]
 """A limit. 0 means none."""
+Size = Annotated[Annotated[int, Meta(ge=0, le=MAX_COUNT)] | None, Meta(), _Size()]
+"""A number of units, where 0 differs from none."""
+Occupancy = Annotated[int | None, Meta(), _Occupancy()]
+"""Like `Size`, but counted by the store and unbounded."""
+Balance = Annotated[int, Meta(), _Total()]
+"""Like `Total`, but of any sign."""
 Label = Annotated[str, Meta(max_length=MAX_LABEL, pattern=f"^[^{NO_TEXT}]*\\Z"), _Label()]
 """One line of text. Empty means none."""
 Number = Annotated[int, Meta(ge=0, le=_MAX_NUMBER), _Number()]
@@ -262,7 +287,8 @@ class Attribute:
 
     def in_response(self, value: Any) -> Any:
         """A stored value as the field of a response body."""
-        return msgspec.UNSET if self.kind.sparse and not value else self.kind.to_json(value)
+        is_absent = self.kind.sparse and value == self.default
+        return msgspec.UNSET if is_absent else self.kind.to_json(value)
 
 
 class InvalidValueError(ValueError):

@@ -10,11 +10,14 @@ from typing import Annotated, Final
 from emporium.contracts._attribute_kinds import (
     About,
     Attributes,
+    Balance,
     Balances,
     Count,
     Flag,
     Label,
     Number,
+    Occupancy,
+    Size,
     Switch,
     Time,
     Total,
@@ -25,6 +28,10 @@ from emporium.contracts._attribute_kinds import (
 
 CAPACITY_LEVEL: Final = 6
 """The feature level that accounts for orders from before a change of `uses`."""
+OCCUPANCY_LEVEL: Final = 7
+"""The feature level from which an item can have a `capacity`."""
+COUNTING_LEVELS: Final = (CAPACITY_LEVEL, OCCUPANCY_LEVEL)
+"""The levels at which the catalog counts the balances of its existing orders."""
 
 
 class ItemAttributes(Attributes, frozen=True):
@@ -53,6 +60,15 @@ class ItemAttributes(Attributes, frozen=True):
     if_revision: Annotated[
         Label, About("change the item only at this `revision` of /v1/sales", level=6, shown=False)
     ] = ""
+    capacity: Annotated[
+        Size, About("the total units, such as a room's seats, instead of a stock", level=7)
+    ] = None
+    occupied: Annotated[  # never stored: see `_extended.shown_attributes`
+        Occupancy, About("the held and confirmed units of a capacity", level=7, given=False)
+    ] = None
+    forgotten_balance: Annotated[
+        Balance, About("see `catalog/_capacity.py`", level=7, given=False, shown=False)
+    ] = 0
 
 
 class OrderAttributes(Attributes, frozen=True):
@@ -65,6 +81,10 @@ class OrderAttributes(Attributes, frozen=True):
     ] = ""
     replaced_by: Annotated[Number, About("the order that replaced it", level=5, given=False)] = 0
     used: tuple[tuple[int, int, int], ...] = ()  # only in the ledger: see `_used_items.py`
+    require_on_sale: Annotated[
+        Switch,
+        About("whether the lines that a replacement keeps need `on_sale`", level=7, shown=False),
+    ] = False
 
 
 EDIT_ATTRIBUTES: Final = tuple(each for each in declared(ItemAttributes) if each.given)

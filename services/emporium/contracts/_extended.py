@@ -73,6 +73,14 @@ def extension(record: object) -> Attributes | None:
     return getattr(record, "attributes", None)
 
 
+def shown_attributes(record: Any) -> Attributes | None:
+    """`extension` with an item's `occupied`, which is derived so that orders need not write it."""
+    later = extension(record)
+    if type(later) is not ItemAttributes or later.capacity is None or record.stock is None:
+        return later
+    return replace(later, occupied=later.capacity - record.stock + later.uncounted_units)
+
+
 def extended(record: R, attributes: Attributes | None) -> R:
     """The record with exactly these later attributes, in released form if none is set."""
     if released := _RELEASED.get(type(record)):
@@ -109,7 +117,7 @@ def with_later(order: R, **values: Any) -> R:
 
 def with_item_values(item: R, values: Mapping[str, Any]) -> R:
     """An ItemState or ItemDetails with these attributes. Other later ones are reset."""
-    own, later = split(values, ItemAttributes)
+    own, later = split({**values, "occupied": None}, ItemAttributes)
     return extended(replace(item, **own), later)
 
 
@@ -174,7 +182,7 @@ def batch_of(batch: Batch) -> Batch:
 
 
 def _values(record: object, attributes: tuple[Attribute, ...]) -> dict[str, Any]:
-    later = extension(record)
+    later = shown_attributes(record)
     return {
         each.name: getattr(record if each.name in _OWN_FIELDS else later, each.name, each.default)
         for each in attributes

@@ -11,6 +11,7 @@ import msgspec
 from emporium.contracts import limits
 from emporium.contracts._attributes import ITEM_ATTRIBUTES
 from emporium.contracts._extended import attributes_of, later_of
+from emporium.contracts._supply_rules import supply_problems
 from emporium.contracts.catalog_requests import MOST_STOCK
 from emporium.contracts.events import ItemState, Line
 from emporium.contracts.failures import Malformed
@@ -110,8 +111,7 @@ def _item_problems(item: ItemState | ItemEdit) -> Iterator[tuple[str, str]]:
         value = getattr(item, field, None)
         if value is not None and not low <= value <= high:
             yield field, f"must be from {low} to {high}"
-    if isinstance(item, ItemEdit) and item.stock is not None and item.restock is not None:
-        yield "stock", "cannot be combined with restock"
+    yield from supply_problems(item)
     later = msgspec.to_builtins(attributes_of(item))  # without the defaults
     for name in getattr(item, "names", later):
         if not any(each.name == name for each in ITEM_ATTRIBUTES):

@@ -18,7 +18,7 @@ from emporium.catalog._stock import move_stock, return_stock
 from emporium.catalog.inventory import Inventory
 from emporium.catalog.item_writes import ItemWrites
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._attributes import CAPACITY_LEVEL
+from emporium.contracts._attributes import CAPACITY_LEVEL, COUNTING_LEVELS
 from emporium.contracts._extended import attributes_of, editing, item_values
 from emporium.contracts.catalog_requests import SELL, LedgerRecord, Sale
 from emporium.contracts.events import (
@@ -87,8 +87,9 @@ def catch_up(
             applied(page)
         if catalog.level >= CAPACITY_LEVEL:
             _recount(catalog)
-    if catalog.level < CAPACITY_LEVEL <= level and _lacks_counts(catalog):
-        level = CAPACITY_LEVEL - 1
+    for counting in COUNTING_LEVELS:
+        if catalog.level < counting <= level and _lacks_counts(catalog, counting):
+            level = counting - 1
     catalog.level = max(catalog.level, level)
     if catalog.has_events and catalog.ledger.find(event_keys.BASELINE_END) is None:
         applier.complete_baseline()
@@ -96,14 +97,14 @@ def catch_up(
 
 
 def _recount(catalog: CatalogState) -> None:
-    capacity = Capacity(catalog.inventory, lambda: CAPACITY_LEVEL)
+    capacity = Capacity(catalog.inventory, lambda: catalog.level)
     if items := capacity.recount(catalog.ledger, catalog.holds):
         catalog.stamp += 1  # or a retry would take these rows for the rest of its batch
         ItemWrites(catalog.inventory, catalog.ledger).record_changes(0, catalog.cluster_time, items)
 
 
-def _lacks_counts(catalog: CatalogState) -> bool:
-    capacity = Capacity(catalog.inventory, lambda: CAPACITY_LEVEL)
+def _lacks_counts(catalog: CatalogState, level: int) -> bool:
+    capacity = Capacity(catalog.inventory, lambda: level)
     capacity.count_ledger(catalog.ledger, catalog.holds)
     return any(any(changes.values()) for changes in capacity.pending.values())
 
@@ -157,7 +158,7 @@ class _Applier:
                 self._in_baseline.add(item.item)
                 self.restocked.pop(item.item, None)
             edit = ItemEdit(item.item, state.title, state.topic, state.price, stock=stock)
-            values = asdict(attributes_of(state)) | item_values(state)
+            values = asdict(attributes_of(state)) | item_values(state) | {"occupied": None}
             self._inventory.edit(item, editing(edit, values))
 
 

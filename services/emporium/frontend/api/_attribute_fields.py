@@ -8,7 +8,7 @@ from typing import Annotated, Any, Literal, TypeVar, cast
 from msgspec import UNSET, Meta, Struct, UnsetType, defstruct
 
 from emporium.contracts._attribute_kinds import EXTENDED_LEVEL, Attribute, declared
-from emporium.contracts._extended import extension
+from emporium.contracts._extended import shown_attributes
 
 S = TypeVar("S", bound=Struct)
 
@@ -24,7 +24,7 @@ def with_fields(
     def field(each: Attribute) -> tuple[str, Any, Any]:
         if absent == "response" and each.kind.sparse:
             return each.name, _type(each) | UnsetType, UNSET
-        nullable = _type(each) if each.kind.empty is None else _type(each) | None
+        nullable = _type(each) | None if each.kind.empty == each.default else _type(each)
         if absent == "unset":
             return each.name, nullable | UnsetType, UNSET
         return each.name, nullable, each.kind.to_json(each.default)
@@ -47,7 +47,7 @@ def _type(attribute: Attribute) -> Any:
 
 def filled(body: S, record: object) -> S:
     """A response body, after setting the later attributes of `record`. Most records have none."""
-    if (values := extension(record)) is not None:
+    if (values := shown_attributes(record)) is not None:
         for each in declared(type(values)):
             if each.level >= EXTENDED_LEVEL and each.shown:
                 setattr(body, each.name, each.in_response(getattr(values, each.name)))

@@ -11,6 +11,7 @@ from emporium.contracts import shop_limits
 from emporium.contracts._attribute_kinds import InvalidValueError, json_values
 from emporium.contracts._attributes import EDIT_ATTRIBUTES, ITEM_ATTRIBUTES, LATER_CART_ATTRIBUTES
 from emporium.contracts._extended import batch_of, editing, with_item_values, with_order_values
+from emporium.contracts._supply_rules import NOT_WITH_CAPACITY, supply_problems
 from emporium.contracts.catalog_requests import ChangeItem
 from emporium.contracts.events import ItemState
 from emporium.contracts.shop_requests import (
@@ -77,14 +78,18 @@ def new_items(key: str, document: Document) -> CreateItems:
         items = validation.convert(document, fields.NewItems).items
     else:
         items = [validation.convert(document, fields.NewItem)]
-    states = tuple(
-        with_item_values(
-            ItemState(each.item, each.title or each.item, each.topic, each.price, each.stock),
-            _item_values(each, f"items[{at}]." if is_batch else ""),
-        )
-        for at, each in enumerate(items)
-    )
-    return _within_limits(batch_of(CreateItems(key, states)))
+    states = (_state(each, f"items[{at}]." if is_batch else "") for at, each in enumerate(items))
+    return _within_limits(batch_of(CreateItems(key, tuple(states))))
+
+
+def _state(new: fields.NewItem, prefix: str) -> ItemState:
+    values = _item_values(new, prefix)
+    if (new.stock is UNSET) == (values["capacity"] is None):
+        rule = "or capacity is required" if new.stock is UNSET else NOT_WITH_CAPACITY
+        raise errors.BadRequest(f"{prefix}stock", f"{prefix}stock {rule}")
+    stock = values["capacity"] if new.stock is UNSET else new.stock
+    state = ItemState(new.item, new.title or new.item, new.topic, new.price, stock)
+    return with_item_values(state, values)
 
 
 def item_change(key: str, item: str, change: fields.ItemChange) -> ChangeItem | EditItems:
@@ -115,9 +120,10 @@ def _edit(item: str, change: fields.ItemChange, prefix: str) -> ItemEdit:
             n for n in validation.field_names(fields.ItemChange) if n != "if_revision"
         )
         raise errors.BadRequest(f"{prefix}price", f"at least one of {names} is required")
-    if {"stock", "restock"} <= values.keys():
-        raise errors.BadRequest(f"{prefix}stock", f"{prefix}stock cannot be combined with restock")
-    return editing(ItemEdit(item, **values), attributes)
+    edit = editing(ItemEdit(item, **values), attributes)
+    for name, rule in supply_problems(edit):
+        raise errors.BadRequest(prefix + name, f"{prefix}{name} {rule}")
+    return edit
 
 
 def _item_values(body: object, prefix: str) -> Document:
