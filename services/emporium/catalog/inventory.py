@@ -16,6 +16,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from emporium.catalog._current_sales import CurrentSalesIndex
 from emporium.catalog._item import Item as Item  # noqa: PLC0414 - released here
 from emporium.catalog._item import stored_attributes
 from emporium.catalog._moved_units import MovedUnits
@@ -81,6 +82,7 @@ class Inventory:
         self.use_counts: Counter[str] = Counter()  # how many items use an item; never 0
         self.overfull: set[str] = set()  # the items with more uncounted units than stock
         self.moved = MovedUnits(self.attributes_of)
+        self.current_sales = CurrentSalesIndex(self._all, self.overfull)
         self.columns = Columns(self._all, self._column_names)
         self._threshold = 0  # of the last call of `below`
         self._low = bytearray()  # by place: whether the item is below that threshold
@@ -141,6 +143,7 @@ class Inventory:
         self._topics.setdefault(item.topic, []).append(item)
         self._index.put(item.place, item.item, item.title, item.topic)
         self.columns.added(item.place)
+        self.current_sales.changed(item)
         if item.attributes is not NO_ITEM_ATTRIBUTES:
             self._set_attributes(item, item.attributes, NO_ITEM_ATTRIBUTES)
         self._count(item, item.bought, item.sold_back, item.held)
@@ -153,6 +156,7 @@ class Inventory:
             if not former:
                 del self._topics[item.topic]
             insort(self._topics.setdefault(edit.topic, []), item, key=lambda each: each.place)
+        self.current_sales.changed(item)
         values = edited_values(edit)
         own, _ = split(values, ItemAttributes)
         for name, value in {"title": edit.title, "topic": edit.topic, **own}.items():

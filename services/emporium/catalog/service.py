@@ -37,7 +37,7 @@ from emporium.contracts._housekeeping import LimitRejections
 from emporium.contracts._ledger_rows import ROWS_LEVEL, RowTaken
 from emporium.contracts._offers import ReadOffers, offers_of
 from emporium.contracts._plain_purchases import as_cart
-from emporium.contracts._reports import ReadFigures
+from emporium.contracts._reports import FindCurrentSales, ReadFigures
 from emporium.contracts.activity import ReplicaResynced, StockChecked
 from emporium.contracts.catalog_requests import (
     BUY,
@@ -81,6 +81,7 @@ from emporium.node.pending_requests import (
     PendingRequests,
     ReadState,
     Steps,
+    WaitForStep,
     not_leader,
     unread,
 )
@@ -154,6 +155,7 @@ class CatalogService:
             FindOutcome: self._read,
             AskLedgerLength: self._read,
             ReadFigures: self._read,
+            FindCurrentSales: self._find_current_sales,
             ReadOffers: self._read_offers,
             **dict.fromkeys(audit_queries.QUERIES, self._audit),
             AskCheckpoints: self._checkpoints,
@@ -568,6 +570,15 @@ class CatalogService:
         found = [self._item_found(inventory[name], context.applied) for name in names]
         time = self._stamp(context) + self.state.clock_shift
         return HeldReply(offers_of(found, time), context.applied)
+
+    def _find_current_sales(self, context: Context, _request: Request) -> Steps:
+        answer: Answer = yield ReadState(LINEARIZABLE)
+        if answer.status != fx.READY:
+            return unread(context, answer)
+        found = yield from self.state.inventory.current_sales.find(
+            self._stamp(context) + self.state.clock_shift, lambda: WaitForStep(context.now)
+        )
+        return HeldReply(found, context.applied)
 
     def _item_found(self, item: Item, applied: int) -> ItemFound:
         return ItemFound(self.state.view(item, applied), item.bought - item.held + item.sold_back)

@@ -115,3 +115,16 @@ class FiguresReport(Record, frozen=True):
     """Items at one instant."""
 
     items: tuple[ItemFigures, ...]
+
+
+class FindCurrentSales(Record, frozen=True):
+    """Ask the catalog which items need the staff's attention now. Response: CurrentSales."""
+
+    min_level: ClassVar[int] = 7
+
+
+class CurrentSales(Record, frozen=True):
+    """Some items that lack seats, the newest of the `open_items`, and the next to open."""
+
+    items: tuple[str, ...]
+    open_items: Int64

@@ -29,7 +29,7 @@ def paths() -> Document:
         "showSales",
         "Get revenue, sales over time and sales by item (read token)",
         answers({200: body("The sales", "Sales")}, 401, 404, 409),
-        parameters=[declared(each) for each in (_sales.ITEMS, _sales.LAST, _sales.UTC_OFFSET)],
+        parameters=[declared(each) for each in _sales.PARAMETERS],
         security=READER,
     )
     rows = {

@@ -6,15 +6,17 @@ Class names and docstrings are published in the OpenAPI document.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Annotated, Final
+from typing import Annotated, Final, Literal
 
 from flask import Blueprint
-from msgspec import Meta, Struct
+from msgspec import UNSET, Meta, Struct, UnsetType
 
 from emporium.contracts._attribute_kinds import time_text
 from emporium.contracts._extended import item_values
 from emporium.contracts._reports import (
+    CurrentSales,
     FiguresReport,
+    FindCurrentSales,
     ItemFigures,
     ReadFigures,
     ReadSales,
@@ -64,6 +66,13 @@ UTC_OFFSET: Final = Parameter[int](
     "Aligns the intervals of `series` with the clock that is this many minutes ahead of UTC",
     0,
 )
+SELECT: Final = Parameter[str](
+    "select",
+    "query",
+    Literal["current"],
+    "Puts overfull items and open and scheduled sales before the default items (feature level 7)",
+)
+PARAMETERS: Final = (ITEMS, SELECT, LAST, UTC_OFFSET)
 
 
 class SalesTotals(Struct):
@@ -103,13 +112,15 @@ class ItemSales(Struct):
 class Sales(Struct):
     """`totals`, `series` and each `revenue` are null while the store counts its orders. `progress`
     then tells how far it has got, from 0 to 1; repeat the request to continue. `items` includes the
-    items that they use. `all_items` is true if it is the whole catalog."""
+    items that they use. `all_items` is true if it is the whole catalog. With `select=current`,
+    `open_items` counts all items that are on sale and within their windows, even if sold out."""
 
     progress: float
     totals: SalesTotals | None
     series: SalesSeries | None
     items: list[ItemSales]
     all_items: bool
+    open_items: int | UnsetType = UNSET
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
@@ -121,8 +132,10 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     @async_route
     async def show_sales() -> Reply:
         access.require(dependencies.limits, access.READ)
-        query = web.parameters(ITEMS.name, LAST.name, UTC_OFFSET.name)
+        query = web.parameters(*(each.name for each in PARAMETERS))
         named, period = ITEMS.read(query), (LAST.read(query), 60 * UTC_OFFSET.read(query))
+        if (select := SELECT.read(query)) and named:
+            raise errors.BadRequest(SELECT.name, "select cannot be combined with items")
 
         async def report_on(items: Iterable[str]) -> SalesReport:
             asked = ReadSales(dependencies.clock.stamp_ms(), *period, tuple(items))
@@ -134,18 +147,24 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         async with single_permit(reader.list_gate):
             first, whole = ({}, False) if named else await _first_items(reader)
             names = named.split(",") if named else list(first)
+            current = await _current_sales(reader) if select else None
+            leading = current.items if current else ()
             report = None
             if not named and not whole:
-                report = await report_on(first)  # it also sums the notable items
+                report = await report_on([*first, *leading])  # it also sums the notable items
                 names = list(dict.fromkeys([*report.notable, *names]))
                 del names[max(MIN_ITEMS, len(report.notable)) :]
+            names = [*leading, *names]
             is_exact = feature_level.known_enabled(dependencies.cluster, ReadFigures.min_level)
             views = await (
                 _figures(reader, names) if is_exact else _with_used(reader, names, first)
             )
             if report is None or views.keys() - report.items.keys():  # it may lack a used item
                 report = await report_on(views)
-        return json_reply(_document(report, views.values(), all_items=whole), 200, NO_STORE)
+        sales = _document(report, views.values(), all_items=whole)
+        if current:
+            sales.open_items = current.open_items
+        return json_reply(sales, 200, NO_STORE)
 
     return routes
 
@@ -156,6 +175,13 @@ async def _first_items(reader: Reader) -> tuple[dict[str, ItemView], bool]:
     if answer is None or not isinstance(answer.value, ItemList):
         raise errors.NotServing("the catalog returned no result")
     return {view.item: view for view in answer.value.items}, not answer.next
+
+
+async def _current_sales(reader: Reader) -> CurrentSales:
+    found = await reader.ask_async("catalog", FindCurrentSales(), LEADER_FIRST)
+    if not isinstance(found, CurrentSales):
+        raise errors.NotServing("the catalog returned no result")
+    return found
 
 
 async def _figures(reader: Reader, names: list[str]) -> dict[str, ItemFigures]:
