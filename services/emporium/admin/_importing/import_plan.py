@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import asdict, dataclass, field
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 from emporium.admin._importing.converted_ids import ConvertedIds
-from emporium.admin._importing.earlier_sales import DEDUCT, deducted, notice, returning
+from emporium.admin._importing.earlier_sales import DEDUCT, Forecast, deducted, returning
+from emporium.admin._importing.edited_cells import Edits, Version, Versions, version_of
 from emporium.admin._importing.rule_changes import CLOSES, rule_changes
 from emporium.client.catalog import ReadItem
 from emporium.contracts._attribute_kinds import json_values
@@ -30,6 +32,14 @@ _RETURNS: Final = (
 _STAYS_CLOSED: Final = (
     "the item is active in the file but stays closed in the store; --column on_sale=NAME opens it"
 )
+_HAS_CAPACITY: Final = (
+    "the item has a capacity, so the file's stock is not used; a column `capacity` resizes it"
+)
+_ON_CONFLICTS: Final = (
+    "run `emporium export-items NEW.csv` and repeat these edits there; to import the other rows,"
+    " delete these from the file"
+)
+_Uses = Mapping[str, Mapping[str, int]]
 
 
 class ItemWrite(NamedTuple):
@@ -58,6 +68,9 @@ class ImportPlan:
     stock_kept: int = 0
     not_in_file: int = 0
     warnings: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
+    returning: list[ItemWrite] = field(default_factory=list)  # these may return sold units
+    revisions: dict[str, str] = field(default_factory=dict)  # of the edited items of an export
+    rooms: set[str] = field(default_factory=set)  # the items that have or get a capacity
 
 
 def plan_import(
@@ -67,51 +80,64 @@ def plan_import(
     set_stock: bool,
     has_sales: Callable[[ReadItem], bool] = lambda _: True,
     deduct: bool = False,
-    shortfall: Callable[[Mapping[str, Mapping[str, int]]], Counter[str]] = lambda _: Counter(),
+    shortfall: Callable[[_Uses], Counter[str] | Forecast] = lambda _: Counter(),
+    versions: Versions | None = None,
 ) -> ImportPlan:
     """`has_sales` is called only for items whose stock would rise or whose rules would change.
-    `shortfall` is `added_shortfall`. Raises LocalError if the file cannot be imported
-    completely."""
-    if set_stock and not any("stock" in source.given for source in file.sources):
+    `shortfall` is `forecast`. Without `versions`, no item has confirmed orders. Raises LocalError
+    if the file cannot be imported completely."""
+    if set_stock and not any({"stock", "capacity"} & {*source.given} for source in file.sources):
         raise LocalError(
             f"{file.name} has no stock for --set-stock", "pass --column stock=NAME or --stock N"
         )
-    ids = _stable_ids(file, stored)
+    ids = stable_ids(file, stored)
     unlisted = stored.keys() - ids
     unlisted_titles = {stored[each].title.casefold() for each in unlisted}
     plan = ImportPlan(not_in_file=len(unlisted - file.inactive.keys()))
     _check_converted(file, ids, stored, unlisted - file.inactive.keys())
     if (count := len(ids) + len(unlisted)) > MAX_ITEMS:
         raise LocalError(f"the store would have {count:,} items; the limit is {MAX_ITEMS:,}")
+    versions = versions or partial(_without_orders, stored)
+    edits = Edits(file, set_stock=set_stock)
+    edits.compare(stored, versions)
+    stored = {**stored, **{name: each.item for name, each in edits.versions.items()}}
+    plan.revisions = {name: each.revision for name, each in edits.versions.items()}
+    plan.warnings.update(edits.warnings)
     for item_id, item, source in zip(ids, file.items, file.sources, strict=True):
-        before = stored.get(item_id)
-        if before is None and "price" not in source.given:
-            raise LocalError(
-                f"{file.name}:{source.line}: item {item_id} is new, but the file has no price",
-                "correct the id, add a price column, or pass --column price=NAME",
-            )
-        if item.stock + source.held > MOST_STOCK:
-            raise LocalError(f"{file.name}:{source.line}: stock and held exceed {MOST_STOCK:,}")
-        values = _changes(item, source, before) if before else _initial_values(item)
+        before, is_recorded = stored.get(item_id), item_id in edits.values
+        _check_row(file, item, source, before)
+        values = edits.values[item_id] if is_recorded else _changes(item, source, before)
+        if "capacity" in values or getattr(before, "capacity", None) is not None:
+            plan.rooms.add(item_id)
+        is_dropped = item_id in plan.rooms and values.pop("stock", None) is not None
         if before and not set_stock and values.pop("stock", None) is not None:
             plan.stock_kept += 1
         if values:
             plan.writes.append(ItemWrite(item_id, values, before))
-        held = before.held if before and set_stock and "stock" in source.given else 0
+        is_counted = set_stock and not is_recorded and item_id not in plan.rooms
+        counted = before if is_counted and "stock" in source.given else None
+        if counted and deducted(counted) and "stock" in values:
+            cause = f"the stock may or may not include its {deducted(counted):,} deducted units"
+            edits.conflicts.append((source.line, f"{item_id}: {cause}"))
+        if returns := counted and values.get("stock", 0) > counted.stock and has_sales(counted):
+            plan.returning.append(plan.writes[-1])
+        held = counted.held if counted else 0
         is_namesake = not before and item.title.casefold() in unlisted_titles
-        is_raised = before and values.get("stock", 0) > before.stock
         is_undecided = "status" in file.columns and "on_sale" not in source.given
         warnings = {
             **dict.fromkeys(rule_changes(before, values, has_sales) if before else (), True),
-            _RETURNS: before and is_raised and has_sales(before),
+            _RETURNS: returns,
+            _HAS_CAPACITY: is_dropped and "capacity" not in source.given,
             _STAYS_CLOSED: before and not before.on_sale and is_undecided,
-            NO_STOCK: not before and "stock" not in source.given,
+            NO_STOCK: not before and not {"stock", "capacity"} & {*source.given},
             "a new item has the title of an existing item with another id": is_namesake,
             "the item keeps the id from an earlier import": item_id != item.item,
             "more units are held than the file lists": held > item.stock + source.held,
         }
         for cause in filter(warnings.get, warnings):
             plan.warnings[cause].append(source.line)
+    if rows := [f"{file.name}:{line}: {cause}" for line, cause in sorted(edits.conflicts)]:
+        raise LocalError("\n  ".join(["the file conflicts with the store", *rows]), _ON_CONFLICTS)
     for item_id, line in file.inactive.items():
         if item_id in unlisted and stored[item_id].on_sale:
             plan.writes.append(ItemWrite(item_id, {"on_sale": False}, stored[item_id]))
@@ -123,20 +149,36 @@ def plan_import(
         if each.before and "uses" in each.values and (each.before.held or has_sales(each.before))
     }
     lines = {name: source.line for name, source in zip(ids, file.sources, strict=True)}
-    _plan_deductions(plan, lines, stored, shortfall(changed), deduct=deduct)
+    plan.rooms |= {each for each in unlisted if getattr(stored[each], "capacity", None) is not None}
+    effect = shortfall(changed)
+    effect = effect if isinstance(effect, Forecast) else Forecast(0, added=effect)
+    if deduct:
+        _plan_deductions(plan, lines, stored)
+    _warn_of_earlier_orders(plan, lines, stored, effect, versions)
+    _check_deducted(plan, stored, effect.added)
     return plan
 
 
-def _plan_deductions(
-    plan: ImportPlan,
-    lines: Mapping[str, int],
-    stored: Mapping[str, ReadItem],
-    added: Counter[str],
-    *,
-    deduct: bool,
+def _without_orders(stored: Mapping[str, ReadItem], names: list[str]) -> dict[str, Version]:
+    return {name: version_of(stored[name], stored[name].held) for name in names}
+
+
+def _check_row(
+    file: ItemFile, item: InitialItem, source: ItemSource, before: ReadItem | None
 ) -> None:
-    """Warn about the earlier orders of each item that the file's items use, and `deduct` them.
-    Raises LocalError if deducted units would return, which an old file must not cause."""
+    if before is None and "price" not in source.given:
+        raise LocalError(
+            f"{file.name}:{source.line}: item {item.item} is new, but the file has no price",
+            "correct the id, add a price column, or pass --column price=NAME",
+        )
+    if item.stock + source.held > MOST_STOCK:
+        raise LocalError(f"{file.name}:{source.line}: stock and held exceed {MOST_STOCK:,}")
+
+
+def _users(
+    plan: ImportPlan, lines: Mapping[str, int], stored: Mapping[str, ReadItem]
+) -> dict[str, list[int]]:
+    """By used item, the lines of the items that will use it."""
     written = {each.item: each.values for each in plan.writes}
     users = defaultdict(list)
     for name, line in lines.items():
@@ -144,15 +186,48 @@ def _plan_deductions(
             written.get(name, {}).get("uses", getattr(stored.get(name), "uses", None)) or ()
         ):
             users[used].append(line)
-    for used, where in users.items():
+    return users
+
+
+def _plan_deductions(
+    plan: ImportPlan, lines: Mapping[str, int], stored: Mapping[str, ReadItem]
+) -> None:
+    """Deduct earlier sales from each item without a capacity that the file's items use."""
+    written = {each.item: each.values for each in plan.writes}
+    for used in _users(plan, lines, stored):
         before, values = stored.get(used), written.get(used, {})
-        fields = asdict(before) if before else {"item": used}
-        if deduct and not (fields | values).get(DEDUCT):
+        if used not in plan.rooms and not values.get(DEDUCT, getattr(before, DEDUCT, False)):
             values[DEDUCT] = True
             if used not in written:
                 plan.writes.append(ItemWrite(used, values, before))
-        if text := notice(fields | values, added[used]):
-            plan.warnings[text] += where
+
+
+def _warn_of_earlier_orders(
+    plan: ImportPlan,
+    lines: Mapping[str, int],
+    stored: Mapping[str, ReadItem],
+    effect: Forecast,
+    versions: Versions,
+) -> None:
+    """Warn about each item that the file's items use or leave, and each capacity that it sets."""
+    written, users = {each.item: each.values for each in plan.writes}, _users(plan, lines, stored)
+    sized = {name: [lines[name]] for name, values in written.items() if "capacity" in values}
+    existing = [name for name in sized if name in stored]
+    converted = versions([x for x in existing if getattr(stored[x], "capacity", None) is None])
+    for name in dict.fromkeys([*users, *sized, *effect.rooms]):
+        fields = asdict(stored[name]) if name in stored else {"item": name, "stock": 0}
+        doubt = ""
+        if version := converted.get(name):  # an upper bound; only the store knows who has left
+            missing = fields["uncounted_units"] or 0
+            fields["occupied"] = version.supply - version.item.stock + missing
+            doubt = "unless some of its orders have moved to other rooms, "
+        if text := effect.notice(fields | written.get(name, {})):
+            plan.warnings[doubt + text] += sized.get(name) or users[name]
+
+
+def _check_deducted(plan: ImportPlan, stored: Mapping[str, ReadItem], added: Counter[str]) -> None:
+    """Raise LocalError if deducted units would return, which an old file must not cause."""
+    written = {each.item: each.values for each in plan.writes}
     for before in filter(deducted, stored.values()):
         if units := returning(asdict(before) | written.get(before.item, {}), added[before.item]):
             raise LocalError(
@@ -215,7 +290,7 @@ def _check_converted(
         )
 
 
-def _stable_ids(file: ItemFile, stored: Mapping[str, ReadItem]) -> list[str]:
+def stable_ids(file: ItemFile, stored: Mapping[str, ReadItem]) -> list[str]:
     """The id of each row. In a shop's export, an id changes when the product gets an SKU or its SKU
     is reused. Such a row keeps the id that the store has, or its stock would be added twice."""
     ids = [item.item for item in file.items]
@@ -246,17 +321,26 @@ def _initial_values(item: InitialItem) -> dict[str, Any]:
     }
 
 
-def _changes(item: InitialItem, source: ItemSource, before: ReadItem) -> dict[str, Any]:
+def _changes(item: InitialItem, source: ItemSource, before: ReadItem | None) -> dict[str, Any]:
+    if before is None:
+        return _initial_values(item)
     changes, stored = {}, item_values(item)
     attributes = {each.name: each.kind.to_json(stored[each.name]) for each in ITEM_ATTRIBUTES}
     for name in source.given:
         old = getattr(before, name)
         new = attributes[name] if name in attributes else getattr(item, name)
-        if name == "stock":  # the file counts unsold units, and some of them may be held
-            new = max(0, new + source.held - before.held)
-            if new != old:  # or deducted, although a fresh export lacks those already
-                new = max(0, new - deducted(before))
+        if name == "stock":
+            new = _available(item.stock, source.held, before)
         # The reader trims cells, which is no reason to change a stored text.
         if (old.strip() != new.strip()) if type(old) is type(new) is str else (old != new):
             changes[name] = new
     return changes
+
+
+def _available(stock: int, held: int, before: ReadItem) -> int:
+    """The stock for a row without a record, which counts unsold units, including held ones."""
+    if stock == before.stock and held > before.held:
+        return stock  # its holds have been confirmed, or belong to the row that was copied
+    new = max(0, stock + held - before.held)
+    # The file that gave a room its size still matches after a deduction.
+    return before.stock if max(0, new - deducted(before)) == before.stock else new

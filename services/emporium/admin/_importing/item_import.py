@@ -7,14 +7,19 @@ state: the next run finds only the remaining differences.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import cache, partial
 from http import HTTPStatus
+from itertools import chain, takewhile
 from typing import Any, Final
 
-from emporium.admin._importing.earlier_sales import added_shortfall, deducted
+from emporium.admin._importing.earlier_sales import deducted, forecast, sales_of
+from emporium.admin._importing.edited_cells import Version, version_of
 from emporium.admin._importing.import_plan import ImportPlan, ItemWrite, plan_import
+from emporium.admin._importing.write_order import Step, steps_of
+from emporium.client.catalog import item_from
 from emporium.client.http_client import Client, ReadItem, RejectedError, StoreError
 from emporium.editions.item_files.drafts import ItemFile
 
@@ -22,19 +27,23 @@ MAX_BATCH_ITEMS: Final = 500
 """A replica applies a batch in one step, during which orders wait."""
 MAX_BATCH_BYTES: Final = 64_000
 MAX_CONFLICTS: Final = 10
-_CONFLICTS: Final = ("item_exists", "out_of_stock")
+_CONFLICTS: Final = ("item_exists", "out_of_stock", "item_changed")
 _AUDIT_S: Final = 5.0
 
 
 class ItemImport:
-    """One import. `written` lists the acknowledged writes, also after an error."""
+    """One import. `written` lists the acknowledged writes, also after an error. `on_compared`
+    gets the progress of reading the items that were edited in an export."""
 
     def __init__(
         self, client: Client, file: ItemFile, *, set_stock: bool = False, deduct: bool = False
     ) -> None:
         self._client = client
-        self._plan = partial(plan_import, file, set_stock=set_stock, deduct=deduct)
+        self._plan = partial(
+            plan_import, file, set_stock=set_stock, deduct=deduct, versions=self._versions
+        )
         self._batch_items = MAX_BATCH_ITEMS
+        self.on_compared: Callable[[int, int], None] = lambda _done, _total: None
         self.written: list[ItemWrite] = []
 
     def plan(self) -> ImportPlan:
@@ -45,8 +54,10 @@ class ItemImport:
             units = supplied().get(item.item)
             return units is None or item.stock + item.held < units + deducted(item)
 
-        shortfall = partial(added_shortfall, self._client)
-        return self._plan(self._stored(), has_sales=has_sales, shortfall=shortfall)
+        shortfall = partial(forecast, self._client)
+        plan = self._plan(self._stored(), has_sales=has_sales, shortfall=shortfall)
+        steps_of(plan.writes, plan.rooms)  # a dry run fails too
+        return plan
 
     def _stored(self) -> dict[str, ReadItem]:
         return {each.item: each for each in self._client.items()}
@@ -54,52 +65,80 @@ class ItemImport:
     def _supplied(self) -> dict[str, int]:
         """Each item's first stock plus its restocks, as far as the store's audit responds."""
         units: dict[str, int] = {}
-        query = "limit=1000"
         with suppress(StoreError):
-            while query:
-                page = self._client.get(f"/v1/audit?{query}", _AUDIT_S)
-                for each in page.get("items", ()):
-                    units[each["item"]] = each["first"] + each["restocked"]
-                query = f"limit=1000&after={page['next']}" if page.get("next") else ""
+            for each in self._audited():
+                units[each["item"]] = each["first"] + each["restocked"]
         return units
 
-    def _replanned(self, pending: Sequence[ItemWrite]) -> list[ItemWrite]:
-        """The pending writes after a conflict. A new comparison alone would also undo the sales
-        and edits since the first one, without a warning."""
+    def _audited(self) -> Iterator[dict[str, Any]]:
+        query = "limit=1000"
+        while query:
+            page = self._client.get(f"/v1/audit?{query}", _AUDIT_S)
+            yield from page.get("items", ())
+            query = f"limit=1000&after={page['next']}" if page.get("next") else ""
+
+    def _versions(self, names: list[str]) -> dict[str, Version]:
+        found = {}
+        for entry in takewhile(lambda each: each.get("revision"), sales_of(self._client, names)):
+            item = item_from(entry["item"])
+            found[item.item] = version_of(item, entry["sold"] + item.held, entry["revision"])
+            self.on_compared(len(found), len(names))
+        if missing := {*names} - found.keys():  # below feature level 6
+            stored = self._stored()
+            for each in filter(lambda each: each["item"] in missing, self._audited()):
+                item = replace(stored[each["item"]], stock=each["stock"], held=each.get("held", 0))
+                found[item.item] = version_of(item, each["bought"])
+        if len(found) < len(names):
+            raise StoreError("cannot compare the edited items: the store's audit is unavailable")
+        return found
+
+    def _replanned(self, pending: Iterable[ItemWrite]) -> ImportPlan:
+        """The pending writes after a conflict. Unless the rows have records, a new comparison alone
+        would also undo the sales and edits since the first one, without a warning."""
         stored, writes = self._stored(), []
-        fresh = {each.item: each for each in self._plan(stored).writes}
+        plan = self._plan(stored)
+        fresh = {each.item: each for each in plan.writes}
         for write in pending:
             now = stored.get(write.item)
-            if now and not write.before:
+            if (now and not write.before) or write.item in plan.revisions:
                 writes += [fresh[write.item]] if write.item in fresh else []
             elif now and now.stock + write.request().get("restock", 0) < 0:
                 writes.append(ItemWrite(write.item, write.values | {"stock": 0}, now))
             else:
                 writes.append(write)
-        return _in_valid_order(writes)
+        return replace(plan, writes=writes)
 
     def apply(self, plan: ImportPlan, progress: Callable[[int, int], None]) -> None:
         """Write the plan, reporting the items done and their total. Raises as `plan`."""
-        pending, conflicts = _in_valid_order(plan.writes), 0
+        pending, conflicts = steps_of(plan.writes, plan.rooms), 0
         while pending:
-            batch = _first_batch(pending[: self._batch_items])
-            send = self._client.change_items if batch[0].before else self._client.create_items
+            steps = _first_batch(pending, self._batch_items)
+            batch = list(chain(*steps))
             try:
-                results = send(each.request() for each in batch)
-                if corrections := list(_corrections(batch, results)):
-                    self._client.change_items(corrections)
+                self._send(batch, plan.revisions)
             except RejectedError as error:
-                if error.status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and len(batch) > 1:
+                if error.status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and len(steps) > 1:
                     self._batch_items = len(batch) // 2
                 elif error.reason in _CONFLICTS and conflicts < MAX_CONFLICTS:
-                    conflicts += 1  # another client created an item or bought the last units
-                    pending = self._replanned(pending)
+                    conflicts += 1  # another client wrote an item or bought the last units
+                    plan = self._replanned(chain(*pending))
+                    pending = steps_of(plan.writes, plan.rooms)
                 else:
                     raise
                 continue
             self.written += batch
-            pending, conflicts = pending[len(batch) :], 0
-            progress(len(self.written), len(self.written) + len(pending))
+            pending, conflicts = pending[len(steps) :], 0
+            progress(len(self.written), len(self.written) + sum(map(len, pending)))
+
+    def _send(self, batch: Sequence[ItemWrite], revisions: Mapping[str, str]) -> None:
+        requests = [each.request() for each in batch]
+        for request in requests:
+            if revision := revisions.get(request["item"]):
+                request["if_revision"] = revision
+        send = self._client.change_items if batch[0].before else self._client.create_items
+        corrections = _corrections(batch, send(requests))
+        if unguarded := [each for each in corrections if not revisions.get(each["item"])]:
+            self._client.change_items(unguarded)
 
 
 def _corrections(
@@ -113,26 +152,16 @@ def _corrections(
                 yield ItemWrite(write.item, {"stock": stock}, result).request()
 
 
-def _in_valid_order(writes: Sequence[ItemWrite]) -> list[ItemWrite]:
-    """An order in which the store accepts the writes wherever a batch ends. An item gets `uses`
-    only after the items that it names exist and use nothing, and after its own users have left.
-    Otherwise, updates come first."""
-
-    def rank(write: ItemWrite) -> tuple[bool, bool, bool]:
-        if not write.values.get("uses"):
-            return False, write.before is None, False
-        return True, write.before is None, not getattr(write.before, "uses", None)
-
-    return sorted(writes, key=rank)
-
-
-def _first_batch(writes: Sequence[ItemWrite]) -> Sequence[ItemWrite]:
-    """The leading writes of one kind that fit into a request."""
-    size = 0
-    for index, each in enumerate(writes):
-        size += len(json.dumps(each.request())) + len(", ")
-        if each.before:  # the event and the response repeat the unchanged texts
-            size += len((each.before.title + each.before.topic).encode())
-        if size > MAX_BATCH_BYTES or bool(each.before) != bool(writes[0].before):
-            return writes[:index]
-    return writes
+def _first_batch(steps: Sequence[Step], max_items: int) -> Sequence[Step]:
+    """The first step, and the following ones of its kind that fit into a request."""
+    size = count = 0
+    for index, step in enumerate(steps):
+        count += len(step)
+        for each in step:
+            size += len(json.dumps(each.request())) + len(", ")
+            if each.before:  # the event and the response repeat the unchanged texts
+                size += len((each.before.title + each.before.topic).encode())
+        is_other_kind = bool(step[0].before) != bool(steps[0][0].before)
+        if index and (size > MAX_BATCH_BYTES or count > max_items or is_other_kind):
+            return steps[:index]
+    return steps

@@ -27,7 +27,7 @@ def rule_changes(
     for name in changed:
         if toggles and name == "on_sale":
             continue
-        if not values[name]:
+        if values[name] is None or values[name] is False:  # a capacity can be 0
             yield f"the import clears {name}"
         elif name == "on_sale":
             yield "the import sets on_sale, so the item will sell during its sale window"

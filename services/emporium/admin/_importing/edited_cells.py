@@ -1,0 +1,199 @@
+"""Compares three versions of each cell of an export: as recorded, in the file and in the store."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, Final, NamedTuple
+
+from emporium.admin._importing.converted_ids import ConvertedIds
+from emporium.admin._importing.earlier_sales import deducted
+from emporium.client.catalog import ReadItem
+from emporium.contracts._attribute_kinds import json_values
+from emporium.contracts._attributes import ITEM_ATTRIBUTES
+from emporium.contracts._spreadsheet import is_converted
+from emporium.contracts.activity import InitialItem
+from emporium.contracts.limits import ITEM_ID
+from emporium.editions.item_files.amounts import readings
+from emporium.editions.item_files.drafts import ItemFile, ItemSource
+from emporium.ledger._item_export import (
+    DEFAULTS,
+    RECORD_COLUMN,
+    RowRecord,
+    fields_of,
+    parse_record,
+    supply_of,
+)
+
+_KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES}
+_NUMERIC: Final = re.compile(r"\W*\d[\W\d]*(?:[ap]m)?", re.IGNORECASE)
+
+
+class Version(NamedTuple):
+    """An item with its `supply_of` and revision, which is empty below feature level 6."""
+
+    item: ReadItem
+    supply: int
+    revision: str
+
+
+Versions = Callable[[list[str]], Mapping[str, Version]]
+
+
+def version_of(item: ReadItem, ordered: int, revision: str = "") -> Version:
+    """`ordered` counts the item's held and confirmed units."""
+    return Version(item, supply_of(item.stock, ordered, deducted(item)), revision)
+
+
+class _Row(NamedTuple):
+    line: int
+    record: RowRecord | None  # None unless it is intact and belongs to this item
+    edited: dict[str, Any]
+
+
+class Edits:
+    """The edits of an export. `values` has what to write to each existing item, and is empty for a
+    file without records. `versions` has the edited items as they were compared."""
+
+    def __init__(self, file: ItemFile, *, set_stock: bool) -> None:
+        self._file, self._set_stock = file, set_stock
+        self.values: dict[str, dict[str, Any]] = {}
+        self.versions: Mapping[str, Version] = {}
+        self.conflicts: list[tuple[int, str]] = []
+        self.warnings: dict[str, list[int]] = defaultdict(list)
+
+    def compare(self, stored: Mapping[str, ReadItem], versions: Versions) -> None:
+        """Fill the attributes."""
+        rows = {}
+        for item, source in zip(self._file.items, self._file.sources, strict=True):
+            cells, before = self._file.exported.get(source.line), stored.get(item.item)
+            if cells and not _names_agree(cells.name, item.item):
+                cause = f"the name is {cells.name!r}; make id and name equal, or empty the name"
+                self.conflicts.append((source.line, f"{item.item}: {cause}"))
+            elif cells and before and cells.record is not None:
+                rows[item.item] = self._row(item, source, parse_record(cells.record), before)
+        self.versions = versions([name for name, row in rows.items() if row.edited])
+        for name, row in rows.items():
+            values = self.values[name] = {}
+            for cause in self._merge(row, self.versions[name], values) if row.edited else ():
+                self.conflicts.append((row.line, f"{name}: {cause}"))
+
+    def _row(
+        self, item: InitialItem, source: ItemSource, record: RowRecord | None, before: ReadItem
+    ) -> _Row:
+        line, fields, now = source.line, fields_of(item) | {"stock": item.stock}, _fields(before)
+        given = {name: fields[name] for name in source.given}
+        if record is None or not record.had("item", item.item):
+            return _Row(line, None, _differing(given, now))
+        cells, edited = self._file.exported[line], {}
+        if "capacity" in self._file.columns:
+            given.setdefault("capacity", None)
+        for name in filter(DEFAULTS.__contains__, self._file.columns):
+            if name not in given:
+                if now[name] != "":
+                    self.warnings[f"{name} is empty, so it is kept"].append(line)
+            elif record.had(name, given[name]):
+                if not record.had(name, now[name]):
+                    self.warnings[f"{name} was not edited, so the store's is kept"].append(line)
+            elif _is_garbled(now[name], given[name]):
+                cause = f"a spreadsheet seems to have converted the {name}, so it is kept"
+                self.warnings[f"{cause}; change it with `emporium edit-item`"].append(line)
+            else:
+                edited[name] = given[name]
+        if item.stock != record.stock if "stock" in given else _differs(cells.stock, record.stock):
+            edited["stock"] = item.stock
+        elif "stock" in self._file.columns and not cells.stock and fields["capacity"] is None:
+            self.warnings["stock is empty, so it is kept"].append(line)
+        if _differs(cells.held, record.held):
+            self.conflicts.append((line, f"{item.item}: held cannot be edited; orders set it"))
+        return _Row(line, record, edited)
+
+    def _merge(self, row: _Row, version: Version, values: dict[str, Any]) -> Iterator[str]:
+        """Add the row's edits to `values`, and yield its conflicts."""
+        now = _fields(version.item)
+        different = _differing(row.edited, now)
+        if row.record is None:
+            if different.get("stock") == version.supply:  # an earlier run has created the item
+                del different["stock"]
+            if different:
+                yield (
+                    f"the item exists with another {' and '.join(different)}, and the cell"
+                    f" `{RECORD_COLUMN}` is empty, corrupt or from another row"
+                )
+            return
+        different.pop("stock", None)
+        if different.get("capacity", 0) is None and getattr(version.item, "uncounted_units", 0):
+            yield "the capacity cannot be removed while the item is overfull"
+        for name, new in different.items():
+            if not row.record.had(name, now[name]):
+                yield f"{name} was edited, but has also changed in the store"
+            elif name == "price" and new in {100 * now[name], 1000 * now[name]}:
+                yield "the price seems to have lost its decimal mark; if not, use `emporium price`"
+            else:
+                values[name] = _KINDS[name].to_json(new) if name in _KINDS else new
+        if "stock" in row.edited and (cause := self._merge_stock(row, row.record, version, values)):
+            yield cause
+
+    def _merge_stock(
+        self, row: _Row, record: RowRecord, version: Version, values: dict[str, Any]
+    ) -> str:
+        """Like `_merge`. Holds come and go, so only sales, refunds and restocks conflict."""
+        item, new = version.item, row.edited["stock"]
+        added, unsold = new - record.stock, item.stock + item.held
+        if row.edited.get("capacity") is not None:
+            self.warnings["the edited capacity overrides the edited stock"].append(row.line)
+        elif _fields(item)["capacity"] is not None or not record.had("capacity", None):
+            return "stock was edited, but the capacity determines it; edit the capacity instead"
+        elif version.supply == record.supply + added or unsold == new + record.held:
+            return ""  # it has been imported already
+        elif not self._set_stock:
+            values["stock"] = new  # the plan counts and drops it
+            self.warnings["stock was edited, but is kept without --set-stock"].append(row.line)
+        elif (version.supply, unsold) == (record.supply, record.stock + record.held):
+            if item.stock + added < 0:
+                return f"stock was edited to {new:,}, but {item.held:,} units are held now"
+            values["stock"] = item.stock + added
+        elif item.stock != new:
+            return (
+                f"stock was edited from {record.stock:,} to {new:,}, but the item has had sales or"
+                f" restocks since, and has {item.stock:,} now"
+            )
+        return ""
+
+
+def _fields(item: ReadItem) -> dict[str, Any]:
+    own = {"title": item.title.strip(), "topic": item.topic.strip(), "price": item.price}
+    return own | {"stock": item.stock} | json_values(item, ITEM_ATTRIBUTES)
+
+
+def _differing(values: Mapping[str, Any], now: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in values.items() if value != now[name]}
+
+
+def _differs(cell: str, number: int) -> bool:
+    return cell not in {"", str(number)} and number not in readings(cell).values()
+
+
+def _is_garbled(old: object, new: object) -> bool:
+    """Whether a text has been saved in an encoding that lacks its letters, or as a number."""
+    if not (isinstance(old, str) and isinstance(new, str)) or old == new:
+        return False
+    if _NUMERIC.fullmatch(old) and _NUMERIC.fullmatch(new) and not is_converted(old):
+        digits, saved = (re.sub(r"\D", "", each).strip("0") for each in (old, new))
+        return digits == saved and not old.isdigit()
+    if "?" not in new or old.isascii():
+        return False
+    kept, saved = (re.sub(r"[^ ->@-~]+", "?", each) for each in (old, new))
+    return kept == saved and new.count("?") > old.count("?")
+
+
+def _names_agree(name: str, item: str) -> bool:
+    """Whether the unprotected `name` is the id, or what a spreadsheet can make of it."""
+    if name in {"", item}:
+        return True
+    if not is_converted(item):
+        return False
+    if item.isalpha() or not ITEM_ID.fullmatch(name):  # such as WAHR, 1/2/26 or 1E+12
+        return True
+    return bool(ConvertedIds([ReadItem(item, "", "", 0, 0, 0, cached=False)]).original(name, ""))

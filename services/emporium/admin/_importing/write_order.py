@@ -1,0 +1,62 @@
+"""Orders an import's writes so that the store is valid and safe wherever a batch ends."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Sequence
+
+from emporium.admin._importing.import_plan import ItemWrite
+from emporium.contracts.shop_limits import MAX_EDITED_ITEMS
+from emporium.local.errors import LocalError
+
+Step = list[ItemWrite]
+"""Writes that must be in one batch."""
+
+
+def steps_of(writes: Sequence[ItemWrite], rooms: Collection[str]) -> list[Step]:
+    """`rooms` are the items that have or get a capacity. Their changes come first, after the new
+    items that they need, so that no sale opens before its room is right. Raises LocalError."""
+    moves = list(_moves([each for each in writes if each.before], rooms))
+    moved = {each.item for step in moves for each in step}
+    needed = {used for step in moves for each in step for used in each.values.get("uses") or ()}
+    rest = sorted((each for each in writes if each.item not in moved), key=_rank)
+    return [
+        *([each] for each in rest if each.item in needed),
+        *moves,
+        *([each] for each in rest if each.item not in needed),
+    ]
+
+
+def _moves(updates: Sequence[ItemWrite], rooms: Collection[str]) -> Iterator[Step]:
+    """The updates that changes of `uses` connect to each room. Half of a swap would free the seats
+    that the other half needs."""
+    by_item, neighbors = {each.item: each for each in updates}, defaultdict(list)
+    for each in updates:
+        if "uses" in each.values:
+            for used in (*(each.values["uses"] or ()), *(getattr(each.before, "uses", ()) or ())):
+                neighbors[used].append(each.item)
+                neighbors[each.item].append(used)
+    seen = set()
+    for room in sorted(rooms):
+        step, pending = [], [room]
+        while pending:
+            if (name := pending.pop()) not in seen:
+                seen.add(name)
+                pending += neighbors[name]
+                step += [by_item[name]] if name in by_item else []
+        if len(step) > MAX_EDITED_ITEMS:
+            raise LocalError(
+                f"{len(step):,} items would have to change at once, because they share rooms such"
+                f" as {room}; the limit is {MAX_EDITED_ITEMS:,}",
+                "close all sales in these rooms, import the rows in parts, and then open the sales",
+            )
+        if step:
+            yield step
+
+
+def _rank(write: ItemWrite) -> tuple[bool, bool, bool]:
+    """An item gets `uses` only after the items that it names exist and use nothing, and after its
+    own users have left. Otherwise, updates come first."""
+    if not write.values.get("uses"):
+        return False, write.before is None, False
+    return True, write.before is None, not getattr(write.before, "uses", None)
