@@ -2,7 +2,14 @@
 
 from __future__ import annotations
 
-from emporium.frontend.api import _availability, _order_reports, _sales, json_schemas, responses
+from emporium.frontend.api import (
+    _availability,
+    _item_export,
+    _order_reports,
+    _sales,
+    json_schemas,
+    responses,
+)
 from emporium.frontend.api._order_reports import OrderHistory
 from emporium.frontend.api.openapi_blocks import (
     READER,
@@ -52,7 +59,16 @@ def paths() -> Document:
         "Number",
         security=READER,
     )
+    items = operation(
+        "exportItems",
+        "List items as CSV for editing (read token)",
+        answers({200: body("A page of the file", "ItemExportPage")}, 401, 409),
+        "AfterItem",
+        description="Join the `csv` of all pages. `emporium import` applies only edited cells.",
+        security=READER,
+    )
     return {
+        _item_export.ROUTE: {"get": items},
         _availability.ROUTE: {"get": availability},
         "/v1/sales": {"get": sales},
         _order_reports.CSV_ROUTE: {"get": export},
@@ -63,5 +79,9 @@ def paths() -> Document:
 def schemas() -> Document:
     """Their response bodies."""
     return json_schemas.components(
-        _sales.Sales, responses.Item, OrderHistory, _availability.AvailabilityList
+        _item_export.ItemExportPage,
+        _sales.Sales,
+        responses.Item,
+        OrderHistory,
+        _availability.AvailabilityList,
     )
