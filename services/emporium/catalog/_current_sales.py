@@ -69,7 +69,7 @@ class CurrentSalesIndex:
         scheduled = islice(merge(*(each.scheduled for each in blocks)), MAX_SCHEDULED)
         names = chain(
             islice(problems, MAX_PROBLEMS),
-            [name for each in blocks for name in each.open][-MAX_OPEN:],
+            reversed([name for each in blocks for name in each.open][-MAX_OPEN:]),
             (name for _, _, name in scheduled),
         )
         return CurrentSales(tuple(names), sum(each.open_items for each in blocks))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from emporium.catalog._capacity import taken_by
 from emporium.catalog.inventory import Inventory, Item, details_of, text_hash
 from emporium.contracts._attributes import ITEM_ATTRIBUTES
-from emporium.contracts._reports import FiguresReport, ItemFigures
+from emporium.contracts._reports import FiguresReport, ItemFigures, OccupancyReport
 from emporium.contracts.catalog_requests import ItemMissing
 from emporium.ledger.json_text import dump
 
@@ -25,7 +25,7 @@ def revision_of(item: Item) -> str:
 
 
 def figures_of(
-    inventory: Inventory, names: tuple[str, ...], index: int
+    inventory: Inventory, names: tuple[str, ...], index: int, *, occupancy: bool = False
 ) -> FiguresReport | ItemMissing:
     """The items at the log index `index`, and then those that they use."""
     for name in names:
@@ -33,11 +33,12 @@ def figures_of(
             return ItemMissing(name, index)
     used = [each for name in names for each in inventory.with_used(name)]
     items = [inventory[name] for name in dict.fromkeys([*names, *used])]
-    return FiguresReport(
-        tuple(
-            ItemFigures(
-                details_of(item, index), item.bought - item.held, taken_by(item), revision_of(item)
-            )
-            for item in items
+    figures = tuple(
+        ItemFigures(
+            details_of(item, index), item.bought - item.held, taken_by(item), revision_of(item)
         )
+        for item in items
     )
+    if occupancy:
+        return OccupancyReport(figures, {i.item: inventory.occupied(i.item) for i in items})
+    return FiguresReport(figures)

@@ -37,7 +37,7 @@ from emporium.contracts._housekeeping import LimitRejections
 from emporium.contracts._ledger_rows import ROWS_LEVEL, RowTaken
 from emporium.contracts._offers import ReadOffers, offers_of
 from emporium.contracts._plain_purchases import as_cart
-from emporium.contracts._reports import FindCurrentSales, ReadFigures
+from emporium.contracts._reports import FindCurrentSales, ReadFigures, ReadOccupancy
 from emporium.contracts.activity import ReplicaResynced, StockChecked
 from emporium.contracts.catalog_requests import (
     BUY,
@@ -155,6 +155,7 @@ class CatalogService:
             FindOutcome: self._read,
             AskLedgerLength: self._read,
             ReadFigures: self._read,
+            ReadOccupancy: self._read,
             FindCurrentSales: self._find_current_sales,
             ReadOffers: self._read_offers,
             **dict.fromkeys(audit_queries.QUERIES, self._audit),
@@ -607,7 +608,8 @@ class CatalogService:
             case FindOutcome(request_id=request_id):
                 return self._with_row(self.state.outcome(request_id)) or NoOutcome(request_id)
             case ReadFigures(items=names):
-                return figures_of(self.state.inventory, names, applied)
+                occupancy = isinstance(query, ReadOccupancy)
+                return figures_of(self.state.inventory, names, applied, occupancy=occupancy)
             case AskLedgerLength():
                 return LedgerLength(self.state.ledger.length)
 

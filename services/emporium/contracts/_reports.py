@@ -117,6 +117,18 @@ class FiguresReport(Record, frozen=True):
     items: tuple[ItemFigures, ...]
 
 
+class ReadOccupancy(ReadFigures, frozen=True):
+    """Like ReadFigures. Responses: OccupancyReport, ItemMissing."""
+
+    min_level: ClassVar[int] = 7
+
+
+class OccupancyReport(FiguresReport, frozen=True):
+    """Adds the occupied units of each item, even if it has no capacity."""
+
+    occupied: dict[str, int]
+
+
 class FindCurrentSales(Record, frozen=True):
     """Ask the catalog which items need the staff's attention now. Response: CurrentSales."""
 

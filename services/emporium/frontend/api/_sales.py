@@ -5,7 +5,7 @@ Class names and docstrings are published in the OpenAPI document.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Annotated, Final, Literal
 
 from flask import Blueprint
@@ -18,7 +18,9 @@ from emporium.contracts._reports import (
     FiguresReport,
     FindCurrentSales,
     ItemFigures,
+    OccupancyReport,
     ReadFigures,
+    ReadOccupancy,
     ReadSales,
     SalesReport,
 )
@@ -100,13 +102,15 @@ class SalesSeries(Struct):
 class ItemSales(Struct):
     """An item, with its units in confirmed orders, including those that other items used.
     `taken` has the units of other items that its held and confirmed orders took. `revision` changes
-    with edits and restocks, but not with orders. Both are null below feature level 6."""
+    with edits and restocks, but not with orders. Both are null below feature level 6. From level 7,
+    `occupied` counts its own and its users' held and confirmed units, even without a capacity."""
 
     item: responses.Item
     sold: int
     revenue: int | None
     taken: dict[str, int] | None
     revision: str | None
+    occupied: int | UnsetType = UNSET
 
 
 class Sales(Struct):
@@ -148,20 +152,17 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             first, whole = ({}, False) if named else await _first_items(reader)
             names = named.split(",") if named else list(first)
             current = await _current_sales(reader) if select else None
-            leading = current.items if current else ()
+            leading = current.items if current and not whole else ()
             report = None
             if not named and not whole:
                 report = await report_on([*first, *leading])  # it also sums the notable items
                 names = list(dict.fromkeys([*report.notable, *names]))
                 del names[max(MIN_ITEMS, len(report.notable)) :]
             names = [*leading, *names]
-            is_exact = feature_level.known_enabled(dependencies.cluster, ReadFigures.min_level)
-            views = await (
-                _figures(reader, names) if is_exact else _with_used(reader, names, first)
-            )
+            views, occupied = await _figures(dependencies, names, first)
             if report is None or views.keys() - report.items.keys():  # it may lack a used item
                 report = await report_on(views)
-        sales = _document(report, views.values(), all_items=whole)
+        sales = _document(report, views.values(), occupied, all_items=whole)
         if current:
             sales.open_items = current.open_items
         return json_reply(sales, 200, NO_STORE)
@@ -184,14 +185,22 @@ async def _current_sales(reader: Reader) -> CurrentSales:
     return found
 
 
-async def _figures(reader: Reader, names: list[str]) -> dict[str, ItemFigures]:
-    """Like `_with_used`, at one instant."""
-    found = await reader.ask_async("catalog", ReadFigures(tuple(names)), LEADER_FIRST)
+async def _figures(
+    dependencies: FrontendDependencies, names: list[str], known: dict[str, ItemView]
+) -> tuple[Mapping[str, ItemFigures | ItemView], dict[str, int]]:
+    """Like `_with_used`, but from level 6 at one instant, and from 7 with the occupied units."""
+    for query in (ReadOccupancy, ReadFigures):
+        if feature_level.known_enabled(dependencies.cluster, query.min_level):
+            break
+    else:
+        return await _with_used(dependencies.reader, names, known), {}
+    found = await dependencies.reader.ask_async("catalog", query(tuple(names)), LEADER_FIRST)
     if isinstance(found, ItemMissing):
         raise errors.NotFound(f"there is no item {found.item}")
     if not isinstance(found, FiguresReport):
         raise errors.NotServing("the catalog returned no result")
-    return {each.view.item: each for each in found.items}
+    occupied = found.occupied if isinstance(found, OccupancyReport) else {}
+    return {each.view.item: each for each in found.items}, occupied
 
 
 async def _with_used(
@@ -216,7 +225,11 @@ async def _with_used(
 
 
 def _document(
-    report: SalesReport, views: Iterable[ItemFigures | ItemView], *, all_items: bool
+    report: SalesReport,
+    views: Iterable[ItemFigures | ItemView],
+    occupied: dict[str, int],
+    *,
+    all_items: bool,
 ) -> Sales:
     complete = report.counted == report.rows
     items = []
@@ -226,6 +239,7 @@ def _document(
         else:
             entry = ItemSales(item_of(each), report.items[each.item][0], None, None, None)
         entry.revenue = report.items[entry.item.item][1] if complete else None
+        entry.occupied = occupied.get(entry.item.item, UNSET)
         items.append(entry)
     if not complete:
         return Sales(report.counted / report.rows, None, None, items, all_items)

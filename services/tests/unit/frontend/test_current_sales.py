@@ -72,7 +72,7 @@ def test_long_lists_keep_the_overfull_and_the_newest_items(frontend):
     change(shop, **{name: {"uses": ((f"hall-{name}", 1),)} for name in gigs})
     names, count = listed(frontend)
     assert (names[:2], count) == (["hall-gig-0", "hall-gig-29"], 30)
-    assert [name for name in names if name in gigs] == gigs[10:]
+    assert [name for name in names if name in gigs] == gigs[:9:-1]
 
 
 def test_only_an_edited_block_is_read_again(frontend):
@@ -93,3 +93,14 @@ def test_only_an_edited_block_is_read_again(frontend):
 def test_the_selection_is_validated(frontend, query):
     """It excludes `items`."""
     assert frontend.client.get(f"/v1/sales?{query}", headers=OPERATOR).json["field"] == "select"
+
+
+@pytest.mark.parametrize(("level", "occupied"), [(6, None), (7, 2)])
+def test_a_room_without_a_capacity_reports_its_guests(level, occupied):
+    """Three have moved out and two in. Staff see this before they convert the room."""
+    frontend = WiredFrontend(level=level)
+    create(frontend.shop, hall=(9, CLOSED), gig=(9, {"uses": HALL}))
+    frontend.shop.ask(cart(("gig", 3), ("a", 2)))
+    change(frontend.shop, gig={"uses": ()}, a={"uses": HALL})
+    (hall,) = frontend.client.get("/v1/sales?items=hall", headers=OPERATOR).json["items"]
+    assert (hall["sold"], hall.get("occupied")) == (3, occupied)
