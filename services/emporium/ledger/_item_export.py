@@ -50,6 +50,15 @@ class RowRecord(NamedTuple):
         """Whether the field had this value, which is in its stored form."""
         return self.hashes.get(_tag(name), "") == _hash_of(name, value)
 
+    def owner(self, ids: Mapping[str, str]) -> str:
+        """The recorded id if it is among `ids`, which come from `by_hash`; otherwise empty."""
+        return ids.get(self.hashes.get(_tag("item"), ""), "")
+
+
+def by_hash(ids: Iterable[str]) -> dict[str, str]:
+    """See `RowRecord.owner`."""
+    return {_hash_of("item", each): each for each in ids}
+
 
 def parse_record(cell: str) -> RowRecord | None:
     """The record in a cell, or None if it is missing or corrupt."""

@@ -21,6 +21,7 @@ from emporium.ledger._item_export import (
     DEFAULTS,
     RECORD_COLUMN,
     RowRecord,
+    by_hash,
     fields_of,
     parse_record,
     supply_of,
@@ -28,6 +29,7 @@ from emporium.ledger._item_export import (
 
 _KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES}
 _NUMERIC: Final = re.compile(r"\W*\d[\W\d]*(?:[ap]m)?", re.IGNORECASE)
+_ID_OF_A_VALUE: Final = re.compile(r"[\d.-]+(?:[ap]m-)?(?:[0-9a-f]{10})?|TRUE|FALSE")
 
 
 class Version(NamedTuple):
@@ -65,14 +67,21 @@ class Edits:
 
     def compare(self, stored: Mapping[str, ReadItem], versions: Versions) -> None:
         """Fill the attributes."""
+        if not self._file.exported:
+            return
         rows = {}
+        unlisted = by_hash(stored.keys() - {each.item for each in self._file.items})
         for item, source in zip(self._file.items, self._file.sources, strict=True):
-            cells, before = self._file.exported.get(source.line), stored.get(item.item)
-            if cells and not _names_agree(cells.name, item.item):
+            cells, before = self._file.exported[source.line], stored.get(item.item)
+            record = parse_record(cells.record or "")
+            if record and _is_converted_id(original := record.owner(unlisted), item.item):
+                cause = "a spreadsheet seems to have converted the id; enter it again, as text"
+                self.conflicts.append((source.line, f"{original}: {cause}"))
+            elif not _names_agree(cells.name, item.item):
                 cause = f"the name is {cells.name!r}; make id and name equal, or empty the name"
                 self.conflicts.append((source.line, f"{item.item}: {cause}"))
-            elif cells and before and cells.record is not None:
-                rows[item.item] = self._row(item, source, parse_record(cells.record), before)
+            elif before and cells.record is not None:
+                rows[item.item] = self._row(item, source, record, before)
         self.versions = versions([name for name, row in rows.items() if row.edited])
         for name, row in rows.items():
             values = self.values[name] = {}
@@ -175,13 +184,27 @@ def _differs(cell: str, number: int) -> bool:
     return cell not in {"", str(number)} and number not in readings(cell).values()
 
 
+def _is_protected(text: str) -> bool:
+    """Whether the export has an apostrophe before the text, or it is a plain integer."""
+    return is_converted(text) or text.isdigit()
+
+
+def _is_converted_id(old: str, new: str) -> bool:
+    """What else a spreadsheet converts, such as 3pm, depends on its language."""
+    return bool(old and not _is_protected(old) and _ID_OF_A_VALUE.fullmatch(new))
+
+
 def _is_garbled(old: object, new: object) -> bool:
     """Whether a text has been saved in an encoding that lacks its letters, or as a number."""
     if not (isinstance(old, str) and isinstance(new, str)) or old == new:
         return False
-    if _NUMERIC.fullmatch(old) and _NUMERIC.fullmatch(new) and not is_converted(old):
+    if _is_protected(old):
+        return False
+    if is_converted(new):  # such as TRUE for WAHR, or a date for "3. Mai"
+        return old.isalpha() if new.isalpha() else any(map(str.isdigit, old))
+    if _NUMERIC.fullmatch(old) and _NUMERIC.fullmatch(new):
         digits, saved = (re.sub(r"\D", "", each).strip("0") for each in (old, new))
-        return digits == saved and not old.isdigit()
+        return digits == saved
     if "?" not in new or old.isascii():
         return False
     kept, saved = (re.sub(r"[^ ->@-~]+", "?", each) for each in (old, new))
