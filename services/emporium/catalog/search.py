@@ -6,6 +6,7 @@ A block that lacks one of the words is skipped without being split.
 
 from __future__ import annotations
 
+import re
 import unicodedata
 from collections.abc import Iterator
 from typing import Final
@@ -16,6 +17,15 @@ PENDING_EDITS: Final = 32
 MAX_WORK: Final = 30_000_000
 """The bytes that one query may scan: several passes over 100,000 typical items."""
 _LINE_WORK: Final = 16  # the overhead of testing one line, in bytes
+# Other marks distinguish letters, as in Cyrillic, kana, Thai and Indic scripts.
+_ACCENTS: Final = re.compile(
+    r"[\u0300-\u036f\u0591-\u05c7\u064b-\u0652](?:"  # a mark comes first, for speed
+    r"(?<=[a-z\u00e0-\u02af\u03b1-\u03c9].)[\u0300-\u036f]*"  # on Latin and Greek letters
+    r"|(?<=\u0435\u0308)"  # Russian is usually written without these dots
+    r"|(?<=[\u05d0-\u05ea\u0621-\u064a].)[\u0591-\u05c7\u064b-\u0652]*)"  # Hebrew, Arabic vowels
+)
+_PLAIN: Final = dict(zip("øłđðħ\u0131æœþ", [*"olddhi", "ae", "oe", "th"], strict=True))
+"""The letters that Unicode does not decompose."""
 
 
 class SearchIndex:
@@ -52,7 +62,7 @@ class SearchIndex:
 
     def scan(self, text: str, topic: str, first: int) -> Iterator[tuple[list[int], int]]:
         """Yield, block by block, the positions from `first` on that match, and the position after
-        the block. The topic is compared ignoring case. Stops early after `MAX_WORK`."""
+        the block. The topic is compared like the words. Stops early after `MAX_WORK`."""
         words = sorted(dict.fromkeys(map(_normalized, text.split())), key=len, reverse=True)
         if topic:
             words.append(_normalized(f"\t{topic}\t"))
@@ -91,9 +101,13 @@ def _matches(block: str, words: list[str]) -> tuple[list[int], int]:
 
 
 def _normalized(text: str) -> str:
-    """Case-folded UTF-8 with one character per byte: a single emoji would otherwise quadruple the
-    memory of its block."""
+    """Case-folded UTF-8 without accents, with one character per byte: a single emoji would
+    otherwise quadruple the memory of its block."""
     text = text.casefold().replace("\n", " ")
     if text.isascii():
         return text
+    text = _ACCENTS.sub("", unicodedata.normalize("NFD", text))
+    for letter, plain in _PLAIN.items():
+        if letter in text:
+            text = text.replace(letter, plain)
     return unicodedata.normalize("NFC", text).encode("utf-8", "surrogatepass").decode("latin-1")

@@ -203,7 +203,10 @@ TOPIC: Final = Parameter[str](
     "topic", "query", TopicName, "The topic, matched exactly; all topics by default"
 )
 SEARCH: Final = Parameter[str](
-    "q", "query", ShortText, "Words that must all occur in the id, title or topic, ignoring case"
+    "q",
+    "query",
+    ShortText,
+    "Words that must all occur in the id, title or topic, ignoring case and accents",
 )
 CUSTOMER: Final = Parameter[str]("customer", "query", Customer, "Return this customer's orders")
 READ: Final = Parameter[str](

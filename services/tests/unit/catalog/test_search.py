@@ -1,5 +1,8 @@
 """Searching and paging the inventory."""
 
+from itertools import product
+from unicodedata import normalize
+
 import pytest
 
 from emporium.catalog import search
@@ -67,3 +70,22 @@ def test_edits_are_found_whether_or_not_their_block_was_rebuilt(inventory, count
     inventory.create(ItemState("new", "Bowl", "", 1, 1))
     assert inventory.search("plate", "", "", 0) == ([], "")
     assert ids(inventory.search("bowl", "", "", 2)) == [*names[::-1], "new"][:2]
+
+
+@pytest.mark.parametrize(
+    ("pairs", "equal"),
+    [
+        ("Crème/creme Straße/STRASSE Søren/soren Łódź/lodz Œuf/oeuf Ǽ/ae Đặng/dang", True),
+        ("İZMİR/izmir Kap\u0131/KAPI Καφές/ΚΑΦΕΣ Ёлка/елка שָׁלוֹם/שלום كِتَاب/كتاب", True),
+        ("мой/мои ガス/カス कुल/कल ข้าว/ขาว 한/하 ≠/= ñ/\u0303", False),
+    ],
+)
+def test_accents_are_ignored_unless_they_make_another_letter(pairs, equal):
+    """In the query and in the item, composed or not."""
+    for pair, step, form in product(pairs.split(), (1, -1), ("NFC", "NFD")):
+        title, text = normalize(form, pair).split("/")[::step]
+        found = Inventory()
+        found.create(ItemState("1", title, "Café", 1, 1))
+        found.create(ItemState("2", title, "Cafe", 1, 1))
+        assert ids(found.search(f"{normalize('NFC', title)} CAFÉ", "", "", 0)) == ["1", "2"]
+        assert ids(found.search(text, "Café", "", 0)) == ["1"] * equal, pair
