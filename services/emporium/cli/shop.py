@@ -7,13 +7,14 @@ import dataclasses
 import json
 import sys
 from collections import deque
+from itertools import islice
 from typing import Any
-from urllib.parse import urlencode
 
 from emporium.admin._importing.earlier_sales import DEDUCT, added_shortfall, notice
 from emporium.cli import shop_output
 from emporium.cli._amounts import amount, decimals_of, minor_units
 from emporium.cli._attribute_options import add_options, values_of
+from emporium.cli._order_search import indirect_orders, progress_line, scan
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
 from emporium.cli.store_client import (
@@ -23,11 +24,12 @@ from emporium.cli.store_client import (
     operator_of,
 )
 from emporium.client.catalog import item_from
-from emporium.client.http_client import Client, StoreError
+from emporium.client.http_client import Client
 from emporium.contracts._attributes import ITEM_ATTRIBUTES
 from emporium.contracts.catalog_requests import MOST_STOCK
 from emporium.contracts.limits import ITEM_ID, LAST_NUMBER
 from emporium.contracts.prices import format_price
+from emporium.contracts.shop_requests import ORDER_STATES
 from emporium.editions.money import LARGEST_CENTS, text_as_cents
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.ops.config.arguments import whole_number
@@ -76,6 +78,15 @@ def register(commands: Commands) -> None:
         type=nonempty_text,
         metavar="ID",
         help="list only this customer's orders (default: all customers)",
+    )
+    orders.add_argument(
+        "--item",
+        type=_item_id,
+        action="append",
+        help="list only orders with a line of this item; repeatable (default: all items)",
+    )
+    orders.add_argument(
+        "--state", choices=ORDER_STATES, help="list only orders in this state (default: all states)"
     )
     orders.add_argument(
         "--key",
@@ -164,36 +175,13 @@ def operate(
     return answer.body
 
 
-def _orders(store: Client, count: int) -> list[dict[str, Any]]:
-    """The newest orders, the newest first, page by page. Raises StoreError."""
-    found: list[dict[str, Any]] = []
-    before = 0
-    while len(found) < count:
-        limit = min(PAGE, count - len(found))
-        page = _page(store, f"/v1/ledger?before={before}&limit={limit}")
-        found += page["orders"]
-        if not page["next"]:
-            break
-        before = page["next"]
-    return found
-
-
-def _orders_of(store: Client, customer: str, count: int) -> list[dict[str, Any]]:
-    """A customer's newest orders, newest first. Raises StoreError."""
-    newest: deque[dict[str, Any]] = deque(maxlen=count)
-    after: int | None = 0
-    while after is not None:
-        page = _page(store, f"/v1/orders?{urlencode({'customer': customer, 'after': after})}")
-        newest.extendleft(page["orders"])
-        after = page.get("next")
-    return list(newest)
-
-
-def _page(store: Client, path: str) -> dict[str, Any]:
-    page = store.get(path)
-    if "orders" not in page:
-        raise StoreError(f"cannot list the orders: {page.get('detail')}")
-    return page
+def _orders(store: Client, count: int, filters: dict[str, str]) -> list[dict[str, Any]]:
+    """The newest orders, newest first. Raises StoreError."""
+    with progress_line() as progress:
+        if filters.get("customer"):  # `/v1/ledger` has this filter only from feature level 5 on
+            return list(deque(scan(store, filters, progress), maxlen=count))[::-1]
+        query = filters | {"limit": str(PAGE if any(filters.values()) else min(PAGE, count))}
+        return list(islice(scan(store, query, progress, newest_first=True), count))
 
 
 def show_items(arguments: argparse.Namespace, console: Console) -> int:
@@ -211,13 +199,18 @@ def show_items(arguments: argparse.Namespace, console: Console) -> int:
 def show_orders(arguments: argparse.Namespace, console: Console) -> int:
     """Print the newest orders, the newest first."""
     number, customer, key = map(vars(arguments).get, ("number", "customer", "key"))
+    items, state = vars(arguments).get("item") or [], vars(arguments).get("state")
+    if number and (items or state):
+        raise CommandLineError("--item and --state cannot be combined with an order NUMBER")
     if number:
         return _show_order(arguments, console)
     if key:
         raise CommandLineError("--key needs an order NUMBER")
     with operator_of(arguments) as store:
-        last = arguments.last
-        orders = _orders_of(store, customer, last) if customer else _orders(store, last)
+        for text in indirect_orders(store, items).values():
+            Console(sys.stderr).line(f"warning: {text}")
+        filters = {"customer": customer or "", "item": ",".join(items), "state": state or ""}
+        orders = _orders(store, arguments.last, filters)
         decimals = decimals_of(store)
     if arguments.json:
         console.line(json.dumps(orders, indent=1))

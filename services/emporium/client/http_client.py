@@ -279,7 +279,7 @@ class Client(FrontendPool):
         deadline_s: float | None = None,
     ) -> list[ReadItem]:
         """Up to `limit` items whose id, title or topic contain every word of `text`, ignoring
-        case. Raises StoreError."""
+        case and accents. Raises StoreError."""
         page_size = min(limit, MAX_PAGE_ITEMS) if limit else None
         query = _given(read=read, q=text.strip() or None, topic=topic or None, limit=page_size)
         with self._within(deadline_s):
@@ -309,16 +309,22 @@ class Client(FrontendPool):
         raise StoreError(f"order {number}: {responses.describe(answer)}")
 
     def orders(
-        self, deadline_s: float | None = None, *, customer: str | None = None, after: int = 0
+        self,
+        deadline_s: float | None = None,
+        *,
+        customer: str | None = None,
+        after: int = 0,
+        item: str | Iterable[str] | None = None,
+        state: Literal["held", "confirmed", "cancelled", "expired"] | None = None,
     ) -> list[Order]:
-        """The orders with numbers above `after`, optionally of one customer. It needs a token.
-        Raises StoreError."""
+        """The orders with numbers above `after`, optionally of one customer, in one state, or with
+        a line of an item (or of any of up to 25). It needs a token. Raises StoreError."""
+        items = item if item is None or isinstance(item, str) else ",".join(item)
+        filters = _given(customer=customer, item=items, state=state)
         found: list[Order] = []
         with self._within(deadline_s):
             while True:
-                page, _ = self._read(
-                    f"/v1/orders?{urlencode(_given(after=after, customer=customer))}"
-                )
+                page, _ = self._read(f"/v1/orders?{urlencode({'after': after} | filters)}")
                 found += map(order_from, page["orders"])
                 # Earlier releases have no `next`; their list ends with an empty page.
                 following = page.get("next", found[-1].number if page["orders"] else None)

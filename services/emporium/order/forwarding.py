@@ -12,6 +12,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from emporium.contracts._order_selection import SelectOrders
 from emporium.contracts._reports import Report
 from emporium.contracts.failures import OutcomeUnknown, Overloaded, Unavailable
 from emporium.contracts.order_requests import OrdersSince, Purchase, ReadOrder
@@ -29,7 +30,15 @@ BUFFER_MS = 1_000.0  # as long as a leadership transfer may queue (PROTOCOL 2.4)
 BUFFER_LIMIT = 1_024
 
 Forwardable = (
-    Purchase | PlaceOrder | SettleOrder | ReadOrder | OrdersSince | ListOrders | ReadFeed | Report
+    Purchase
+    | PlaceOrder
+    | SettleOrder
+    | ReadOrder
+    | OrdersSince
+    | ListOrders
+    | ReadFeed
+    | Report
+    | SelectOrders
 )
 
 

@@ -15,6 +15,7 @@ from emporium.contracts import _reports, shop_limits
 from emporium.contracts import shop_requests as shop
 from emporium.contracts._extended import later_of, released_type
 from emporium.contracts._ledger_rows import LedgerRows
+from emporium.contracts._order_selection import SelectOrders
 from emporium.contracts.activity import ReplicaResynced
 from emporium.contracts.catalog_requests import (
     SIDES,
@@ -125,6 +126,7 @@ class OrderService(Prefetching):
             _reports.ListNewest: reads.read_current,
             _reports.ListOrdersAt: reads.read_current,
             _reports.ReadSales: reads.read_sales,
+            SelectOrders: reads.select_orders,
             shop.AwaitFeed: reads.await_feed,
             ReadOrder: self._lookups.read,
             OrdersSince: self._lookups.read,

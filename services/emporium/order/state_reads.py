@@ -9,6 +9,9 @@ from __future__ import annotations
 from collections.abc import Generator
 from typing import Any, Final
 
+from msgspec.structs import replace
+
+from emporium.contracts._order_selection import SelectOrders
 from emporium.contracts._reports import (
     ListNewest,
     ListOrdersAt,
@@ -28,6 +31,7 @@ from emporium.contracts.shop_requests import (
     OrderList,
     ReadFeed,
 )
+from emporium.ledger._order_scan import OrderScan
 from emporium.ledger._sales_tally import SalesTally
 from emporium.ledger.event_feed import read_feed
 from emporium.ledger.order_book import OrderBook
@@ -41,6 +45,9 @@ from emporium.replication.effects import READY, Answer, Request
 
 MAX_WAIT_MS: Final = 60_000
 _COUNT_MS: Final = 400.0  # then a sales report says how far the count has got
+_SCAN_MS: Final = 200.0
+_SCAN_STEPS: Final = 256
+"""A selection of orders returns a short page at either limit."""
 
 
 class StateReads:
@@ -65,6 +72,22 @@ class StateReads:
         """Reply to a list of orders, ReadHistory or ReadFeed linearizably."""
         reply = yield from self._record_all(context, request)
         return reply or HeldReply(self._found(request.payload))
+
+    def select_orders(self, context: Context, request: Request) -> Steps:
+        """Reply to SelectOrders."""
+        if reply := (yield from self._record_all(context, request)):
+            return reply
+        query: SelectOrders = request.payload
+        if (at := self._position(query)) is None:
+            return HeldReply(CursorInvalid())
+        query = replace(query, limit=_page_limit(query.limit), position=at[0], chain=at[1])
+        scan = OrderScan(self._state.orders, query)
+        until = min(context.now + _SCAN_MS, request.deadline)
+        for _ in range(_SCAN_STEPS):
+            if scan.step(self._state.orders) or context.now >= until:
+                break
+            yield WaitForStep(context.now)
+        return HeldReply(scan.page())
 
     def read_sales(self, context: Context, request: Request) -> Steps:
         """Reply to ReadSales. The rows since the last report are counted a page per step."""
@@ -132,7 +155,7 @@ class StateReads:
                 return OrderMissing(query.number)
             records = book.history(placed)
             return OrderHistory(tuple((order_change_of(n).state, n.stamp) for n in records))
-        limit = query.limit if 0 < query.limit < PAGE_ORDERS else PAGE_ORDERS
+        limit = _page_limit(query.limit)
         if isinstance(query, ListNewest):
             return OrderList(*book.newest(query.customer, query.before, limit), ledger.orders)
         if isinstance(query, ListOrdersAt):
@@ -141,8 +164,17 @@ class StateReads:
 
     def _orders_at(self, query: ListOrdersAt, limit: int) -> OrdersAt | CursorInvalid:
         ledger = self._state.orders
-        at = (query.position, query.chain) if query.position else (ledger.length, ledger.chain)
-        if not ledger.holds(*at):
+        if (at := self._position(query)) is None:
             return CursorInvalid()
         page = OrderBook(ledger, at[0]).page(query.after, limit, query.customer)
         return OrdersAt(*page, ledger.orders, *at)
+
+    def _position(self, query: ListOrdersAt | SelectOrders) -> tuple[int, str] | None:
+        """The row and hash that the query shows, unless they belong to another history."""
+        ledger = self._state.orders
+        at = (query.position, query.chain) if query.position else (ledger.length, ledger.chain)
+        return at if ledger.holds(*at) else None
+
+
+def _page_limit(limit: int) -> int:
+    return limit if 0 < limit < PAGE_ORDERS else PAGE_ORDERS

@@ -67,6 +67,11 @@ def test_export(store, tmp_path):
         ("confirmed", False),
         ("held", True),
     ]
+    for row in details:
+        found = level_3.call(level_3.sender(store), f"GET /v1/orders/{row['order_no']}/history")
+        times = {each["state"]: each["at"] for each in found["history"]}
+        expected = [(f"{each}_at", times.get(each, "")) for each in ("confirmed", "cancelled")]
+        assert list(row.items())[-2:] == expected
     assert {row["customer"] for row in details} == {f"'{level_3.CUSTOMER}"}
     assert not (tmp_path / "order0/order_details.csv").stat().st_mode & 0o077
     ticket = {"name": "ticket", "stock": "6", "held": "2", "limit_per_customer": "4"}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from array import array
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, get_args
@@ -15,6 +16,7 @@ from emporium.contracts._used_items import as_ordered
 from emporium.contracts.catalog_requests import LedgerRecord, Order, Sale
 from emporium.contracts.csv_table import Table, csv_lines
 from emporium.contracts.events import (
+    CANCELLED,
     CONFIRMED,
     EXPIRED,
     HELD,
@@ -37,18 +39,22 @@ DETAILS: Final = Table(
         *("state", "customer", "committed_at", "expires_at"),
     ),
 )
+TIME_COLUMNS: Final = ("confirmed_at", "cancelled_at")
 _STATES: Final[tuple[OrderStatus, ...]] = get_args(OrderStatus)
 _PAGE_ROWS: Final = 10_000
 
 
 class OrderHistory:
     """Scans the ledger for the states first, which avoids an index lookup for each order and takes
-    one byte per order."""
+    17 bytes per order."""
 
     def __init__(self, ledger: Ledger, progress: Callable[[str], None]) -> None:
         self._ledger, self._progress = ledger, progress
         self._book = OrderBook(ledger)
         self._states = bytearray([_STATES.index(CONFIRMED)]) * (ledger.orders + 1)
+        self._times = {
+            state: array("q", [0]) * (ledger.orders + 1) for state in (CONFIRMED, CANCELLED)
+        }
         self.has_details = False  # there is a cart or a cancellation
         self.is_ascii = True
         self._set: set[str] = set()  # the later attributes that an order sets
@@ -60,6 +66,8 @@ class OrderHistory:
             for record in page:
                 if isinstance(record, LedgerEvent) and isinstance(record.change, OrderChange):
                     self._states[record.change.number] = _STATES.index(record.change.state)
+                    if record.change.state in self._times:
+                        self._times[record.change.state][record.change.number] = record.stamp
                     self.has_details |= bool(record.fingerprint or record.change.previous)
                     self.is_ascii &= record.change.customer.isascii()
                     if attributes := extension(record.change):
@@ -75,6 +83,13 @@ class OrderHistory:
 
     def attributes_in_use(self) -> list[Attribute]:
         return [each for each in LATER_ORDER_ATTRIBUTES if each.name in self._set]
+
+    def times(self, order: Order) -> list[str]:
+        """The order's cells in `TIME_COLUMNS`."""
+        confirmed, cancelled = (each[order.number] for each in self._times.values())
+        if order.number <= self._sale_count:
+            confirmed = order.stamp
+        return [time_text(each) if each else "" for each in (confirmed, cancelled)]
 
     def pages(self) -> Iterator[list[Order]]:
         """The orders by ascending number."""
@@ -122,9 +137,10 @@ def detail_lines(
     decimals: int = 2,
     *,
     keys: bool = False,
+    times: Callable[[Order], Sequence[str]] = lambda _: (),
 ) -> str:
     """A row of `DETAILS` for each line of each order, followed by the attributes `later`.
-    Idempotency keys are secret, so they follow only with `keys`."""
+    Idempotency keys are secret, so they follow only with `keys`. The `times` come last."""
     rows = []
     for order in orders:
         expiry = time_text(order.expires_at) if order.state in (HELD, EXPIRED) else ""
@@ -133,6 +149,7 @@ def detail_lines(
         cells = [each.kind.cell(order_values(order)[each.name]) for each in later]
         if keys:
             cells.append(for_spreadsheet(order.request_id))
+        cells += times(order)
         rows += [
             (order.number, line.item, line.quantity, price, *shared, *cells)
             for line in order.lines

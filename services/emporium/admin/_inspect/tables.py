@@ -16,7 +16,7 @@ from emporium.admin._inspect.histories import (
     most_complete,
     replayable,
 )
-from emporium.admin._inspect.order_history import DETAILS, OrderHistory, detail_lines
+from emporium.admin._inspect.order_history import DETAILS, TIME_COLUMNS, OrderHistory, detail_lines
 from emporium.admin._inspect.orders_files import sha256_of
 from emporium.admin._inspect.replay import ReplayedState, read_log, reading
 from emporium.admin._inspect.salvage import salvage
@@ -115,11 +115,14 @@ def _orders(
     name: str, history: OrderHistory, table: Table, progress: Progress, decimals: int
 ) -> Iterator[str]:
     later = history.attributes_in_use() if table is DETAILS else []
-    header = replace(table, columns=(*table.columns, *(each.name for each in later))).header
+    added = (*(each.name for each in later), *TIME_COLUMNS) if table is DETAILS else ()
+    header = replace(table, columns=table.columns + added).header
     yield BOM + header if table is DETAILS and not history.is_ascii else header
     with _reading(name, progress):
         if table is DETAILS:
-            yield from (detail_lines(page, later, decimals) for page in history.pages())
+            yield from (
+                detail_lines(page, later, decimals, times=history.times) for page in history.pages()
+            )
         else:
             pages = history.confirmed_sales()
             yield from (order_lines(table, page, decimals) for page in pages)
@@ -128,10 +131,10 @@ def _orders(
 def write_orders(path: Path, history: OrderHistory, numbers: Container[int], decimals: int) -> None:
     """Write the details of these orders, with their idempotency keys. Raises LocalError."""
     later = history.attributes_in_use()
-    columns = (*DETAILS.columns, *(each.name for each in later), "idempotency_key")
+    columns = (*DETAILS.columns, *(each.name for each in later), "idempotency_key", *TIME_COLUMNS)
     header = ("" if history.is_ascii else BOM) + replace(DETAILS, columns=columns).header
     pages = ([each for each in page if each.number in numbers] for page in history.pages())
-    lines = (detail_lines(page, later, decimals, keys=True) for page in pages)
+    lines = (detail_lines(page, later, decimals, keys=True, times=history.times) for page in pages)
     _write(path, chain([header], lines), private=True)
 
 

@@ -11,22 +11,18 @@ from typing import Annotated, Final
 from flask import Blueprint
 from msgspec import Struct
 
-from emporium.contracts._reports import ListOrdersAt, OrdersAt
 from emporium.contracts._spreadsheet import as_text
 from emporium.contracts.csv_table import csv_lines
 from emporium.contracts.events import OrderStatus
-from emporium.contracts.limits import LINEARIZABLE
 from emporium.contracts.prices import format_price
-from emporium.contracts.shop_requests import CursorInvalid
 from emporium.frontend.api import fields, responses
+from emporium.frontend.api._order_lists import FILTERS, Listed, OrderLister
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.api.representations import order_of, timestamp
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.events import cursors
-from emporium.frontend.routing import feature_level
-from emporium.frontend.routing.order_reader import OrderReader, Page
+from emporium.frontend.routing.order_reader import OrderReader
 from emporium.frontend.routing.permits import single_permit
-from emporium.frontend.routing.reading import LEADER_FIRST
 from emporium.http._web import access, audit, web
 from emporium.http._web.loop_routes import async_route
 from emporium.http._web.replies import Reply, json_reply
@@ -38,6 +34,7 @@ CSV_TYPE: Final = "text/csv; charset=utf-8"
 COLUMNS: Final = (
     *("order", "placed_at", "state", "customer", "side"),
     *("item", "quantity", "price", "amount", "replaces", "replaced_by"),
+    *("confirmed_at", "cancelled_at"),
 )
 AT: Final = Parameter[str](
     "at",
@@ -66,30 +63,22 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     limits, reader = dependencies.limits, dependencies.reader
     orders = OrderReader(dependencies.cluster, reader)
 
-    async def page_at(at: cursors.Cursor, after: int, customer: str) -> tuple[OrdersAt | Page, str]:
-        """A page and its position, which is empty in a store that cannot return to it."""
-        query = ListOrdersAt(after, fields.MOST_ORDERS, customer, *at)
-        if not (at.position or feature_level.known_enabled(dependencies.cluster, query.min_level)):
-            return await orders.page(after, query.limit, LINEARIZABLE, customer), ""
-        found = await reader.ask_async("order", query, LEADER_FIRST)
-        if isinstance(found, CursorInvalid):
-            raise cursors.CursorGone(at, "start the download again")
-        if not isinstance(found, OrdersAt):
-            raise errors.NotServing("unexpected response from the order replica")
-        return found, str(cursors.Cursor(found.position, found.chain))
-
     @routes.get(CSV_ROUTE)
     @async_route
     async def export_orders() -> Reply:
         access.require(limits, access.READ)
-        query = web.parameters("after", "customer", AT.name)
-        after, customer = fields.AFTER_ORDER.read(query), fields.CUSTOMER.read(query)
+        query = web.parameters("after", *FILTERS, AT.name)
+        after, at = fields.AFTER_ORDER.read(query), cursors.Cursor.parse(AT.read(query))
+        lister = OrderLister(orders, query)
         async with single_permit():
-            page, at = await page_at(cursors.Cursor.parse(AT.read(query)), after, customer)
-        decimals = dependencies.price_decimals
-        rows = [row for each in page.orders for row in _rows(order_of(each), decimals)]
-        rest = str(page.orders[-1].number) if page.more else ""
-        link = web.link_to_rest(CSV_ROUTE, after=rest, customer=customer, at=at)
+            page = await lister.as_of(at, after, fields.MOST_ORDERS)
+        rows = [
+            (*row, *times)
+            for order, times in zip(page.orders, _times(page), strict=True)
+            for row in _rows(order_of(order), dependencies.price_decimals)
+        ]
+        filters = {name: query.get(name, "") for name in FILTERS}
+        link = web.link_to_rest(CSV_ROUTE, after=str(page.next or ""), **filters, at=page.at)
         audit.export_orders(limits, [order.number for order in page.orders])
         text = csv_lines(rows if after else [COLUMNS, *rows])
         return Reply(200, [("Content-Type", CSV_TYPE), *(NO_STORE | link).items()], text.encode())
@@ -108,6 +97,12 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     return routes
 
 
+def _times(page: Listed) -> list[list[str]]:
+    """The last two cells of each order. An empty cell means that the event has not happened."""
+    cells = [["" if each is None else timestamp(each) for each in pair] for pair in page.times]
+    return cells or [["unknown", "unknown"]] * len(page.orders)
+
+
 def _rows(order: responses.Order, decimals: int) -> Iterator[tuple[object, ...]]:
     """A row for each line. Raises NotServing: a file with missing states would look complete."""
     if not order.state:
@@ -119,7 +114,7 @@ def _rows(order: responses.Order, decimals: int) -> Iterator[tuple[object, ...]]
         as_text(order.customer or ""),
         order.side,
     )
-    links = [getattr(order, name) or "" for name in COLUMNS[-2:]]
+    links = [getattr(order, name) or "" for name in ("replaces", "replaced_by")]
     for line in order.lines:
         amounts = [
             format_price(each, decimals) for each in (line.price, line.price * line.quantity)

@@ -16,6 +16,7 @@ import yaml  # type: ignore[import-untyped]
 from emporium.contracts.edition import Edition
 from emporium.frontend.api import (
     _openapi_reports,
+    _order_lists,
     fields,
     json_schemas,
     openapi_books,
@@ -204,7 +205,7 @@ def _orders() -> Document:
                 "After",
                 "Read",
                 "OrderLimit",
-                "Customer",
+                *("Customer", "OrderedItem", "State"),
                 security=READER,
             ),
         },
@@ -298,6 +299,8 @@ def _parameters() -> Document:
         "Topic": declared(fields.TOPIC),
         "Search": declared(fields.SEARCH),
         "Customer": declared(fields.CUSTOMER),
+        "OrderedItem": declared(_order_lists.ITEM),
+        "State": declared(_order_lists.STATE),
         "OrderLimit": declared(fields.ORDER_LIST_LIMIT),
         "Read": declared(fields.READ),
         "IdempotencyKey": declared(fields.KEY) | {"required": True},

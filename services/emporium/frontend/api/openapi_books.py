@@ -21,6 +21,7 @@ from emporium.frontend.api.openapi_blocks import (
 def paths() -> Document:
     """The operations."""
     pages = [declared(fields.BEFORE_ORDER), declared(fields.ORDER_LIMIT), declared(fields.CUSTOMER)]
+    pages += [ref("parameters", each) for each in ("OrderedItem", "State")]
     ledger = answers({200: body("At most `limit` orders", "LedgerPage")}, 401, 409)
     audit = answers({200: body("The audit result", "Audit")}, 401)
     listed = {"type": "array", "items": ref("schemas", "Scenario")}

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from flask import Blueprint, Response
 
-from emporium.contracts.catalog_requests import Sale
 from emporium.frontend.api import fields, responses
 from emporium.frontend.api._audit_response import AuditResponses
+from emporium.frontend.api._order_lists import FILTERS, Listed, OrderLister
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.api.order_access import Viewer
 from emporium.frontend.dependencies import FrontendDependencies
@@ -23,9 +23,9 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     audits = AuditResponses(dependencies)
 
     @blocking
-    async def newest(before: int, limit: int, customer: str) -> tuple[tuple[Sale, ...], int | None]:
+    async def newest(lister: OrderLister, before: int, limit: int) -> Listed:
         async with single_permit():
-            return await reader.newest(before, limit, customer)
+            return await lister.newest(before, limit)
 
     @routes.before_request
     def protect_private_orders() -> None:
@@ -34,16 +34,17 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
     @routes.get("/v1/ledger")
     def show_ledger() -> Response:
-        query = web.parameters("before", "limit", "customer")
+        query = web.parameters("before", "limit", *FILTERS)
         limit, before = fields.ORDER_LIMIT.read(query), fields.BEFORE_ORDER.read(query)
-        if customer := fields.CUSTOMER.read(query):
+        lister = OrderLister(reader, query)
+        if query.keys() & FILTERS:
             access.require(dependencies.limits, access.READ)
-        found, rest = newest(before, limit, customer)
+        page = newest(lister, before, limit)
         viewer = Viewer.current(dependencies.limits)
-        orders = [viewer.view(sale) for sale in found]
+        orders = [viewer.view(sale) for sale in page.orders]
         if any(order.customer for order in orders):
             audit.export_orders(dependencies.limits, [order.number for order in orders])
-        return web.answer(responses.LedgerPage(orders, rest), 200, NO_STORE)
+        return web.answer(responses.LedgerPage(orders, page.next), 200, NO_STORE)
 
     @routes.get("/v1/audit")
     def show_audit() -> Response:

@@ -32,6 +32,7 @@ from emporium.contracts.shop_requests import (
     _ExplainedPurchaseRefused,
 )
 from emporium.frontend.api import fields, rejections, responses, write_requests
+from emporium.frontend.api._order_lists import FILTERS, OrderLister
 from emporium.frontend.api.answer_headers import NO_STORE, write_headers
 from emporium.frontend.api.fields import Cancellation
 from emporium.frontend.api.order_access import Viewer
@@ -156,16 +157,15 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     @async_route
     async def list_orders() -> Reply:
         access.require(limits, access.READ)
-        query = web.parameters("after", "read", "limit", "customer")
+        query = web.parameters("after", "read", "limit", *FILTERS)
         after, level = fields.AFTER_ORDER.read(query), fields.READ.read(query)
-        limit, customer = fields.ORDER_LIST_LIMIT.read(query), fields.CUSTOMER.read(query)
+        limit, lister = fields.ORDER_LIST_LIMIT.read(query), OrderLister(orders, query)
         async with single_permit():
-            page = await orders.page(after, limit, level, customer)
+            page = await lister.oldest(after, limit, level)
         viewer = Viewer.current(limits)
         listed = [viewer.view(sale) for sale in page.orders]
         audit.export_orders(limits, [order.number for order in listed])
-        rest = listed[-1].number if page.more else None
-        return json_reply(responses.OrderPage(listed, page.watermark, rest), 200, NO_STORE)
+        return json_reply(responses.OrderPage(listed, page.watermark, page.next), 200, NO_STORE)
 
     @routes.get("/v1/purchases/<request_id>")
     @async_route

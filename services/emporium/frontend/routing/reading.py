@@ -14,6 +14,7 @@ from functools import partial
 from math import inf
 
 from emporium.contracts._offers import Offers, ReadOffers
+from emporium.contracts._order_selection import SelectOrders
 from emporium.contracts._reports import ListNewest, ListOrdersAt, ReadSales
 from emporium.contracts.cache_requests import LookupCache, SearchCache, item_key, topic_key
 from emporium.contracts.catalog_requests import (
@@ -253,5 +254,6 @@ def _is_list(query: object) -> bool:
     if isinstance(query, ListOrders):
         return query.limit != 1
     return isinstance(
-        query, (SearchItems, QueryTopic, OrdersSince, ListNewest, ListOrdersAt, ReadSales)
+        query,
+        (SearchItems, QueryTopic, OrdersSince, ListNewest, ListOrdersAt, ReadSales, SelectOrders),
     )

@@ -1,0 +1,101 @@
+"""Finds orders by item and state. An index would slow every order, so this scans the ledger's rows
+in bounded steps, and decodes only those whose text could match."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from itertools import islice
+from typing import Final
+
+from emporium.contracts._order_selection import SelectedOrders, SelectOrders
+from emporium.contracts.catalog_requests import LedgerRecord, Order
+from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED, HELD
+from emporium.ledger import event_keys
+from emporium.ledger.order_book import PAGE_BYTES, OrderBook
+from emporium.ledger.records import order_change_of, payload_bytes, places_order
+from emporium.ledger.sales import Ledger, decode_row
+from emporium.replication.rows import limit_size
+
+STEP_ROWS: Final = 256
+
+
+class OrderScan:
+    """Collects one page, as of the query's `position`, which the ledger must have."""
+
+    def __init__(self, ledger: Ledger, query: SelectOrders) -> None:
+        self._query, self._watermark = query, ledger.orders_at(query.position)
+        self._direction = -1 if query.newest_first else 1
+        self._next = max(query.cursor, 0) + self._direction  # the next order to examine
+        if query.newest_first and not 0 < query.cursor <= self._watermark:
+            self._next = self._watermark
+        words = query.wanted.items or [HELD] * (query.wanted.state in (HELD, EXPIRED))
+        self._could_match = re.compile("|".join(f'"{re.escape(each)}"' for each in words)).search
+        self._orders: list[Order] = []
+        self._times: list[tuple[int | None, int | None]] = []
+        self._bytes = 0
+
+    @property
+    def _at_end(self) -> bool:
+        return not 0 < self._next <= self._watermark
+
+    def step(self, ledger: Ledger) -> bool:
+        """Examine some more orders. Returns whether the page is complete."""
+        query, book = self._query, OrderBook(ledger, self._query.position)
+        if self._at_end or (start := book.placement(self._next)) is None:
+            return True
+        read = self._customer_rows if query.wanted.customer else self._rows
+        texts, last_row = read(ledger, start.number)
+        for placed in filter(places_order, map(decode_row, filter(self._could_match, texts))):
+            latest = book.latest(placed)
+            if query.wanted.state not in ("", order_change_of(latest).state):
+                continue  # building the order costs more than finding its state
+            if query.wanted.matches(order := book.as_of(placed, latest)):
+                if len(self._orders) >= query.limit or self._bytes >= PAGE_BYTES:
+                    self._next = order.number
+                    return True
+                self._orders.append(order)
+                self._times.append(_times(book, placed, latest))
+                self._bytes += payload_bytes(placed)
+        if query.newest_first:
+            self._next = ledger.orders_at(last_row - 1)
+        else:
+            self._next = ledger.orders_at(last_row) + 1
+        return self._at_end
+
+    def page(self) -> SelectedOrders:
+        """The orders found so far."""
+        query, cursor = self._query, 0 if self._at_end else self._next - self._direction
+        found = tuple(self._orders), tuple(self._times)
+        return SelectedOrders(*found, cursor, self._watermark, query.position, query.chain)
+
+    def _rows(self, ledger: Ledger, start: int) -> tuple[Iterable[str], int]:
+        """The texts of one step from row `start` on, and the last row that the step covers."""
+        if not self._query.newest_first:
+            texts = ledger.rows.after(start - 1, self._query.position, STEP_ROWS, PAGE_BYTES)
+            return texts, start + len(texts) - 1
+        count = min(STEP_ROWS, start)
+        while len(texts := ledger.rows.after(start - count, start, count, PAGE_BYTES)) < count:
+            count //= 2  # a shortened page lacks its newest rows
+        return reversed(texts), start - count + 1
+
+    def _customer_rows(self, ledger: Ledger, start: int) -> tuple[Iterable[str], int]:
+        """Like `_rows`, from the index of customers."""
+        query, rows = self._query, ledger.rows
+        key = event_keys.of_customer(query.wanted.customer)
+        if query.newest_first:
+            found, end = rows.matching_numbers(key, last=start, newest_first=True), 1
+        else:
+            end = query.position
+            found = rows.matching_numbers(key, after=start - 1, last=end)
+        numbers = list(islice(found, STEP_ROWS))
+        texts = limit_size(map(rows.text, numbers), PAGE_BYTES)
+        return texts, numbers[len(texts) - 1] if texts else end
+
+
+def _times(
+    book: OrderBook, placed: LedgerRecord, latest: LedgerRecord
+) -> tuple[int | None, int | None]:
+    records = book.history(placed) if order_change_of(latest).previous == CONFIRMED else [latest]
+    stamps = {order_change_of(each).state: each.stamp for each in records}
+    return stamps.get(CONFIRMED), stamps.get(CANCELLED)
