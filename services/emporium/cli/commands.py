@@ -17,6 +17,7 @@ GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
         "shop": ("items", "orders", "restock", "price", "add-item", "edit-item"),
         "_availability": ("availability",),
         "item_import": ("import",),
+        "_item_export": ("export-items",),
         "item_files": ("check-items",),
         "checkout": ("buy", "confirm", "cancel"),
         "events": ("events",),

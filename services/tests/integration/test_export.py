@@ -115,3 +115,13 @@ def test_a_failed_write_keeps_the_previous_export(folder, monkeypatch):
 
     monkeypatch.setattr(tables, "order_lines", disk_full)
     assert export(folder) == (1, before)
+
+
+def test_the_current_file_is_named_if_replicas_differ(folder, capsys):
+    """Replica 0 has missed a sale."""
+    journals.write_store(folder, journals.logs_with(2))
+    shutil.rmtree(folder.replica("catalog-0"))
+    journals.write_journal(folder, "catalog-0", journals.logs_with(1).catalog)
+    assert export(folder)[0] == 0
+    (note,) = (line for line in capsys.readouterr().out.splitlines() if "sha256" not in line)
+    assert "catalog1/catalog.csv" in note

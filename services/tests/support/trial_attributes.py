@@ -173,7 +173,9 @@ def _export_and_import(store, root):
     assert _import(root, file) == []
     store.change_items([{"item": "new", **DEFAULTS}, {"item": "old", **SET}])
     file.write_text(file.read_text().replace("\nnew,", "\ncopy,"))
-    assert [values(each) for each in _import(root, file)] == [DEFAULTS, SET]
+    assert [values(each) for each in _import(root, file)] == [SET]
+    file.write_text(file.read_text().replace(",exported", ",", 1))  # now every cell applies
+    assert [values(each) for each in _import(root, file)] == [DEFAULTS]
     assert [values(store.lookup(each)) for each in ("old", "copy")] == [DEFAULTS, SET]
     store.change("new", **SET)
 

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import os
+from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import replace
 from itertools import chain
 from pathlib import Path
+from typing import NamedTuple
 
 from emporium.admin._inspect.histories import (
     History,
@@ -23,10 +25,12 @@ from emporium.admin._inspect.salvage import salvage
 from emporium.catalog.inventory import details_of
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts._extended import in_use
+from emporium.contracts._reports import ItemFigures
 from emporium.contracts._spreadsheet import is_converted
 from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import SHOP, Edition
-from emporium.ledger.tables import item_lines, order_lines
+from emporium.ledger._item_export import BOM, RECORD_COLUMN, page_text
+from emporium.ledger.tables import order_lines
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.ops.files import sync_file
@@ -35,7 +39,13 @@ Progress = Callable[[str], None]
 TEXT_COLUMNS = ("title", "topic")
 SALE_COLUMNS = ("held", "on_sale", "limit_per_customer")
 DESIGNS_WITH_ITEM_FILES = ("002", "003", "004")
-BOM = "\ufeff"  # without it, Excel reads a CSV file in the system's legacy encoding
+
+
+class _Copy(NamedTuple):
+    replica: str
+    position: tuple[int, int]  # the epoch and index of the last entry
+    path: Path
+    sha256: str
 
 
 def table_of(
@@ -104,10 +114,14 @@ def _items(catalog: CatalogState, edition: Edition, like: str, decimals: int) ->
         table = replace(table, columns=tuple(dict.fromkeys(table.columns + SALE_COLUMNS)))
     later = tuple(each.name for each in in_use(items) if each.name not in table.columns)
     table = replace(table, columns=table.columns + later)
+    if "title" in table.columns and (extended or table.file == "catalog.csv"):
+        # The other files have the layout of a course's database.
+        table = replace(table, columns=(*table.columns, RECORD_COLUMN))
     if "title" in table.columns and any(is_converted(item.item) for item in items):
         # The reader prefers this protected column. Programs still find the plain id in `name`.
         table = replace(table, columns=(*table.columns, "id"))
-    text = table.header + item_lines(table, items, decimals)
+    rows = (ItemFigures(x, catalog.inventory[x.item].bought - x.held, {}, "") for x in items)
+    text = table.header + page_text(rows, decimals, header=False, columns=table.columns)
     yield text if text.isascii() else BOM + text
 
 
@@ -135,7 +149,7 @@ def write_orders(path: Path, history: OrderHistory, numbers: Container[int], dec
     header = ("" if history.is_ascii else BOM) + replace(DETAILS, columns=columns).header
     pages = ([each for each in page if each.number in numbers] for page in history.pages())
     lines = (detail_lines(page, later, decimals, keys=True, times=history.times) for page in pages)
-    _write(path, chain([header], lines), private=True)
+    write_file(path, chain([header], lines), private=True)
 
 
 @contextlib.contextmanager
@@ -160,6 +174,7 @@ def export(
     """Write the tables of these replicas into `target`, whether the store runs or not. Yields a
     line for each file. After trying every replica, raises LocalError if any has failed."""
     failures = []
+    copies: dict[str, list[_Copy]] = defaultdict(list)  # by file name
     for name in names:
         earlier = target / name.replace("-", "") / DETAILS.file  # must not be left outdated
         details = edition.name == SHOP or os.path.lexists(earlier)
@@ -168,14 +183,21 @@ def export(
             for place, texts in _tables_of(
                 state, edition, progress, like, details=details, decimals=decimals
             ):
-                _write(target / place, texts)
-                yield f"{target / place}  sha256 {sha256_of(target / place)}"
+                write_file(target / place, texts)
+                position = (state.epoch, state.index)
+                copy = _Copy(name, position, target / place, sha256_of(target / place))
+                copies[copy.path.name].append(copy)
+                yield f"{copy.path}  sha256 {copy.sha256}"
             if state.name != name:
                 yield f"{name}: exported from {state.name}, which is more complete than its journal"
             if state.failure:
                 failures.append(f"{state.failure}; its files end at entry {state.index}")
         except LocalError as error:
             failures.append(str(error))
+    for group in copies.values():
+        newest = max(group, key=lambda each: each.position)
+        if behind := [each.replica for each in group if each.sha256 != newest.sha256]:
+            yield f"{newest.path} is the most recent; do not use the file of {' or '.join(behind)}"
     if failures:
         summary = f"exported {len(names) - len(failures)} of {len(names)} replicas in full"
         raise LocalError(
@@ -184,7 +206,7 @@ def export(
         )
 
 
-def _write(path: Path, texts: Iterable[str], *, private: bool = False) -> None:
+def write_file(path: Path, texts: Iterable[str], *, private: bool = False) -> None:
     """Replace a file atomically. As with a plain write, it follows a symbolic link and keeps the
     file's permissions. Raises LocalError."""
     real = Path(os.path.realpath(path))
