@@ -20,17 +20,14 @@ from collections.abc import Callable, Container, Iterable, Mapping
 from typing import Final
 
 from emporium.catalog.inventory import Inventory, Item
-from emporium.contracts._attribute_kinds import MAX_USES
+from emporium.contracts._attribute_kinds import EXTENDED_LEVEL, MAX_USES
 from emporium.contracts._attributes import CAPACITY_LEVEL, OCCUPANCY_LEVEL
 from emporium.contracts._extended import editing
 from emporium.contracts._used_items import uses_of
-from emporium.contracts.catalog_requests import SELL
-from emporium.contracts.events import CONFIRMED, HELD, OrderChange
+from emporium.contracts.events import OrderChange
 from emporium.contracts.shop_requests import ItemEdit
-from emporium.ledger._row_pages import records_of
-from emporium.ledger.records import change_of
+from emporium.ledger._live_orders import live_changes
 from emporium.ledger.sales import Ledger
-from emporium.replication.rows import PAGE_ROWS
 
 MAX_BALANCES: Final = 4 * MAX_USES
 """Per item. Forgetting what it took of an item that it no longer uses can only overstate a later
@@ -80,15 +77,10 @@ class Capacity:
             self.uses_changed(item, ())
             for used, units in item.attributes.balances:
                 self.pending[item.item][used] -= units
-        read, is_needed = 0, users or self._level() >= OCCUPANCY_LEVEL
-        while is_needed and (texts := ledger.rows.after(read, ledger.length, PAGE_ROWS)):
-            read += len(texts)
-            for order in map(change_of, records_of([each for each in texts if '"used":' in each])):
-                if isinstance(order, OrderChange) and order.side != SELL:
-                    is_open = order.state == HELD and order.number in open_holds
-                    sign = is_open + (order.state == CONFIRMED) - (order.previous == CONFIRMED)
-                    for user, used, units in uses_of(order):
-                        self.pending[user][used] -= sign * units
+        if users or self._level() >= OCCUPANCY_LEVEL:
+            for order, sign in live_changes(ledger, open_holds, '"used":'):
+                for user, used, units in uses_of(order):
+                    self.pending[user][used] -= sign * units
 
     def recount(self, ledger: Ledger, open_holds: Container[int]) -> list[Item]:
         """Like `adjust`, for a ledger that may lack the last rows of its last command."""
@@ -173,6 +165,11 @@ class Capacity:
 
     def _set(self, item: Item, restock: int | None, **values: object) -> None:
         self._inventory.edit(item, editing(ItemEdit(item.item, restock=restock), values))
+
+
+def counting_levels(former: int, level: int) -> list[int]:
+    """The levels of an upgrade that need `count_ledger`. Levels without `uses` need none."""
+    return [n for n in (CAPACITY_LEVEL, OCCUPANCY_LEVEL) if EXTENDED_LEVEL <= former < n <= level]
 
 
 def taken_by(item: Item) -> dict[str, int]:

@@ -10,6 +10,7 @@ from emporium.catalog.inventory import COUNTS
 from emporium.catalog.restocker import RestockPlan
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts import audit_requests as audit
+from emporium.contracts._capacity_counts import CapacityCountsPage
 from emporium.contracts.catalog_requests import AskDigest, StateDigest
 from emporium.contracts.failures import Malformed
 
@@ -33,7 +34,14 @@ def respond(
             return audit.StateSummary(state.checkpoints.digests(applied), (totals,), len(inventory))
         case audit.AskItemCounts(after, limit):
             page = inventory.counts(after, limit)
-            return page or Malformed("after", f"item {after} is not in this list")
+            if page is None:
+                return Malformed("after", f"item {after} is not in this list")
+            capacities = {
+                each.item: (size, inventory.occupied(each.item))
+                for each in page.items
+                if (size := inventory[each.item].attributes.capacity) is not None
+            }
+            return CapacityCountsPage(page.items, page.next, capacities) if capacities else page
         case audit.CopyItems(names):
             return inventory.columns.copy(names)
     rule = (restock.below, restock.level) if restock else (0, 0)

@@ -19,7 +19,7 @@ from collections.abc import Callable, Container, Iterator, Sequence
 from typing import Any
 
 from emporium.catalog import snapshots
-from emporium.catalog._capacity import Capacity
+from emporium.catalog._capacity import Capacity, counting_levels
 from emporium.catalog._earlier_levels import EarlierLevels
 from emporium.catalog._overflow import Overflow, is_early
 from emporium.catalog._sale_rule import Basket
@@ -41,7 +41,6 @@ from emporium.catalog.outcomes import Outcomes
 from emporium.catalog.refusals import Refusals
 from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
-from emporium.contracts._attributes import COUNTING_LEVELS
 from emporium.contracts._clock import MIN_RESET_MS, ClockShifted, ShiftClock
 from emporium.contracts._housekeeping import ExpireBatch, LimitRejections
 from emporium.contracts._plain_purchases import as_cart, as_refusal
@@ -325,7 +324,7 @@ class CatalogState:
         self.level = max(self.level, levels.checked(command.level))
         if self.has_events and not had_events:
             self._item_writes.record_baseline(index, self.cluster_time)
-        if any(former < each <= self.level for each in COUNTING_LEVELS):
+        if counting_levels(former, self.level):
             self._capacity.count_ledger(self.ledger, self.holds)
         return Outcome(command)
 

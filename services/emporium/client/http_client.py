@@ -406,7 +406,7 @@ class Client(FrontendPool):
         item: str,
         *,
         price: int,
-        stock: int,
+        stock: int | None = None,
         title: str | None = None,
         topic: str | None = None,
         on_sale: bool | None = None,
@@ -415,7 +415,8 @@ class Client(FrontendPool):
         deadline_s: float | None = None,
         **attributes: Any,
     ) -> ReadItem:
-        """Add an item (price in cents). Retries and errors are as in `change`."""
+        """Add an item (price in cents) with either a `stock` or a `capacity`. Retries and errors
+        are as in `change`."""
         fields = _given(item=item, price=price, stock=stock, title=title, topic=topic)
         attributes |= {"on_sale": on_sale, "limit_per_customer": limit_per_customer}
         body = request_item(fields | keywords(attributes, ITEM_ATTRIBUTES))
@@ -458,6 +459,7 @@ class Client(FrontendPool):
     ) -> dict[str, Any]:
         """Change an item (price in cents), with retries under one request id. `restock` adds to the
         available stock and `stock` replaces it. A `limit_per_customer` of 0 removes the limit.
+        `capacity` sets the total units instead, and `restock` then changes that; "" removes it.
         Returns the item after the change. Raises RejectedError if the store rejects it, and
         NoAnswerError, which has the request id, if the outcome is unknown."""
         fields = _given(price=price, restock=restock, stock=stock, title=title, topic=topic)

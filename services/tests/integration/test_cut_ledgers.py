@@ -10,6 +10,7 @@ from emporium.admin._inspect.rules import broken_rules
 from emporium.admin._recovery.catalog_catch_up import records
 from emporium.admin._recovery.force_new import make_plan
 from emporium.catalog import item_writes
+from emporium.catalog._capacity import Capacity
 from emporium.catalog._figures import figures_of
 from emporium.cli import main as cli
 from emporium.contracts import shop_requests as shop
@@ -65,12 +66,15 @@ class Sale(History):
             values = {"uses": tuple((hall, chance.choice((1, 2))) for hall in used)}
             if self.state.level >= 6:
                 values["deduct_earlier_sales"] = chance.random() < 0.7
+            if self.state.level >= 7 and not name.startswith("c"):
+                values["capacity"] = chance.choice((3, 12, 12))
             yield name, values
 
     def play(self):
         """Each kind of request, with new items."""
         choice, names = self.random.choice, [f"{n}{len(self.catalog)}" for n in "abc"]
-        create(self, **{name: (choice((12, 40)), values) for name, values in self.batch(names)})
+        items = self.batch(names)
+        create(self, **{name: (v.get("capacity", choice((12, 40))), v) for name, v in items})
         for name, seconds in zip(names, (0, 1, 3_600), strict=True):
             self.ask(cart((name, choice((1, 2, 3))), hold_seconds=seconds, customer="zoe"))
         change(self, **dict(self.batch(names)))
@@ -140,6 +144,8 @@ def expect_seats_counted(state):
     for item in state.inventory.all() if state.level >= 6 else ():
         gap = sum(units for (_, used), units in (+lacking).items() if used == item.item)
         counts = item.attributes
+        if counts.capacity is not None:
+            continue  # `broken_rules` counts its guests
         assert counts.uncounted_units + counts.deducted_units == gap
         assert not (counts.deduct_earlier_sales and counts.uncounted_units and item.stock)
 
@@ -152,7 +158,9 @@ def order_everything(store):
     overfull = {
         name for name in items if items[name].attributes.uncounted_units > items[name].stock
     }
-    assert {text.split()[1] for text in broken_rules(state)} == missing | nested | overfull
+    assert {
+        text.split()[1] for text in broken_rules(state, count_orders=True)
+    } == missing | nested | overfull
     for name in items:
         assert state.copies_of(name)
         assert figures_of(state.inventory, (name,), 0).items
@@ -166,19 +174,20 @@ def order_everything(store):
     for name in sorted(missing | nested):
         assert isinstance(change(store, **{name: {"uses": ()}}), shop.ItemsWritten)
     expect_seats_counted(state)
+    assert broken_rules(state, count_orders=True) == broken_rules(state)
     for order in orders_of(state):
         store.ask(cancel(order.number))
     assert not broken_rules(state.head())
-    assert all(item.stock == item.initial for item in items.values())
+    assert all(item.stock == (item.capacity or item.initial) for item in items.values())
 
 
 @pytest.mark.parametrize("recover", [forced, archived])
-@pytest.mark.parametrize("seed", sampled(range(40)))
+@pytest.mark.parametrize("seed", sampled(range(80)))
 def test_a_ledger_that_is_cut_at_any_row_recovers_and_sells(tmp_path, seed, recover):
     """The store is upgraded halfway. No order is lost, and a whole command is recovered exactly."""
-    sale = Sale(5, seed)
+    sale = Sale(5 + (seed % 4 == 0), seed)
     sale.play()
-    sale.apply(SetLevel(6))
+    sale.apply(SetLevel(7 - seed % 2))
     sale.play()
     change(sale, **{"0": {"uses": (("1", 1),)}})
     change(sale, **{"1": {"uses": (("0", 1),)}, "0": {"uses": ()}})  # its first row makes a cycle
@@ -218,10 +227,11 @@ def test_force_new_names_a_ticket_without_its_hall(tmp_path, capsys):
 
 
 @pytest.mark.parametrize(("seats", "status"), [(2, 1), (3, 0)])
-def test_verify_and_restore_name_an_overfull_hall(tmp_path, capsys, seats, status):
+@pytest.mark.parametrize("level", [6, 7])
+def test_verify_and_restore_name_an_overfull_hall(tmp_path, capsys, level, seats, status):
     """Only `verify` fails."""
-    sale, folder = Sale(6), StoreFolder(tmp_path / "data")
-    create(sale, gala=(9, {}), arena=(seats, {}))
+    sale, folder = Sale(level), StoreFolder(tmp_path / "data")
+    create(sale, gala=(9, {}), arena=(seats, {"capacity": seats} if level == 7 else {}))
     sale.buy("early", "gala", 3)
     change(sale, gala={"uses": (("arena", 1),)})
     write_disks(folder, {"catalog": sale.catalog, "order": sale.order})
@@ -230,3 +240,15 @@ def test_verify_and_restore_name_an_overfull_hall(tmp_path, capsys, seats, statu
     for words, expected in ((["verify"], status), (["restore", file], 0)):
         assert cli.main([*words, *data]) == expected
         assert ("arena" in capsys.readouterr().out) == bool(status)
+
+
+def test_verify_counts_the_guests_of_a_room_from_the_orders(tmp_path, capsys, monkeypatch):
+    """All replicas have the same bug, so their states agree."""
+    monkeypatch.setattr(Capacity, "uses_changed", lambda *_: None)
+    sale, folder = Sale(7), StoreFolder(tmp_path)
+    create(sale, gala=(9, {}), arena=(5, {"capacity": 5}))
+    sale.buy("early", "gala", 3)
+    change(sale, gala={"uses": (("arena", 1),)})
+    write_disks(folder, {"catalog": sale.catalog, "order": sale.order})
+    assert cli.main(["verify", "--data", str(tmp_path)]) == 1
+    assert "arena" in capsys.readouterr().out

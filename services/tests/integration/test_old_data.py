@@ -5,6 +5,7 @@ import itertools
 import json
 import shutil
 import subprocess
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -183,6 +184,30 @@ def test_a_released_backup_restores_the_state_of_its_store(fixture, tmp_path, ru
     run(tmp_path / "new", "restore", tmp_path / "backup")
     state = state_at_start(tmp_path / "new/replicas/catalog-0", "catalog")
     assert state.digest() == expected["digest"]
+
+
+@pytest.mark.slow
+def test_a_released_shop_converts_its_halls(tmp_path, run):
+    """`hall` has deducted units, and `annex` has uncounted ones."""
+    unpack("5ca4d97d-deducted", tmp_path)
+    with running(root := tmp_path / "store") as send:
+        call = partial(level_3.call, send)
+        call("PATCH /v1/items/hall", 409, {"capacity": 70})
+        call("PATCH /v1/items/hall", body={"capacity": None, "title": "Hall"})
+        run(root, "upgrade", "finalize", "--wait", "30")
+        uses = {each["item"]: each.get("uses", {}) for each in call("GET /v1/items")["items"]}
+        live = [n for n in call("GET /v1/orders")["orders"] if n["state"] in ("held", "confirmed")]
+        lines = [line for order in live for line in order["lines"]]
+        for name in ("hall", "annex", "hall"):
+            guests = sum(uses[line["item"]].get(name, 0) * line["quantity"] for line in lines)
+            room = call(f"PATCH /v1/items/{name}", body={"capacity": 70})
+            audited = {each["item"]: each for each in call("GET /v1/audit?limit=99")["items"]}
+            assert (room["occupied"], room["stock"]) == (guests, 70 - guests)
+            assert (audited[name]["good"], audited[name]["occupied"]) == (True, guests)
+        run(root, "verify", "--all")
+        for order in live:
+            call(f"POST /v1/orders/{order['number']}/cancel", body={})
+        assert [call(f"GET /v1/items/{name}")["stock"] for name in ("hall", "annex")] == [70, 70]
 
 
 def test_the_markers_of_a_released_archive_reveal_a_lost_end(tmp_path):

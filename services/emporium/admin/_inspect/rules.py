@@ -6,11 +6,12 @@ A recovered ledger can end inside an item batch, whose first part need not be va
 from __future__ import annotations
 
 from collections.abc import Iterator
-from itertools import islice
+from itertools import chain, islice
 from typing import Final
 
 from emporium.admin._inspect.findings import Finding
-from emporium.catalog.inventory import Inventory
+from emporium.admin._inspect.occupancy import miscounted
+from emporium.catalog.inventory import Inventory, Item
 from emporium.catalog.item_writes import ROW_CHARACTERS
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES
@@ -25,22 +26,22 @@ RULES: Final = "items obey their rules"
 _SHOWN: Final = 20
 
 
-def broken_rules(catalog: CatalogState | str) -> list[str]:
+def broken_rules(catalog: CatalogState | str, *, count_orders: bool = False) -> list[str]:
     """What is wrong with the items of a catalog or its snapshot, and how to correct it. The ledger
-    is not read. A long list ends with the number of further problems."""
+    is read only to `count_orders`. A long list ends with the number of further problems."""
     if isinstance(catalog, str):
         head, catalog = catalog, CatalogState()
         catalog.load_without_sales(load_object(head))
-    problems = _problems(catalog.inventory)
+    problems = chain(_problems(catalog.inventory), miscounted(catalog) if count_orders else ())
     shown = list(islice(problems, _SHOWN))
     if more := sum(1 for _ in problems):
         shown.append(f"{plural(more, 'more problem')}; correct these, then run `emporium verify`.")
     return shown
 
 
-def rules_finding(catalog: CatalogState | str) -> Finding:
+def rules_finding(catalog: CatalogState) -> Finding:
     """`broken_rules` for `verify`, one per line."""
-    problems = broken_rules(catalog)
+    problems = broken_rules(catalog, count_orders=True)
     return Finding(RULES, not problems, "".join(f"\n{'':9}{each}" for each in problems))
 
 
@@ -50,10 +51,7 @@ def _problems(inventory: Inventory) -> Iterator[str]:
             continue
         name = item.item
         if name in inventory.overfull:
-            yield (
-                f"item {name} is overfull by {item.attributes.uncounted_units - item.stock:,}."
-                " Cancel orders of the items that use it, or restock it."
-            )
+            yield _overfull(item)
         if found := first_problem({name: item.attributes}, inventory.attributes_of):
             is_lost = any(inventory.get(used) is None for used, _ in item.attributes.uses)
             yield (
@@ -61,6 +59,20 @@ def _problems(inventory: Inventory) -> Iterator[str]:
                 f" {'Create the missing item, or run' if is_lost else 'Run'}"
                 f" `emporium edit-item {name} --{found.field.replace('_', '-')} ...`."
             )
+
+
+def _overfull(item: Item) -> str:
+    text = f"item {item.item} is overfull by {item.attributes.uncounted_units - item.stock:,}"
+    if item.attributes.capacity is not None:
+        return (
+            f"{text}, with a capacity of {item.attributes.capacity:,}. Cancel orders, or move"
+            " ticket types to another room."
+        )
+    return (
+        f"{text}, including any orders that have moved elsewhere. If it is a room, finalize any"
+        f" upgrade, and run `emporium edit-item {item.item} --capacity N` with its real size."
+        " Otherwise cancel orders, or add the units of a delivery."
+    )
 
 
 def cut_batch(ledger: Ledger, row: int) -> str:

@@ -100,16 +100,14 @@ def fetching_rows(replicas: Iterable[Endpoint]) -> dict[str, str]:
 
 def check_journals(logs: list[ReplicaLog]) -> list[Finding]:
     """A finding for each journal, and one for the items in the newest catalog journal."""
-    findings, rules = [], {}
-    for log in logs:
-        finding, items = _check_journal(log)
-        findings.append(finding)
-        if items is not None:
-            rules[log.last_position] = items
-    return [*findings, rules[max(rules)]] if rules else findings
+    findings, rules = {}, None
+    for log in sorted(logs, key=lambda each: each.last_position, reverse=True):
+        findings[log.name], items = _check_journal(log, with_items=rules is None)
+        rules = rules or items
+    return [findings[log.name] for log in logs] + ([rules] if rules else [])
 
 
-def _check_journal(log: ReplicaLog) -> tuple[Finding, Finding | None]:
+def _check_journal(log: ReplicaLog, *, with_items: bool) -> tuple[Finding, Finding | None]:
     """Replay a journal to its end, because the comparison stops at the last common entry."""
     report, name, items = log.report, f"journal of {log.name}", None
     detail = "; ".join(report.problems)
@@ -117,7 +115,7 @@ def _check_journal(log: ReplicaLog) -> tuple[Finding, Finding | None]:
         return Finding(f"{name} is supported", passed=False, detail=detail), None
     try:
         machine = replay(log.name.partition("-")[0], log).machine
-        items = rules_finding(machine) if isinstance(machine, CatalogState) else None
+        items = rules_finding(machine) if with_items and isinstance(machine, CatalogState) else None
     except LocalError as error:  # other findings report the other errors
         if claim := _REFUTED.get(type(error)):
             detail = str(error).removeprefix(f"{log.name}: ")

@@ -13,12 +13,12 @@ from itertools import chain
 
 from msgspec.structs import asdict, replace
 
-from emporium.catalog._capacity import Capacity
+from emporium.catalog._capacity import Capacity, counting_levels
 from emporium.catalog._stock import move_stock, return_stock
 from emporium.catalog.inventory import Inventory
 from emporium.catalog.item_writes import ItemWrites
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._attributes import CAPACITY_LEVEL, COUNTING_LEVELS
+from emporium.contracts._attributes import CAPACITY_LEVEL
 from emporium.contracts._extended import attributes_of, editing, item_values
 from emporium.contracts.catalog_requests import SELL, LedgerRecord, Sale
 from emporium.contracts.events import (
@@ -87,9 +87,10 @@ def catch_up(
             applied(page)
         if catalog.level >= CAPACITY_LEVEL:
             _recount(catalog)
-    for counting in COUNTING_LEVELS:
-        if catalog.level < counting <= level and _lacks_counts(catalog, counting):
+    for counting in counting_levels(catalog.level, level):
+        if _lacks_counts(catalog, counting):
             level = counting - 1
+            break
     catalog.level = max(catalog.level, level)
     if catalog.has_events and catalog.ledger.find(event_keys.BASELINE_END) is None:
         applier.complete_baseline()

@@ -34,7 +34,10 @@ _FIXED: Final = {
     "reload_failed": "Correct the file before the process restarts. Its log has the cause.",
     "archive": "Check that an archiver runs, and that it can read and write its target.",
     "archive_lag": "Wait. If the lag keeps growing, check the archiver's link to its target.",
-    "overfull": "Restock each item whose uncounted_units exceed its stock, or cancel orders.",
+    "overfull": (
+        "`emporium items` shows which. Set each room's capacity to its real size. If it is still"
+        " overfull, cancel orders or move ticket types to another room."
+    ),
     "low_disk": "Free space or enlarge the volume. A replica stops when its disk is full.",
     "replica_behind": "Wait for it before you stop another replica.",
 }

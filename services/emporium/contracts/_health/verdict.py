@@ -136,7 +136,7 @@ def _catalog_problems(leader: Process) -> Iterator[HealthProblem]:
         yield _problem("clock_offset", f"{text}, so sales start and end {effect}", "catalog")
     if count := leader.overfull_items:
         items = "1 item is" if count == 1 else f"{count:,} items are"
-        yield _problem("overfull", f"{items} overfull, and cannot cover earlier orders", "catalog")
+        yield _problem("overfull", f"{items} overfull, and cannot cover all orders", "catalog")
     if cause := leader.archive_problem:
         yield _problem("archive", f"the archive has a problem: {cause}", leader.name)
     elif (lag_s := leader.archive_lag_seconds) > LATE_S:

@@ -55,7 +55,8 @@ def _split(audit: Audit) -> tuple[bytes, Audit]:
     """The items as comma-separated JSON, and the audit without them but with the same verdict."""
     items = [
         responses.AuditedItem(
-            i.item, i.first, i.restocked, i.bought, i.sold, i.stock, i.good, i.held
+            *(i.item, i.first, i.restocked, i.bought, i.sold, i.stock, i.good, i.held),
+            *(() if i.capacity is None else (i.capacity, i.occupied)),
         )
         for i in audit.items
     ]

@@ -94,8 +94,17 @@ def _of_item(item: ItemDetails, items: Mapping[str, ItemDetails], stamp: int) ->
         available = min([each.stock // units for each, units in needs])
         if not available:
             reason = "out_of_stock"
-            may_return = all(each.stock + each.held >= units for each, units in needs)
+            may_return = all(_unsold(each, item.held * units) >= units for each, units in needs)
     start, end = (
         timestamp(at) if at else None for at in (rules.sale_starts_at, rules.sale_ends_at)
     )
     return Availability(item.item, available, item.price, reason, may_return, start, end)
+
+
+def _unsold(item: ItemDetails, wanted_held: int) -> int:
+    """The stock without holds. A room's `held` lacks the holds that have moved into it, but those
+    of the wanted ticket type are known."""
+    rules = attributes_of(item)
+    if rules.capacity is None:
+        return item.stock + item.held
+    return item.stock - rules.uncounted_units + max(item.held, wanted_held)

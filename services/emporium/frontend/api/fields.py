@@ -131,11 +131,12 @@ class Cancellation(Struct, forbid_unknown_fields=True):
 
 @with_fields(ITEM_ATTRIBUTES)
 class NewItem(Struct, forbid_unknown_fields=True):
-    """An item to create, with its price in cents. The title defaults to the id."""
+    """An item to create, with its price in cents. It needs either a `stock` or a `capacity`.
+    The title defaults to the id."""
 
     item: ItemId
     price: Price
-    stock: Stock
+    stock: Stock | UnsetType = UNSET
     title: Title | UnsetType = UNSET
     topic: ShortText = ""
 
@@ -150,7 +151,7 @@ class NewItems(Struct, forbid_unknown_fields=True):
 class ItemChange(Struct, forbid_unknown_fields=True):
     """New values for an item, with the price in cents. Either `restock` adds to the available stock
     (negative to reduce it) or `stock` replaces it. A null `limit_per_customer` removes the
-    limit."""
+    limit. If the item has a capacity, `restock` changes that, and `stock` is rejected."""
 
     price: Price | UnsetType = UNSET
     restock: Annotated[int, Meta(ge=-QUANTITY_LIMIT, le=QUANTITY_LIMIT)] | UnsetType = UNSET

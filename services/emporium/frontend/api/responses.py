@@ -107,7 +107,8 @@ class PurchaseState(Struct):
 
 class AuditedItem(Struct, gc=False):
     """An item's stock movements. `good` means that first + restocked + sold - bought = stock.
-    `bought` includes the `held` units."""
+    `bought` includes the `held` units. With a capacity, it also means that
+    stock = max(0, capacity - occupied), and `restocked` includes the units of moved orders."""
 
     item: str
     first: int
@@ -117,6 +118,8 @@ class AuditedItem(Struct, gc=False):
     stock: int
     good: bool
     held: int
+    capacity: int | UnsetType = UNSET
+    occupied: int | UnsetType = UNSET
 
 
 class AuditedReplica(Struct):

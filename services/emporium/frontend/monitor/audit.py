@@ -10,6 +10,7 @@ from typing import Final
 
 from msgspec.structs import astuple
 
+from emporium.contracts._capacity_counts import CapacityCountsPage
 from emporium.contracts.audit_requests import (
     MAX_PAGE_ITEMS,
     MESSAGE_VERSION,
@@ -48,10 +49,14 @@ class ItemAudit:
     sold: int  # back by customers
     stock: int
     held: int = 0  # included in `bought`
+    capacity: int | None = None
+    occupied: int = 0  # of the capacity
 
     @property
     def good(self) -> bool:
-        """Whether the stock is what follows from its changes, and not below zero."""
+        """Whether the stock is what follows from its changes and capacity, and not below zero."""
+        if self.capacity is not None and self.stock != max(0, self.capacity - self.occupied):
+            return False
         return self.stock == self.first + self.restocked + self.sold - self.bought >= 0
 
     @property
@@ -164,7 +169,8 @@ class Auditor:
                 page = self._call("catalog", source.id, query)
                 if not isinstance(page, ItemCountsPage):
                     break
-                items += [ItemAudit(*astuple(each)) for each in page.items]
+                rooms = page.capacities if isinstance(page, CapacityCountsPage) else {}
+                items += [ItemAudit(*astuple(n) + rooms.get(n.item, ())) for n in page.items]
                 after = page.next
                 if not after or len(items) == limit:
                     return replace(audit, items=tuple(items), next=after)

@@ -70,7 +70,7 @@ GAUGES: Final[dict[str, str]] = {
     "copying_ledger": "1 while sales wait for this order leader to copy the catalog's ledger",
     "missed_orders": "Orders this replica missed during its last outage",
     "items": "Items in the catalog",
-    "overfull_items": "Shared items whose stock cannot cover orders placed before `uses` was set",
+    "overfull_items": "Items whose capacity or stock cannot cover all their orders",
     "open_holds": "Held orders that await confirmation",
     "holds_full_ratio": "Open holds as a fraction of their limit, from 0 to 1",
     "refusals": "Retained idempotency keys of rejected purchases",

@@ -1,0 +1,32 @@
+"""Counts the occupied units of each capacity from the orders, without the catalog's balances."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from emporium.catalog.state_machine import CatalogState
+from emporium.contracts._item_rules import first_problem
+from emporium.contracts._used_items import as_ordered
+from emporium.ledger._live_orders import live_changes
+
+
+def miscounted(catalog: CatalogState) -> Iterator[str]:
+    """The items whose stock does not follow from their capacity. If there is a capacity, this reads
+    the whole ledger. Invalid `uses`, which are reported separately, must be corrected first."""
+    items = {item.item: item.attributes for item in catalog.inventory.all()}
+    sizes = {name: each.capacity for name, each in items.items() if each.capacity is not None}
+    if not sizes or first_problem(items):
+        return
+    occupied: Counter[str] = Counter()
+    for order, sign in live_changes(catalog.ledger, catalog.holds):
+        for line in as_ordered(order).lines:
+            for name, units in ((line.item, 1), *items[line.item].uses):
+                occupied[name] += sign * units * line.quantity
+    for name, size in sizes.items():
+        free, stock = size - occupied[name], catalog.inventory[name].stock
+        if (stock, items[name].uncounted_units) != (max(free, 0), max(-free, 0)):
+            yield (
+                f"item {name} is miscounted: orders occupy {occupied[name]:,} of its {size:,}"
+                f" units, and its stock is {stock:,}. Close its sale, and report this as a bug."
+            )
