@@ -197,6 +197,8 @@ def _irreplaceable(cart: PlaceOrder, old: Predecessor | None) -> Rejection | Non
     unpaid = order.state == CONFIRMED and cart.hold_seconds  # expiry would release paid units
     if unpaid or order.state == CANCELLED or order.side == SELL or later_of(order).replaced_by:
         return Rejection(ORDER_STATE, value=ORDER_STATES.index(order.state))
+    if old.lapsed and later_of(cart).keep_deadline:
+        return Rejection(ORDER_STATE, value=ORDER_STATES.index(EXPIRED))
     return None
 
 

@@ -101,6 +101,8 @@ class Ordering:
         if old and old.order.state != EXPIRED:
             state: OrderStatus = EXPIRED if old.lapsed else CANCELLED
             updates = self._transition(index, stamp, old.placed, old.order.state, state, number)[1]
+            if later_of(cart).keep_deadline:  # the old hold is open, so some time is left
+                hold_ms = min(hold_ms, old.order.expires_at - stamp)
         lines = [
             Line(item, units, price_of(inventory[item], old) if item in basket.ordered else 0)
             for item, units in basket.needed.items()
@@ -118,7 +120,11 @@ class Ordering:
         if basket.uses or type(cart) is not PlaceOrder:
             used = positions(list(basket.needed), basket.uses)
             stored = replace(
-                later_of(cart), replaces_request_id="", require_on_sale=False, used=used
+                later_of(cart),
+                replaces_request_id="",
+                require_on_sale=False,
+                keep_deadline=False,
+                used=used,
             )
             change = extended(change, stored)
         updates += self._allocate(change)

@@ -85,6 +85,10 @@ class OrderAttributes(Attributes, frozen=True):
         Switch,
         About("whether the lines that a replacement keeps need `on_sale`", level=7, shown=False),
     ] = False
+    keep_deadline: Annotated[
+        Switch,
+        About("whether the replaced hold must be open, and is not extended", level=7, shown=False),
+    ] = False
 
 
 EDIT_ATTRIBUTES: Final = tuple(each for each in declared(ItemAttributes) if each.given)

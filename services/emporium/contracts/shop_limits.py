@@ -73,6 +73,8 @@ def _order_problems(request: PlaceOrder) -> Iterator[Malformed]:
         yield Malformed("hold_seconds", f"must be from 1 to {MAX_HOLD_SECONDS}")
     if (later := later_of(request)).replaces_request_id and not later.replaces:
         yield Malformed("replaces", "is required with replaces_request_id")
+    if later.keep_deadline and not (later.replaces and request.hold_seconds):
+        yield Malformed("keep_deadline", "requires replaces and hold_seconds")
     if later.replaced_by or later.used:
         yield Malformed("attributes", "replaced_by and used are set by the store")
     quantities = summed(request.lines)
