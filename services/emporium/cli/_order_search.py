@@ -35,7 +35,11 @@ def progress_line() -> Iterator[Progress]:
 
 
 def scan(
-    store: Client, query: Mapping[str, object], progress: Progress, *, newest_first: bool = False
+    store: Client,
+    query: Mapping[str, object],
+    progress: Progress = lambda _: None,
+    *,
+    newest_first: bool = False,
 ) -> Iterator[dict[str, Any]]:
     """The orders of a list, read on demand. Empty parameters are omitted. Raises StoreError."""
     route, cursor = ("/v1/ledger", "before") if newest_first else ("/v1/orders", "after")

@@ -20,6 +20,7 @@ GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
         "_item_export": ("export-items",),
         "item_files": ("check-items",),
         "checkout": ("buy", "confirm", "cancel"),
+        "_cancel_item": ("cancel-item",),
         "events": ("events",),
     },
     "Manage data and replicas": {

@@ -1,0 +1,172 @@
+"""`cancel-item`."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+from collections.abc import Sequence
+from typing import Final
+
+from emporium.cli._amounts import decimals_of
+from emporium.cli._item_cancellation import ItemCancellation, Refund, Removal
+from emporium.cli._order_search import Progress, indirect_orders, progress_line, scan
+from emporium.cli.console import Console
+from emporium.cli.options import Commands, add_json
+from emporium.cli.store_client import add_store_options, nonempty_text, operator_of
+from emporium.client.http_client import DEADLINE_S, Client, StoreError
+from emporium.contracts.events import CONFIRMED, HELD
+from emporium.contracts.prices import format_price
+from emporium.local.errors import CommandLineError, LocalError
+from emporium.ops.terminal import plural
+
+_LEVEL: Final = 5  # of replacements, `if_state` and histories
+
+
+def register(commands: Commands) -> None:
+    """Add the parser."""
+    parser = commands.add_parser(
+        "cancel-item",
+        help="cancel items in all orders, and list the refunds",
+        description="Take items off sale, remove them from all held and confirmed orders, and list"
+        " the refunds. Orders keep their other lines. The command is safe to repeat.",
+    )
+    add_store_options(parser)
+    parser.add_argument(
+        "items", type=nonempty_text, nargs="+", metavar="ITEM", help="item ID; at most 25"
+    )
+    parser.add_argument(
+        "--holds-only",
+        action="store_true",
+        help="change only unpaid holds, and do not take the items off sale",
+    )
+    parser.add_argument("--dry-run", action="store_true", help="show the orders and write nothing")
+    parser.add_argument("--yes", action="store_true", help="do not ask for confirmation")
+    add_json(parser)
+    parser.set_defaults(run=run)
+
+
+def run(arguments: argparse.Namespace, console: Console) -> int:
+    """Show the orders, ask, change them, and print the refunds."""
+    items, status = list(dict.fromkeys(arguments.items)), Console(sys.stderr)
+    with operator_of(arguments, DEADLINE_S) as store, progress_line() as progress:
+        _check_items(store, items, progress, status)
+        level, decimals = _level_of(store), decimals_of(store)
+        job = ItemCancellation(store, items, progress, holds_only=arguments.holds_only)
+        plan, on_sale = job.plan(), [each for each in items if store.lookup(each).on_sale]
+        closing = [] if arguments.holds_only else on_sale
+        writes = bool(plan or closing) and not arguments.dry_run
+        asks = writes and not arguments.yes
+        progress("")
+        if asks or not arguments.json:
+            shown = status if asks else console  # the output may be redirected
+            _print_plan(shown, plan, decimals)
+            if on_sale:
+                shown.line(f"{'To take off' if closing else 'Still on'} sale: {' '.join(on_sale)}")
+        if asks:
+            _confirm(status)
+        try:
+            if writes:
+                if closing:
+                    store.change_items([{"item": each, "on_sale": False} for each in closing])
+                job.apply(level)
+            refunds = job.refunds()
+        except (KeyboardInterrupt, StoreError):
+            progress("")
+            status.line("Not finished. Repeat the command to continue and to list all refunds.")
+            raise
+    if arguments.json:
+        report = {
+            "dry_run": arguments.dry_run,
+            "off_sale": closing,
+            "orders": [each._asdict() for each in (job.removed if writes else plan)],
+            "paid_meanwhile": job.spared,
+            "remaining": [{"order": n, "detail": text} for n, text in job.remaining.items()],
+            "refunds": [each._asdict() for each in refunds],
+        }
+        console.line(json.dumps(report, indent=1))
+    else:
+        _print_refunds(console, refunds, decimals)
+        _print_result(console, job, written=writes)
+    if job.remaining:
+        raise LocalError(
+            f"the items remain in {plural(len(job.remaining), 'order')}",
+            "see the reasons above, then repeat the command",
+        )
+    return 0
+
+
+def _check_items(store: Client, items: Sequence[str], progress: Progress, status: Console) -> None:
+    """A used item has no price in an order, so it cannot be removed or refunded by itself."""
+    for item, warning in indirect_orders(store, items).items():
+        if not any(scan(store, {"item": item}, progress)):
+            raise LocalError(
+                f"no order has a line of {item}, and {warning}",
+                "nothing was changed; name the items whose orders should be cancelled",
+            )
+        progress("")
+        status.line(f"warning: {warning}")
+
+
+def _level_of(store: Client) -> int:
+    level: int | None = store.get("/v1/cluster").get("feature_level")
+    if level is None:
+        raise LocalError("the store's feature level is unknown", "see `emporium status`")
+    if level < _LEVEL:
+        raise LocalError(
+            f"this command needs feature level {_LEVEL}, but the store has level {level}",
+            "nothing was changed; run `emporium upgrade finalize` first",
+        )
+    return level
+
+
+def _confirm(status: Console) -> None:
+    if not (sys.stdin and sys.stdin.isatty()):
+        raise CommandLineError("nothing was changed", "add --yes to confirm")
+    status.line("A cancellation cannot be undone. Type `yes` to continue:", "yellow")
+    if sys.stdin.readline().strip() != "yes":
+        raise CommandLineError("nothing was changed")
+
+
+def _total(entries: Sequence[Removal | Refund], decimals: int) -> str:
+    amount = format_price(sum(each.amount for each in entries), decimals)
+    return f"{amount} in {plural(len(entries), 'order')}"
+
+
+def _print_plan(console: Console, plan: Sequence[Removal], decimals: int) -> None:
+    if not plan:
+        console.line("There are no orders to change.")
+        return
+    rows = [
+        (str(order), state, customer or "-", str(units), format_price(amount, decimals), str(kept))
+        for order, state, customer, units, amount, kept in plan
+    ]
+    console.table(Removal._fields, rows)
+    for state, label in (CONFIRMED, "Paid, to cancel and refund"), (HELD, "Unpaid, to release"):
+        if entries := [each for each in plan if each.state == state]:
+            console.line(f"{label}: {_total(entries, decimals)}")
+
+
+def _print_refunds(console: Console, refunds: Sequence[Refund], decimals: int) -> None:
+    for earlier, title in (
+        (True, "Refunds from before this run (check which you have already paid)"),
+        (False, "New refunds"),
+    ):
+        if entries := [each for each in refunds if each.earlier == earlier]:
+            console.title(f"{title}: {_total(entries, decimals)}")
+            rows = [
+                (str(order), customer or "-", format_price(amount, decimals), at, str(new or "-"))
+                for order, customer, amount, at, new, _ in entries
+            ]
+            console.table(Refund._fields[:-1], rows)
+    if refunds:
+        console.line("The store moves no money. Refund each of these orders once.")
+
+
+def _print_result(console: Console, job: ItemCancellation, *, written: bool) -> None:
+    count = plural(len(job.removed), "order")
+    console.title(f"Removed the items from {count}." if written else "Nothing was changed.")
+    for number in job.spared:
+        console.line(f"Order {number} was paid meanwhile, and keeps the items.")
+    for number, reason in job.remaining.items():
+        console.line(f"Order {number} still has the items: {reason}")

@@ -1,0 +1,223 @@
+"""`cancel-item` and the filters of `orders`, with a real store in this process."""
+
+import io
+import json
+
+import pytest
+
+from emporium import Client
+from emporium.cli import store_client
+from emporium.cli.main import main
+from emporium.client.responses import HttpAnswer
+from tests.support.frontend import TOKEN
+from tests.support.wired_frontend import WiredFrontend
+
+BOTH = {"show": 2, "cap": 1}
+
+
+class Shop(Client):
+    """A show costs 30.00 and uses a hall. `before` and `after` run at the next order write."""
+
+    def __init__(self, level):
+        super().__init__("shop.invalid:1", token=TOKEN, retry_s=5)
+        self.wired, self.before, self.after = WiredFrontend(level=level), [], []
+        self.create_item("hall", price=0, stock=50)
+        self.create_item("cap", price=500, stock=50)
+        self.create_item("show", price=3000, stock=50, uses={"hall": 1} if level >= 5 else None)
+        self.level = level
+
+    def _call(self, method, url, headers=None, body=None):
+        is_write = method == "POST" and "/orders" in url
+        if is_write and self.before:
+            self.before.pop()()
+        headers = {"Authorization": self._authorization, **headers}
+        response = self.wired.client.open(url, method=method, headers=headers, json=body)
+        if is_write and self.after:
+            self.after.pop()()
+        return HttpAnswer(response.status_code, response.json, response.headers)
+
+    def live(self):
+        """The state and the lines of each order that has seats."""
+        orders = [each for each in self.orders() if each.state in ("held", "confirmed")]
+        return [(each.state, {x.item: x.quantity for x in each.lines}) for each in orders]
+
+
+@pytest.fixture
+def shop(request, monkeypatch):
+    """The store that the commands reach."""
+    made = Shop(getattr(request, "param", 7))
+    monkeypatch.setattr(store_client, "_connect", lambda *_: made)
+    return made
+
+
+@pytest.fixture
+def run(capsys):
+    """Runs a command, checks its exit code, and returns its JSON or all its text."""
+
+    def command(words, code=0):
+        assert main(words.split()) == code
+        out, err = capsys.readouterr()
+        return json.loads(out) if "--json" in words else out + err
+
+    return command
+
+
+def refunds(report):
+    """The amount of each order."""
+    return {each["order"]: each["amount"] for each in report["refunds"]}
+
+
+def sell(shop):
+    """Orders 1 and 2 are paid, 3 and 4 are held, and 5 has no show."""
+    for seconds in None, 60:
+        shop.place_order({"show": 1}, "ada", seconds)
+        shop.place_order(BOTH, "bob", seconds)
+    shop.place_order({"cap": 3})
+
+
+def test_other_lines_keep_their_state_price_customer_and_deadline(shop, run):
+    """Only paid orders are refunded, and the freed seats are not sold again."""
+    sell(shop)
+    deadline = shop.order(4).expires_at
+    shop.change("cap", price=900, on_sale=False)
+    shop.wired.wait(20_500)
+    assert refunds(run("cancel-item show --yes --json")) == {1: 3000, 2: 6000}
+    kept = [(x.replaces, x.state, x.total, x.customer, x.expires_at) for x in shop.orders(after=5)]
+    assert kept == [(4, "held", 500, "bob", deadline), (2, "confirmed", 500, "bob", None)]
+    assert shop.lookup("hall").stock == 50
+    assert shop.place_order({"show": 1}).reason == "not_on_sale"
+    shop.wired.wait(40_000)
+    assert shop.order(6).state == "expired"
+
+
+@pytest.mark.parametrize(("words", "answer"), [("--dry-run --yes", None), ("", None), ("", "no")])
+def test_nothing_changes_without_consent(shop, run, monkeypatch, words, answer):
+    """The amounts are shown first."""
+    sell(shop)
+    monkeypatch.setattr("sys.stdin", stdin := io.StringIO(answer or "yes"))
+    stdin.isatty = lambda: bool(answer)
+    before = shop.wired.shop.feed()
+    assert "90.00" in run(f"cancel-item show {words}", 0 if words else 2)
+    assert shop.wired.shop.feed() == before
+
+
+def test_an_order_during_the_question_is_cancelled_too(shop, run, monkeypatch):
+    """The item is still on sale then."""
+    monkeypatch.setattr("sys.stdin", stdin := io.StringIO())
+    stdin.isatty, stdin.readline = lambda: True, lambda: shop.place_order(BOTH) and "yes\n"
+    assert refunds(run("cancel-item show cap --json")) == {1: 6500}
+    assert shop.live() == []
+
+
+@pytest.mark.parametrize("writes", [1, 3, 4])
+def test_every_run_lists_all_refunds(shop, run, writes):
+    """Also a refund whose response an interrupted run never saw."""
+
+    def interrupt():
+        raise KeyboardInterrupt
+
+    sell(shop)
+    shop.after = [interrupt] + [lambda: None] * (writes - 1)
+    run("cancel-item show --yes", 130)
+    for words, earlier in ("--yes", max(writes - 2, 0)), ("", 2), ("--dry-run", 2):
+        report = run(f"cancel-item show --json {words}")
+        assert refunds(report) == {1: 3000, 2: 6000}
+        assert sum(each["earlier"] for each in report["refunds"]) == earlier
+
+
+def test_two_runs_at_once_change_each_order_once(shop, run):
+    """Both list the same refunds."""
+    sell(shop)
+    other = []
+    shop.before = [lambda: other.append(run("cancel-item show --yes --json"))]
+    assert refunds(run("cancel-item show --yes --json")) == refunds(*other) == {1: 3000, 2: 6000}
+    assert len(shop.orders()) == 7
+
+
+def test_a_transfer_or_an_even_swap_is_no_refund(shop, run):
+    """The refunds of a chain of orders add up to its payment."""
+    shop.place_order({"show": 3})
+    shop.place_order({"show": 2}, replaces=1)
+    shop.place_order({"show": 2}, "eve", replaces=2)
+    shop.place_order({"cap": 6}, replaces=shop.place_order({"show": 1}).number)
+    assert refunds(run("cancel-item show --yes --json")) == {1: 3000, 3: 6000}
+
+
+@pytest.mark.parametrize("mode", ["", "--holds-only"])
+@pytest.mark.parametrize("lines", [{"show": 2}, BOTH])
+@pytest.mark.parametrize("event", ["paid", "expired", "extended", "paid late"])
+def test_a_hold_changes_just_before_the_write(shop, run, mode, lines, event):
+    """No hold is revived or becomes paid, and --holds-only spares what has been paid."""
+    shop.place_order(lines, hold_seconds=60)
+    events = {
+        "paid": lambda: shop.confirm(1),
+        "expired": lambda: shop.wired.wait(61_000),
+        "extended": lambda: shop.place_order(lines, hold_seconds=600, replaces=1),
+        "paid late": lambda: (shop.wired.wait(61_000), shop.place_order(lines, replaces=1)),
+    }
+    shop.before = [events[event]]
+    report, is_paid = run(f"cancel-item show --yes --json {mode}"), "paid" in event
+    if is_paid and mode:
+        assert shop.live() == [("confirmed", lines)]
+    elif event == "expired" or "cap" not in lines:
+        assert shop.live() == []
+    else:
+        assert shop.live() == [("confirmed" if is_paid else "held", {"cap": 1})]
+    assert sum(refunds(report).values()) == 6000 * (is_paid and not mode)
+    assert shop.lookup("show").on_sale == bool(mode)
+
+
+def test_a_late_payment_during_the_run_is_not_reported_as_done(shop, run):
+    """It can replace an expired hold although the item is off sale."""
+    shop.place_order(BOTH, hold_seconds=1)
+    shop.place_order(BOTH)
+    shop.wired.wait(2_000)
+    shop.before = [lambda: shop.place_order(BOTH, replaces=1)]
+    assert [each["order"] for each in run("cancel-item show --yes --json", 1)["remaining"]] == [3]
+    assert refunds(run("cancel-item show --yes --json")) == {2: 6000, 3: 6000}
+
+
+def test_a_used_item_names_its_users(shop, run):
+    """A hall is an error. A part loses its own lines, and its bundles stay."""
+    shop.create_item("pack", price=100, stock=5, uses={"cap": 1})
+    shop.place_order({"show": 1, "cap": 1, "pack": 1})
+    assert "show" in run("cancel-item hall --yes", 1)
+    assert "show" in run("orders --item hall")
+    assert "nope" in run("cancel-item show nope --yes", 1)
+    assert "pack" in run("cancel-item cap --yes")
+    assert shop.live() == [("confirmed", {"show": 1, "pack": 1})]
+    assert shop.lookup("hall").on_sale
+
+
+def test_orders_are_listed_by_item_and_state(shop, run):
+    """The command lists the newest first."""
+    sell(shop)
+    for words, numbers in {
+        "--item cap --state confirmed": [5, 2],
+        "--item cap --item show --last 3": [5, 4, 3],
+        "--state held --customer ada": [3],
+    }.items():
+        assert [each["number"] for each in run(f"orders --json {words}")] == numbers
+    assert [each.number for each in shop.orders(item=["cap", "hall"], state="held")] == [4]
+    run("orders 1 --state held", 2)
+
+
+@pytest.mark.parametrize("shop", [4, 6], indirect=True)
+def test_a_lower_level_does_only_what_is_safe(shop, run):
+    """Level 6 cannot keep a hold's deadline, and level 4 has no conditions at all."""
+    sell(shop)
+    assert "finalize" in run("cancel-item show --yes", 1)
+    left = [state for state, lines in shop.live() if "show" in lines]
+    assert left == (["held"] if shop.level == 6 else ["confirmed"] * 2 + ["held"] * 2)
+
+
+def test_keep_deadline_needs_an_open_hold_and_a_new_hold(shop):
+    """It never confirms an order, and a shorter hold stays shorter."""
+    old = shop.place_order(BOTH, hold_seconds=60)
+    for options in {"replaces": 1}, {"hold_seconds": 5}:
+        assert shop.place_order(BOTH, keep_deadline=True, **options).reason == "malformed"
+    new = shop.place_order(BOTH, hold_seconds=5, replaces=1, keep_deadline=True)
+    assert new.expires_at < old.expires_at
+    shop.wired.wait(5_000)
+    late = shop.place_order(BOTH, hold_seconds=5, replaces=2, keep_deadline=True)
+    assert (late.reason, late.state) == ("order_state", "expired")
