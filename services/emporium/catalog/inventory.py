@@ -247,7 +247,7 @@ class Inventory:
         self, text: str, topic: str, after: str, limit: int
     ) -> tuple[list[Item], str] | None:
         """Like `page`, for the items whose id, title or topic contain every word of `text`,
-        ignoring case. A query that exceeds its work limit gets a short page and a cursor."""
+        ignoring case and accents. A query over its work limit gets a short page and a cursor."""
         start = self._place_after(after)
         if start is None or not text.strip() or not self.topic(topic):
             return self.page(topic, after, limit)

@@ -294,7 +294,7 @@ class ItemsWritten(Record, frozen=True):
 
 class SearchItems(ShopRecord, frozen=True):
     """Like QueryTopic, for items whose id, title or topic contain every word of `text`, ignoring
-    case. Response: ItemList."""
+    case and accents. Response: ItemList."""
 
     text: str
     topic: str

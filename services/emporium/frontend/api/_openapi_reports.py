@@ -47,7 +47,7 @@ def paths() -> Document:
         "exportOrders",
         "List orders as CSV (read token)",
         answers({200: rows | with_headers("Link")}, 401, 409, 410),
-        *("After", "Customer"),
+        *("After", "Customer", "OrderedItem", "State"),
         description="Only the first page has a header row. Follow `Link` and join the pages.",
         security=READER,
     )
