@@ -38,7 +38,7 @@ def test_buying_and_searching_work(
     fake.level = level
     seats = list(fake.store.items)[7:]
     with browser.visit(address) as page:
-        search(page, "balcony SEAT", *seats[:20])
+        search(page, "balcøny SÉAT", *seats[:20])
         page.locator("#more").click()
         lists(page, *seats[20:])
         page.locator(BUY).last.click()

@@ -9,6 +9,10 @@ const list = (parameters) => call(withQuery("v1/items", parameters), having("ite
 
 export const readItem = (item) => call(`v1/items/${encodeURIComponent(item)}`, (data) => data.item === item);
 
+const PLAIN = { ß: "ss", ø: "o", ł: "l", đ: "d", ð: "d", ħ: "h", ı: "i", æ: "ae", œ: "oe", þ: "th", ς: "σ", ё: "е" };
+const ACCENTS = /([\p{sc=Latin}\p{sc=Greek}])[\u0300-\u036f]+/gu;
+const folded = (text) => text.normalize("NFD").toLowerCase().replace(ACCENTS, "$1").normalize().replace(/./g, (each) => PLAIN[each] ?? each);
+
 /** Up to `limit` matches after the item `after`. Until its upgrade is finalized a store cannot
  * search, so the browser applies the same rule to a page of all items. */
 async function matchesAfter(words, after, limit) {
@@ -19,8 +23,8 @@ async function matchesAfter(words, after, limit) {
   }
   const page = await list({ after });
   const matches = page.items.filter(({ item, title, topic }) => {
-    const text = `${item} ${title} ${topic}`.toLowerCase();
-    return words.every((word) => text.includes(word.toLowerCase()));
+    const text = folded(`${item} ${title} ${topic}`);
+    return words.every((word) => text.includes(folded(word)));
   });
   const next = matches.length > limit ? matches[limit - 1].item : page.next;
   return { items: matches.slice(0, limit), next };
