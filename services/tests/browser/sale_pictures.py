@@ -24,7 +24,7 @@ TICKETS["student"] = ("Student", 9900, 300)
 
 def sell(shop: Client) -> int:
     """Run a sale that starts with a rush. Returns the number of a paid order with two lines."""
-    shop.create_item("hall", title="Main hall", price=0, stock=2000, on_sale=False)
+    shop.create_item("hall", title="Main hall", price=0, capacity=2000, on_sale=False)
     for item, (title, price, stock) in TICKETS.items():
         shop.create_item(item, title=title, price=price, stock=stock, uses={"hall": 1})
     chance, began = random.Random(1), time.monotonic()

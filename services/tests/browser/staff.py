@@ -77,7 +77,7 @@ def add_item(page: Any, uses: str = "", *, on_sale: bool = True, **fields: objec
     press(page, "Create item")
     if on_sale:
         agree(page)
-    figures_are(page, Sold="0")
+    page.wait_for_selector(".tiles dd")
 
 
 def figures_are(page: Any, **figures: str) -> None:

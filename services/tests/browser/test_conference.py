@@ -53,7 +53,7 @@ def set_up(page: Any, store: RunningStore) -> None:
         inspect(page, f"{view.lower()}-empty")
     follow(page, "Add an item")
     inspect(page, "item-new")
-    hall = {"item": "hall", "stock": 2000, "price": 0, "limit_per_customer": 4}
+    hall = {"item": "hall", "capacity": 2000, "price": 0, "limit_per_customer": 4}
     staff.add_item(page, on_sale=False, title="Main hall", **hall)
     for item, (title, price, stock) in TICKETS.items():
         window = {"sale_starts_at": "2040-03-01T10:00"}
@@ -182,7 +182,7 @@ def test_the_conference(browser: Browser, store: RunningStore, backend: TicketSh
         edit_through_failovers(page, store, backend)
         figures_are(page, Revenue="€497.00", Units="3", Confirmed="1", Open="1")
         hall = page.locator('.capacity[data-item="hall"] b').all_text_contents()
-        assert hall == ["3", "4", "1,993", "2,000"]
+        assert hall == ["3", "4", "1,993"]
         serve_customers(page)
         assert backend.staff("reconcile") == 0
         assert backend.refunds(session) == [19900]

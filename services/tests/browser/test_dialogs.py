@@ -12,8 +12,7 @@ import pytest
 
 from tests.browser import test_staff
 from tests.browser.browsing import CONFIRM, Browser, reaches, says
-from tests.browser.running_store import SMALL, RunningStore
-from tests.browser.shopping import card, create
+from tests.browser.running_store import RunningStore
 from tests.browser.staff import NOTICE, agree, enter, figures_are, follow, inspect, press
 from tests.browser.test_staff import new_item, order, signed_in
 from tests.support.waiting import eventually
@@ -117,50 +116,6 @@ def test_an_order_that_changes_during_the_question_is_kept(
         store.write("POST", f"v1/orders/{successor}/cancel", {})
         page.wait_for_selector(BLOCKED)
         assert page.locator(CONFIRM).is_hidden()
-
-
-def test_a_forgotten_use_does_not_overfill_the_hall(browser: Browser, tmp_path: Path) -> None:
-    """Earlier sales are deducted by default. Otherwise every page counts them until they are."""
-    shop = RunningStore(tmp_path, "--edition", "shop", counts=SMALL, demo=False)
-    with contextlib.closing(shop):
-        create(shop, "hall", stock=40, on_sale=False)
-        create(shop, "vip", stock=100)
-        order(shop, "vip", 13)
-        order(shop, "vip", 4, hold_seconds=600)
-        with signed_in(browser, shop, "view=item&id=vip") as page:
-            press(page, "Add a used item")
-            page.keyboard.type("hall\n")
-            says(page, "dialog .warning", "17")
-            inspect(page, "uses")
-            agree(page)
-            figures_are(page, Remaining="23")
-
-            page.goto(f"{shop.address}?view=item&id=hall")
-            press(page, "Deduct earlier sales", "checkbox")
-            press(page, "Save changes")
-            says(page, "dialog .warning", "17")
-            agree(page)
-            says(page, "main .warning", "17")
-            inspect(page, "hall")
-            follow(page, "Cluster")
-            says(page, card("hall"), "17")
-            says(page, "#promises", "0 oversold")
-            order(shop, "vip", 29)
-            says(page, "#promises.bad", "1 oversold")
-            inspect(page, "cluster-uncounted")
-            for view, part in (("Items", "tbody tr:last-child"), ("Sale", ".capacity .warning")):
-                follow(page, view)
-                says(page, part, "17")
-            reaches(page, "#verdict", "degraded")
-            inspect(page, "uncounted")
-            press(page, "Deduct earlier sales")
-            agree(page)
-            says(page, ".capacity .deducted", "11")
-            says(page, ".capacity .warning", "6")
-            says(page, ".capacity .whole", "40")
-            inspect(page, "overfull")
-            shop.write("PATCH", "v1/items/hall", {"restock": 6})
-            says(page, "#verdict", "4 held")
 
 
 def test_an_unfinalized_store_gets_no_conditions(browser: Browser, store: RunningStore) -> None:

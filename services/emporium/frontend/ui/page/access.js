@@ -7,6 +7,7 @@ import { call, having, storageName } from "./api.js";
 import { emit, model, on } from "./model.js";
 
 const CART_LEVEL = 3;
+const CAPACITY_LEVEL = 7;
 const SCOPES = ["read", "sell", "manage", "operator"]; // each includes the scopes before it
 const SESSION = storageName("session");
 const SIGN_OUTS = storageName("sign-outs");
@@ -96,6 +97,9 @@ let level = null; // the highest so far, because a restarted replica replays ear
 /** Whether the store has carts and search. While the level is unknown, callers try them and handle
  * `feature-not-enabled`, so that a price is never left unchecked without need. */
 export const cartsEnabled = () => level === null || level >= CART_LEVEL;
+
+/** Whether the store is known to have capacities, and to find its current sales. */
+export const capacitiesEnabled = () => level >= CAPACITY_LEVEL;
 
 /** Resolves when the store's settings are known. */
 export const settingsKnown = new Promise((resolve) => on("cluster", resolve));

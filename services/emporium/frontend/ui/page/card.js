@@ -123,7 +123,7 @@ function conditions({ uses, uncounted_units: uncounted, sale_starts_at: start, s
 }
 
 function showButtons(card) {
-  const { item, title, on_sale: onSale } = card.item;
+  const { item, title, capacity, on_sale: onSale } = card.item;
   const many = card.quantity > 1 ? ` ${card.quantity}` : "";
   const label = (button, text, shown) => {
     write(button, text);
@@ -132,7 +132,7 @@ function showButtons(card) {
   };
   label(card.buy, `Buy${many}`, mayOrder());
   label(card.add, `Add${many} to cart`, cartsEnabled());
-  label(card.sell, `Sell${many}`, mayOrder() && onSale !== false && model.cluster?.sides?.includes("sell"));
+  label(card.sell, `Sell${many}`, mayOrder() && onSale !== false && capacity === undefined && model.cluster?.sides?.includes("sell"));
   set(card.edit, "aria-label", `Edit: ${title}`);
   label(card.cart, `${count(lineOf(item)?.quantity ?? 0)} in your cart`, lineOf(item));
   for (const button of [card.buy, card.add]) set(button, "aria-disabled", !card.available && "true");

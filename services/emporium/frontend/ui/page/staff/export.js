@@ -1,42 +1,59 @@
-// Downloads orders as one CSV file, page by page. The store formats and escapes the cells.
+// Downloads orders or items as one CSV file, page by page. The store formats and escapes the cells.
 
 import { callAs, withToken } from "../access.js";
 import { having, isTransient, request, withQuery } from "../api.js";
-import { download, make, pause, report, write } from "../dom.js";
+import { download, make, pause, plural, report, set, write } from "../dom.js";
 import { button } from "./parts.js";
 
 const RETRY_MS = 1000;
-const READING = "Reading the orders. Keep this page open.";
 const BYTE_ORDER_MARK = "\ufeff"; // without it, Excel does not assume UTF-8
 
 const isCsv = (_, { headers }) => headers.get("Content-Type")?.startsWith("text/csv");
 
-/** A button and its status line, for all orders or those of a `customer`. */
-export function exportControls(customer, signal) {
+/** For the orders that match the `filters`. Its cursor is the next page's query and the number of orders. */
+export const orderExport = (filters, signal) =>
+  exportControls("orders", signal, async (cursor) => {
+    const total = cursor?.total ?? (await callAs("read", "v1/orders?limit=1", having("watermark"))).watermark;
+    // The link's own path may lack a proxy's prefix.
+    const path = cursor ? `v1/orders.csv${cursor.query}` : withQuery("v1/orders.csv", filters);
+    const { text, response } = await withToken("read", (token) => request(path, isCsv, { token }));
+    const query = /\?[^>]*/.exec(response.headers.get("Link"))?.[0];
+    return { csv: cursor ? text : BYTE_ORDER_MARK + text, next: query && { query, total }, progress: new URLSearchParams(query).get("after") / (total || 1) };
+  });
+
+/** For the whole catalog, in the form that `emporium import` compares with the store. */
+export const itemExport = (signal) =>
+  exportControls("items", signal, async ({ after, rows = 0 } = {}) => {
+    const { csv, count, next } = await callAs("read", withQuery("v1/item-export", { after }), having("csv", "next"));
+    const read = plural(rows + count, "item");
+    return { csv, next: next && { after: next, rows: rows + count }, note: next ? `${read} so far.` : `It has ${read}. Apply your edits with “emporium import”.` };
+  });
+
+/** A button and its status line. `readPage(cursor)` resolves to the `csv` text and the `next` cursor,
+ * and optionally to the `progress` from 0 to 1 and a `note`. */
+function exportControls(name, signal, readPage) {
   const said = make("p", { class: "said", id: "export", role: "status" });
   const bar = make("progress", { "aria-label": "Download", hidden: "" });
+  const reading = `Reading the ${name}. Keep this page open.`;
   let running = null;
 
   async function collect(own) {
-    const parts = [BYTE_ORDER_MARK];
-    let total = 0;
-    bar.value = 0;
-    for (let path = withQuery("v1/orders.csv", { customer }); running === own && !signal.aborted; ) {
+    const parts = [];
+    set(bar, "value", null);
+    for (let cursor; running === own && !signal.aborted; ) {
       try {
-        total ||= (await callAs("read", "v1/orders?limit=1", having("watermark"))).watermark;
-        const { text, response } = await withToken("read", (token) => request(path, isCsv, { token }));
+        const { csv, next, progress, note = "" } = await readPage(cursor);
         if (running !== own || signal.aborted) break;
-        parts.push(new Blob([text]));
-        const query = /\?[^>]*/.exec(response.headers.get("Link"))?.[0];
-        if (!query) {
-          download(parts, "text/csv", "orders.csv");
-          return ["done", "Downloaded orders.csv."];
+        parts.push(new Blob([csv]));
+        if (!next) {
+          download(parts, "text/csv", `${name}.csv`);
+          return ["done", `Downloaded ${name}.csv. ${note}`];
         }
-        path = `v1/orders.csv${query}`; // the link's own path may lack a proxy's prefix
-        bar.value = new URLSearchParams(query).get("after") / (total || 1);
-        report(said, "pending", READING);
+        cursor = next;
+        set(bar, "value", progress);
+        report(said, "pending", `${reading} ${note}`);
       } catch (error) {
-        if (error.problem?.status === 410) return ["rejected", "The store was restored during the download. Download the orders again."];
+        if (error.problem?.status === 410) return ["rejected", `The store was restored during the download. Download the ${name} again.`];
         if (!isTransient(error)) return ["rejected", `The download failed: ${error.message}.`];
         report(said, "retrying", `Retrying: ${error.message}.`);
         await pause(RETRY_MS);
@@ -53,7 +70,7 @@ export function exportControls(customer, signal) {
   };
   const start = button("Download CSV", async () => {
     if (running) return show(null, null, "");
-    show({}, "pending", READING);
+    show({}, "pending", reading);
     const outcome = await collect(running);
     return outcome && show(null, ...outcome);
   });

@@ -1,21 +1,24 @@
-// Creates, edits and restocks items, and opens and closes their sales. Each asks first.
+// Creates, edits, restocks and resizes items, and opens and closes their sales. Each asks first.
 
-import { count, dateTime, make, plural } from "../dom.js";
+import { count, dateTime, make, plural, set } from "../dom.js";
 import { money } from "../money.js";
-import { capacityOf, deduction, isChecked, seatless, shortfall, usesEffect } from "./capacity.js";
+import { capacityOf, hasCapacity, isChecked, seatless, shortfall } from "./capacity.js";
 import { submit } from "./changes.js";
 import { decide } from "./dialog.js";
 import { MAX_STOCK, makeFields } from "./item-fields.js";
 import { readEntries } from "./loading.js";
+import { movePreview, outlook } from "./moves.js";
 import { field, integerInput, paragraph, warning } from "./parts.js";
 import { isAfter, isBefore, isOpen } from "./stock.js";
 
 const MAX_RESTOCK = 1000000;
 const FREE = "Customers can order an item for free. A shared capacity need not be on sale for its tickets to sell.";
+const RETITLED = "Existing orders will show the new title, and still count toward this item's limits. For a new event, add an item with a new id instead.";
 
 const nameOf = (items) => (items.length === 1 ? `“${items[0].title}”` : plural(items.length, "item"));
 const list = (lines) => make("ul", { class: "points" }, ...lines.map((each) => make("li", {}, each)));
 const facts = (rows) => make("dl", { class: "changes" }, ...rows.flatMap(([label, ...value]) => [make("dt", {}, label), make("dd", {}, ...value)]));
+const changeRow = ({ label, describe }, from, to) => [label, make("del", {}, describe(from)), " → ", make("ins", {}, describe(to))];
 const shortfalls = (entries) => entries.map(({ item }) => shortfall(item)).filter(Boolean).map(warning);
 
 /** Without revisions, a restock shows only as a change of stock that no order explains. */
@@ -105,6 +108,7 @@ export function restock(item) {
   const amount = integerInput({ name: "restock", required: "", min: -MAX_RESTOCK, max: MAX_RESTOCK });
   const plan = (entries) => {
     const [entry] = entries;
+    if (hasCapacity(entry.item)) return { obstacle: "This item now has a capacity. Resize it instead." };
     const { stock, uncounted_units: uncounted = 0, deduct_earlier_sales: deducts } = entry.item;
     const [units, total] = [Number(amount.value), capacityOf(entry)];
     const problem = restockProblem(stock, units);
@@ -114,8 +118,9 @@ export function restock(item) {
     const content = [
       units && problem && warning(problem),
       paragraph(`The stock ${step(stock, units - deducted)}${deducted ? `, after deducting ${count(deducted)} for earlier sales` : ""}.`),
-      total >= 0 && paragraph(`The total capacity, with sold and held units, ${step(total, units)}.`),
+      total >= 0 && paragraph(`The total, with sold and held units, ${step(total, units)}.`),
       ...shortfalls(entries),
+      uncounted && warning("Add only units that really exist. A restock to clear this warning would sell seats twice."),
     ];
     const done = units > 0 ? `Added ${plural(units, "unit")} to ${name}.` : `Removed ${plural(-units, "unit")} from ${name}.`;
     return { content, change: editing([editOf(entry, { restock: units })], `Restocking ${name}`, done) };
@@ -124,52 +129,63 @@ export function restock(item) {
   return decide({ question: `Restock ${name}`, yes: "Restock", subject: subjectOf([item]), inputs, plan });
 }
 
-function deductionEffect(item, deducts) {
-  if (!deducts) return [item.deducted_units && warning(`Then ${seatless(item.deducted_units)}, and their seats can be sold again.`)];
-  return [...shortfalls([{ item }]), item.uncounted_units && paragraph(deduction(item)), paragraph("Deducted seats return to stock when their orders are cancelled or expire.")];
+/** Resizes an item, or converts it between a stock and a capacity. */
+export function setCapacity(original) {
+  const [name, resizes] = [nameOf([original]), hasCapacity(original)];
+  const size = integerInput({ name: "capacity", required: "", min: 0, max: MAX_STOCK });
+  const remove = make("input", { type: "checkbox", name: "remove" });
+  const plan = ([entry]) => {
+    const { item } = entry;
+    const setting = (capacity, done) => editing([editOf(entry, { capacity })], `Changing the capacity of ${name}`, done);
+    set(size, "value", capacityOf(entry)); // has no effect once the user has typed
+    size.disabled = remove.checked;
+    if (remove.checked) {
+      const content = [warning(`${name} will have a stock of ${count(item.stock)}, and seats will no longer follow a change of Uses.`)];
+      return { content, change: setting(null, `Removed the capacity of ${name}.`) };
+    }
+    if (!size.validity.valid) return { content: [paragraph(size.validationMessage)] };
+    const capacity = Number(size.value);
+    const content = [
+      !hasCapacity(item) && paragraph(`Its first stock and all restocks add up to ${count(capacityOf(entry))}. Correct that if anyone has adjusted the stock to make up for earlier sales or a move.`),
+      capacity !== item.capacity && facts([changeRow(makeFields(false).capacity, item.capacity, capacity)]),
+      outlook(item.title, capacity, entry.occupied),
+      !hasCapacity(item) && paragraph("Orders of items that no longer use it give their units back, so keep a stock for goods."),
+    ];
+    return { content, change: setting(capacity, `${name} now has a capacity of ${count(capacity)}.`) };
+  };
+  const inputs = [field("Capacity", size, "The number of seats that really exist, including sold and held ones.")];
+  const options = resizes && !original.uncounted_units ? [field("Remove the capacity, and keep a stock", remove)] : [];
+  const [question, yes] = resizes ? [`Resize ${name}`, "Resize"] : [`Set the capacity of ${name}`, "Set capacity"];
+  return decide({ question, yes, subject: subjectOf([original]), inputs, options, plan });
 }
 
 /** `body` has the values of the changed fields. */
 export function saveChanges(original, body) {
   const [name, fields] = [nameOf([original]), makeFields(false)];
-  const deduct = make("input", { type: "checkbox", name: "deduct", checked: "" });
-  const offer = field(fields.deduct_earlier_sales.label, deduct, "Takes seats out of stock for the units that were ordered before this change.");
+  const move = movePreview(body.uses);
   const plan = (entries) => {
-    const { item } = entries[0];
+    const { item, sold } = entries[0];
     const changed = Object.keys(body).filter((each) => fields[each].format(item[each]) !== fields[each].format(body[each]));
     if (!changed.length) return { obstacle: "These changes have already been made." };
-    const row = (each) => {
-      const { label, describe } = fields[each];
-      return [label, make("del", {}, describe(item[each])), " → ", make("ins", {}, describe(body[each]))];
-    };
     const next = { ...item, ...body };
     const [was, will] = [isOpen(item), isOpen(next)];
-    const { content: seats = [], deductible = [] } = "uses" in body ? usesEffect(entries, body.uses, deduct.checked) : {};
-    offer.hidden = !deductible.length;
+    const { content: seats = [], remedies = [] } = "uses" in body ? move.plan(entries) : {};
     const content = [
-      facts(changed.map(row)),
-      paragraph(was === will ? "The changes apply to new orders at once." : `This ${will ? "opens" : "closes"} the sale at once.`),
+      facts(changed.map((each) => changeRow(fields[each], item[each], body[each]))),
+      paragraph(was === will ? "The changes apply at once." : `This ${will ? "opens" : "closes"} the sale at once.`),
       body.on_sale === false && latePayments(),
       next.on_sale && !next.price && (body.on_sale || "price" in body) && warning(FREE),
+      changed.includes("title") && (sold !== 0 || item.held) && warning(RETITLED),
       ...seats,
-      ...("deduct_earlier_sales" in body ? deductionEffect(item, body.deduct_earlier_sales) : []),
+      body.deduct_earlier_sales && paragraph(`The stock goes from ${count(item.stock)} to ${count(Math.max(0, item.stock - (item.uncounted_units ?? 0)))}.`),
+      body.deduct_earlier_sales === false && item.deducted_units && warning(`Then ${seatless(item.deducted_units)}, and their seats can be sold again.`),
     ];
-    const halls = deduct.checked ? deductible.map((hall) => ({ item: hall.item, deduct_earlier_sales: true })) : [];
-    return { content, change: editing([editOf(entries[0], body), ...halls], `Saving ${name}`, `Saved ${name}.`) };
+    const edits = [[entries[0], body], ...remedies].map((each) => editOf(...each));
+    return { content, change: editing(edits, `Saving ${name}`, `Saved ${name}.`) };
   };
   const kind = isOpen(original) && !isOpen({ ...original, ...body }) && "danger";
   const subject = subjectOf([original], body.uses);
-  return decide({ question: `Save these changes to ${name}?`, no: "Keep editing", yes: "Save", kind, subject, options: [offer], plan });
-}
-
-export function deductEarlierSales(hall) {
-  const name = nameOf([hall]);
-  const plan = ([entry]) => {
-    if (entry.item.deduct_earlier_sales) return { obstacle: "Earlier sales are already being deducted." };
-    const edits = [editOf(entry, { deduct_earlier_sales: true })];
-    return { content: deductionEffect(entry.item, true), change: editing(edits, `Deducting from ${name}`, `${name} now deducts earlier sales.`) };
-  };
-  return decide({ question: `Deduct earlier sales from ${name}?`, yes: "Deduct", subject: subjectOf([hall]), plan });
+  return decide({ question: `Save these changes to ${name}?`, no: "Keep editing", yes: "Save", kind, subject, options: [move.options], plan });
 }
 
 /** Asks only if the item is on sale. */
@@ -180,8 +196,8 @@ export function createItem(body) {
   const plan = (halls) => {
     const opening = isBefore(body) ? `from ${dateTime(body.sale_starts_at)}` : "at once";
     const content = [
-      facts(["price", "stock", "uses", "limit_per_customer", "sale_ends_at"].map((each) => [fields[each].label, make("b", {}, fields[each].describe(body[each]))])),
-      paragraph(isAfter(body) ? "Its sale has already ended." : `Customers can order ${opening}.`, body.uses ? "" : " It takes no seat in a shared capacity."),
+      facts(["price", hasCapacity(body) ? "capacity" : "stock", "uses", "limit_per_customer", "sale_ends_at"].map((each) => [fields[each].label, make("b", {}, fields[each].describe(body[each]))])),
+      paragraph(isAfter(body) ? "Its sale has already ended." : `Customers can order ${opening}.`, body.uses || hasCapacity(body) ? "" : " It takes no seat in a shared capacity."),
       !body.price && warning(FREE),
       ...shortfalls(halls),
     ];

@@ -82,15 +82,26 @@ function flag(label, name, byDefault, hint) {
   };
 }
 
+/** A `list` of item ids for inputs. `suggest(text)` fills it with the matches that are `wanted`. */
+export function itemSuggestions(wanted) {
+  const list = make("datalist", { id: "suggestions" });
+  let typing = 0;
+  const fill = async (text) => {
+    const { items } = await findItems({ text }, () => true).catch(() => ({ items: [] }));
+    patch(list, ...items.filter(wanted).map(({ item, title }) => make("option", { value: item }, title)));
+  };
+  const suggest = (text) => {
+    clearTimeout(typing);
+    typing = setTimeout(fill, text ? TYPING_MS : 0, text);
+  };
+  return { list, suggest };
+}
+
 function uses() {
-  const [rows, suggestions] = [make("div", { class: "stack" }), make("datalist", { id: "suggestions" })];
+  const rows = make("div", { class: "stack" });
+  const { list: suggestions, suggest } = itemSuggestions((each) => !each.uses);
   const pairs = () => [...rows.children].map((row) => [...row.querySelectorAll("input")]);
   let made = 0;
-  let typing = 0;
-  const suggest = async (text) => {
-    const { items } = await findItems({ text }, () => true).catch(() => ({ items: [] }));
-    patch(suggestions, ...items.filter((each) => !each.uses).map(({ item, title }) => make("option", { value: item }, title)));
-  };
   const update = () => {
     add.hidden = rows.children.length >= MAX_USES;
     const ids = pairs().map(([id]) => id);
@@ -109,8 +120,7 @@ function uses() {
     const row = make("div", { class: "use" }, field("Used item's id", id), field("Units", amount), button("Remove", remove));
     id.addEventListener("input", () => {
       update();
-      clearTimeout(typing);
-      typing = setTimeout(suggest, TYPING_MS, id.value);
+      suggest(id.value);
     });
     rows.append(row);
     update();
@@ -141,8 +151,9 @@ function uses() {
 export const makeFields = (isNew) => ({
   ...(isNew && {
     item: simple("Id", make("input", { ...ID, name: "item", required: "" }), "Letters, digits and . _ - only. It cannot be changed later."),
-    stock: number("Stock", { name: "stock", min: 0, required: "" }),
+    stock: number("Stock", { name: "stock", min: 0, required: "" }, "The units available for sale."),
   }),
+  capacity: number("Capacity", { name: "capacity", min: 0 }, "For seats, instead of a stock: the size of the room."),
   title: simple("Title", make("input", { name: "title", required: !isNew && "" }), isNew ? "Optional; the id by default." : ""),
   topic: simple("Topic", make("input", { name: "topic" }), "An optional category."),
   price: price(),

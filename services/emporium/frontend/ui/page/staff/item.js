@@ -1,19 +1,29 @@
 // The page of one item: its figures and actions, and the form that creates or edits it.
 
-import { hasScope } from "../access.js";
+import { capacitiesEnabled, hasScope } from "../access.js";
 import { count, dateTime, make, patch, report, write } from "../dom.js";
 import { money } from "../money.js";
-import { UNCHECKED, capacityOf, isChecked, mayDeduct, shortfall } from "./capacity.js";
+import { UNCHECKED, capacityOf, hasCapacity, isChecked, shortfall } from "./capacity.js";
 import { isIdle, isPending } from "./changes.js";
-import { closeSale, createItem, deductEarlierSales, openSale, restock, saveChanges } from "./item-actions.js";
+import { closeSale, createItem, openSale, restock, saveChanges, setCapacity } from "./item-actions.js";
 import { makeFields } from "./item-fields.js";
 import { LIVE_MS, keepLoaded, readEntries } from "./loading.js";
 import { go, guardEdits, linkTo, urlOf } from "./navigation.js";
-import { badge, button, entitle, heading, pageHead, tile, warning } from "./parts.js";
+import { button, entitle, heading, pageHead, tile, warning } from "./parts.js";
 import { explain, fieldOf } from "./results.js";
-import { isOpen, orDash } from "./stock.js";
+import { badges, isOpen, orDash } from "./stock.js";
 
 const back = () => linkTo("items", {}, "← Items", { class: "back" });
+
+/** The names of the fields for a new item's units, of which exactly one must be filled. */
+function supplyFields({ stock, capacity }) {
+  if (!capacitiesEnabled()) return ["stock"];
+  const check = () => stock.input.setCustomValidity(!stock.text() === !capacity.text() ? "Enter either a stock or a capacity." : "");
+  for (const { input } of [stock, capacity]) input.addEventListener("input", check);
+  stock.input.required = false;
+  check();
+  return ["stock", "capacity"];
+}
 
 /** A form that passes the values of the changed fields to `save`, which resolves as `submit` does.
  * `follow(item)` takes in the store's current values, except in fields that the user has changed.
@@ -58,7 +68,7 @@ function itemForm(isNew, signal, save) {
   const root = make(
     "form",
     { class: "card", autocomplete: "off", submit: send },
-    group("Details", "Existing orders keep their price.", "item", "title", "price", "stock", "limit_per_customer", "topic"),
+    group("Details", "Existing orders keep their price.", "item", "title", ...(isNew ? supplyFields(fields) : []), "price", "limit_per_customer", "topic"),
     group("Availability", `Times are in your time zone, ${zone}.`, "on_sale", "sale_starts_at", "sale_ends_at"),
     group("Uses", "Each unit sold also takes units of these items, such as a seat in the hall.", "uses", "deduct_earlier_sales"),
     make("footer", {}, said, saving),
@@ -66,7 +76,7 @@ function itemForm(isNew, signal, save) {
   const deducting = fields.deduct_earlier_sales.root;
   deducting.hidden = true;
   const follow = (item) => {
-    if (item.uncounted_units || item.deduct_earlier_sales) deducting.hidden = false;
+    deducting.hidden = hasCapacity(item) || !(item.deduct_earlier_sales || (item.uncounted_units && !capacitiesEnabled()));
     for (const [name, each] of Object.entries(fields)) {
       const text = each.format(item[name]);
       if (text !== stored[name] && each.text() === stored[name]) each.setText(text);
@@ -92,24 +102,29 @@ export function itemPage({ id }, signal) {
   const [title, facts, figures] = [heading(id), make("p"), make("dl", { class: "tiles" })];
   const form = itemForm(false, signal, (body) => saveChanges(item, body));
   const toggle = button("", () => (isOpen(item) ? closeSale([item]) : openSale([item], form.unsaved())));
-  const deduct = button("Deduct earlier sales", async () => (await deductEarlierSales(item)).data && title.focus(), null);
+  const [sizing, restocking] = [button("", () => setCapacity(item)), button("Restock", () => restock(item))];
   const seats = make("div", { class: "stack" });
-  const actions = make("div", { class: "buttons", hidden: "" }, deduct, button("Restock", () => restock(item)), toggle);
+  const actions = make("div", { class: "buttons", hidden: "" }, sizing, restocking, toggle);
   form.root.hidden = true;
   const { said } = keepLoaded(signal, async () => {
     const [entry] = await readEntries([id]);
-    const { sold, revenue, remaining, limitedBy, status, lackingSeats } = entry;
+    const { split, revenue, remaining, limitedBy, status, lackingSeats } = entry;
     if (signal.aborted) return;
     item = entry.item;
     entitle(title, item.title);
-    patch(facts, badge(status[0], status[1]), make("code", {}, id));
+    patch(facts, ...badges(entry), make("code", {}, id), ...(status[0] === "shared" ? [] : [linkTo("orders", { item: id }, "Its orders")]));
     const total = capacityOf(entry) >= 0 ? `of ${count(capacityOf(entry))} in total` : "";
     const limit = limitedBy ? `limited by ${limitedBy.item}; own stock ${count(item.stock)}` : total;
     const deducted = item.deducted_units && `and ${count(item.deducted_units)} deducted for earlier sales`;
     const unchecked = !isChecked(entry) && (item.uses || item.on_sale === false) ? [UNCHECKED] : [];
     patch(seats, ...[...lackingSeats.map(shortfall), ...unchecked].map(warning));
-    deduct.hidden = !mayDeduct(item);
-    patch(figures, tile("Sold", orDash(sold), deducted), tile("Held", orDash(item.held)), tile("Remaining", count(remaining), limit), tile("Revenue", orDash(revenue, money)));
+    const sales = [tile("Sold", orDash(split.sold), deducted), tile("Held", orDash(split.held))];
+    const parts = "sold" in split ? `${orDash(split.sold)} sold, ${orDash(split.held)} held` : "sold or held";
+    const units = hasCapacity(item) ? [tile("Capacity", count(item.capacity)), tile("Occupied", count(item.occupied), parts)] : sales;
+    patch(figures, ...units, tile("Remaining", count(remaining), limit), tile("Revenue", orDash(revenue, money)));
+    write(sizing, hasCapacity(item) ? "Resize" : "Set capacity");
+    sizing.hidden = !capacitiesEnabled();
+    restocking.hidden = hasCapacity(item);
     write(toggle, isOpen(item) ? "Close sale" : "Open sale");
     form.follow(item);
     form.root.hidden = false;

@@ -4,6 +4,7 @@ import { hasScope } from "../access.js";
 import { make, patch, write } from "../dom.js";
 import { findItems } from "../search.js";
 import { UNCHECKED, isChecked } from "./capacity.js";
+import { itemExport } from "./export.js";
 import { closeSale, openSale } from "./item-actions.js";
 import { LIVE_MS, keepLoaded, readEntries } from "./loading.js";
 import { go, linkTo, urlOf } from "./navigation.js";
@@ -20,6 +21,7 @@ export function itemsPage({ q = "", after }, signal) {
   const selected = new Set();
   const [list, pages, chosen] = [make("div", {}, make("p", { class: "empty" }, "Loading items…")), make("footer"), make("span", { role: "status" })];
   const unchecked = warning("");
+  const exporting = itemExport(signal);
   let page = null;
   let entries = [];
 
@@ -28,6 +30,7 @@ export function itemsPage({ q = "", after }, signal) {
     patch(list, entries.length ? stockTable(entries, manages ? checkbox : null) : nothing(q));
     for (const box of list.querySelectorAll("input")) box.checked = selected.has(box.value);
     write(chosen, `${selected.size} selected`);
+    exporting.hidden = !entries.length || Boolean(q); // the file always has the whole catalog
     bulk.hidden = !manages || !entries.length;
     for (const each of bulk.querySelectorAll("button")) each.setAttribute("aria-disabled", !selected.size);
   };
@@ -60,5 +63,5 @@ export function itemsPage({ q = "", after }, signal) {
 
   const search = searchForm("Title, topic or id", q, 200, (text) => go(urlOf("items", { q: text })));
   const add = manages ? linkTo("item", {}, "Add item", { class: "button" }) : "";
-  return [pageHead(null, [heading("Items")], add), said, unchecked, make("div", { class: "card" }, make("header", {}, search, bulk), list, pages)];
+  return [pageHead(null, [heading("Items")], exporting, add), said, unchecked, make("div", { class: "card" }, make("header", {}, search, bulk), list, pages)];
 }

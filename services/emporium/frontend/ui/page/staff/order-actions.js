@@ -44,7 +44,7 @@ export function confirmOrder(order) {
 export function cancelOrder(order) {
   const plan = ({ state }) => ({
     content: [
-      paragraph(`This returns ${plural(unitsOf(order.lines), state === "held" ? "held unit" : "sold unit")} to stock, and cannot be undone.`),
+      paragraph(`This releases ${plural(unitsOf(order.lines), state === "held" ? "held unit" : "sold unit")}, and cannot be undone.`),
       warning(NO_REFUND),
     ],
     change: settling(order, "cancel", state === "held" ? { if_state: "held" } : {}, "Cancelling", "Cancelled"),
@@ -74,7 +74,7 @@ export function reduceOrder(order, titleOf) {
     amounts[0].setCustomValidity(!kept.length ? "Keep at least one unit, or cancel the order." : returned ? "" : "Lower at least one quantity.");
     const invalid = amounts.find(({ validity }) => !validity.valid);
     const content = [
-      paragraph(invalid?.validationMessage ?? `This returns ${plural(returned, "unit")} to stock. The new total is ${money(totalOf(kept))}.`),
+      paragraph(invalid?.validationMessage ?? `This releases ${plural(returned, "unit")}. The new total is ${money(totalOf(kept))}.`),
       paragraph(`A new ${now.state === "held" ? "hold" : "order"} with the same prices replaces this one. This cannot be undone.`),
       warning(NO_REFUND),
     ];

@@ -1,17 +1,19 @@
-// The Orders page: the newest orders, or those with a number or of a customer. It does not update
+// The Orders page: the newest orders, by number, customer, item and state. It does not update
 // by itself, because rows would move away under the pointer during a sale.
 
 import { callAs } from "../access.js";
 import { having, isProblem, noSuchOrder, withQuery } from "../api.js";
 import { capitalized, count, dateTime, make, patch } from "../dom.js";
 import { money, totalOf } from "../money.js";
-import { exportControls } from "./export.js";
+import { orderExport } from "./export.js";
+import { itemSuggestions } from "./item-fields.js";
 import { keepLoaded } from "./loading.js";
 import { go, linkTo, urlOf } from "./navigation.js";
 import { badge, button, empty, heading, pageHead, paragraph, searchForm, table } from "./parts.js";
 
 const PAGE_ORDERS = 25;
 const FIRST_LINES = 2;
+const STATES = ["held", "confirmed", "cancelled", "expired"];
 const COLUMNS = [["Order", "main"], ["Status", "status"], ["Placed", "wide"], ["Customer", "wide"], ["Items", "wide"], ["Total", "number"]];
 
 export const readOrder = (number) => callAs("read", `v1/orders/${encodeURIComponent(number)}`, having("number", "lines")).catch(noSuchOrder(number));
@@ -30,35 +32,67 @@ function cells(order) {
   return [link, orderBadge(order), dateTime(at, true), customerLink(customer), texts.join(", "), money(totalOf(lines))];
 }
 
-/** A customer's id can look like an order number, so such a text finds both. */
-async function findOrders(text, before) {
-  const path = withQuery("v1/ledger", { limit: PAGE_ORDERS, before, customer: text });
-  const number = !before && /^#?0*([1-9]\d{0,14})$/.exec(text)?.[1];
+/** A filtered request scans a bounded range, so this reads on until the page is full. It passes each
+ * incomplete page to `goesOn`, which says whether to continue. */
+async function readPage(filters, before, goesOn) {
+  const page = { orders: [], next: before };
+  do {
+    const path = withQuery("v1/ledger", { ...filters, limit: PAGE_ORDERS - page.orders.length, before: page.next });
+    const { orders, next } = await callAs("read", path, having("orders", "next"));
+    page.orders.push(...orders);
+    page.next = next;
+  } while (page.next && page.orders.length < PAGE_ORDERS && goesOn(page));
+  return page;
+}
+
+/** A customer's id can look like an order number, so such a text finds both. A number ignores the other filters. */
+async function findOrders(filters, before, goesOn) {
+  const number = !before && /^#?0*([1-9]\d{0,14})$/.exec(filters.customer)?.[1];
   const except = (type, instead) => (error) => (number && isProblem(error, type) ? instead : Promise.reject(error));
   const [page, numbered] = await Promise.all([
-    callAs("read", path, having("orders", "next")).catch(except("feature-not-enabled", { orders: [] })),
+    readPage(filters, before, goesOn).catch(except("feature-not-enabled", { orders: [] })),
     number && readOrder(number).catch(except("not-found", null)),
   ]);
   const others = page.orders.filter((each) => each.number !== numbered?.number);
   return { ...page, found: numbered ? [numbered, ...others] : others };
 }
 
-function nothing(text) {
-  if (text) return empty(`Nothing found for “${text}”`, paragraph("Enter an order number, or a customer's id exactly as your backend sends it."));
-  return empty("No orders yet", paragraph("Orders appear here when your backend places them."));
+function nothing({ customer, item, state }, before) {
+  if (before) return empty("No older orders");
+  if (!customer && !item && !state) return empty("No orders yet", paragraph("Orders appear here when your backend places them."));
+  return empty(
+    "No orders match",
+    customer && paragraph("Enter an order number, or a customer's id exactly as your backend sends it."),
+    item && paragraph("Enter exact item ids, separated by commas. For a hall, enter the ids of its ticket types."),
+  );
 }
 
-export function ordersPage({ q = "", before }, signal) {
+function filterForm({ customer, item, state }) {
+  const { list, suggest } = itemSuggestions(() => true);
+  const typed = () => suggest(ids.value);
+  const ids = make("input", { type: "search", id: "item", placeholder: "Item ids", "aria-label": "Item ids", autocapitalize: "off", value: item, list: list.id, input: typed, focus: typed });
+  const options = ["", ...STATES].map((value) => make("option", { value, selected: value === state && "" }, capitalized(value || "any state")));
+  const states = make("select", { id: "state", "aria-label": "State", change: () => states.form.requestSubmit() }, ...options);
+  const search = (q) => go(urlOf("orders", { q, item: ids.value.match(/[^\s,]+/g)?.join(), state: states.value }));
+  return searchForm("Order number or customer", customer, 128, search, ids, list, states);
+}
+
+export function ordersPage({ q = "", item = "", state = "", before }, signal) {
   const [list, pages] = [make("div", {}, make("p", { class: "empty" }, "Loading orders…")), make("footer")];
-  const exporting = exportControls(q, signal);
+  const filters = { customer: q, item, state };
+  const exporting = orderExport(filters, signal);
+  const showPart = ({ orders, next }) => {
+    if (orders.length) patch(list, table(COLUMNS, orders.map(cells)));
+    patch(pages, paragraph(`Searching ${count(next - 1)} older orders…`));
+    return !signal.aborted;
+  };
   const { said, refresh } = keepLoaded(signal, async () => {
-    const { orders, found, next } = await findOrders(q, before);
+    const { orders, found, next } = await findOrders(filters, before, showPart);
     exporting.hidden = !orders.length;
-    patch(list, found.length ? table(COLUMNS, found.map(cells)) : nothing(q));
-    const link = (cursor, text) => linkTo("orders", { q, before: cursor }, text, { class: "button quiet" });
+    patch(list, found.length ? table(COLUMNS, found.map(cells)) : nothing(filters, before));
+    const link = (cursor, text) => linkTo("orders", { q, item, state, before: cursor }, text, { class: "button quiet" });
     patch(pages, ...[before && link(null, "Newest orders"), next && link(next, "Older orders")].filter(Boolean));
   });
-  const search = searchForm("Order number or customer", q, 128, (text) => go(urlOf("orders", { q: text })));
   const head = pageHead(null, [heading("Orders")], exporting, button("Refresh", refresh));
-  return [head, said, make("div", { class: "card" }, make("header", {}, search), list, pages)];
+  return [head, said, make("div", { class: "card" }, make("header", {}, filterForm(filters)), list, pages)];
 }

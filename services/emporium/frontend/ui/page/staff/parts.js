@@ -53,12 +53,12 @@ export function field(label, input, hint = "") {
 
 export const integerInput = (attributes) => make("input", { type: "number", step: 1, ...attributes });
 
-/** A search form, which passes its text to `search`. */
-export function searchForm(label, text, maxlength, search) {
+/** A search form, which passes its text to `search`. `filters` are further controls. */
+export function searchForm(label, text, maxlength, search, ...filters) {
   const input = make("input", { type: "search", id: "q", placeholder: label, "aria-label": label, value: text, maxlength });
   const submit = (event) => {
     event.preventDefault();
     search(input.value.trim());
   };
-  return make("form", { class: "search", role: "search", submit }, input, make("button", { class: "quiet" }, "Search"));
+  return make("form", { class: "search", role: "search", submit }, input, ...filters, make("button", { class: "quiet" }, "Search"));
 }

@@ -1,17 +1,16 @@
-// The Sale page: whether the store can sell, the countdown, revenue, and what is left.
+// The Sale page: whether the store can sell, its problems, the current sales, and revenue.
 
-import { hasScope } from "../access.js";
+import { capacitiesEnabled, hasScope } from "../access.js";
 import { frontend } from "../bar.js";
 import { capitalized, choices, count, dateTime, make, patch, plural, report, write } from "../dom.js";
 import { model } from "../model.js";
 import { money } from "../money.js";
-import { UNCHECKED, capacityOf, excessOf, isChecked, mayDeduct, seatless, shortfall } from "./capacity.js";
+import { UNCHECKED, capacityOf, excessOf, isChecked, shortfall } from "./capacity.js";
 import { salesChart } from "./chart.js";
-import { deductEarlierSales } from "./item-actions.js";
 import { LIVE_MS, keepLoaded, readSales } from "./loading.js";
 import { linkTo, remember } from "./navigation.js";
 import { card, empty, heading, pageHead, paragraph, tile, warning } from "./parts.js";
-import { analysed, clusterNow, isBefore, itemLink, meter, orDash, stockTable } from "./stock.js";
+import { analysed, clusterNow, isAfter, isBefore, isOpen, itemLink, meter, orDash, stockTable } from "./stock.js";
 
 const PERIODS = [["", "Whole sale"], ["3600", "Hour"], ["86400", "Day"], ["2592000", "30 days"]];
 const MEASURES = [["revenue", "Revenue"], ["units", "Units"]];
@@ -27,12 +26,12 @@ function someOf(items) {
 function soldOut(gone, entries) {
   const limits = entries.filter(({ item }) => gone.some((each) => (each.limitedBy ?? each.item) === item));
   const counted = limits.filter(({ item }) => !limits.some(({ users }) => users.includes(item)));
-  const heldOf = ({ item, users }) => Math.max(item.held, users.reduce((sum, { held, uses }) => sum + held * uses[item.item], 0));
+  const heldOf = ({ item, users, split }) => Math.max(split.held ?? 0, users.reduce((sum, { held, uses }) => sum + held * uses[item.item], 0));
   const held = counted.reduce((sum, each) => sum + Math.max(0, heldOf(each) - excessOf(each.item)), 0);
   return held ? `Sold out; ${plural(held, counted.every(({ users }) => users.length) ? "held seat" : "held unit")} may return.` : "Sold out.";
 }
 
-/** Whether the store can sell, as [state, text]. `isWhole` tells whether `entries` is the whole catalog. */
+/** Whether the store can sell, as [state, text]. `isWhole` tells whether `entries` has every open sale. */
 function verdict(entries, isWhole) {
   const { health } = model.cluster;
   if (model.link.state === "lost") return ["stopped", `No response from ${frontend()}. The figures below are stale.`];
@@ -41,13 +40,13 @@ function verdict(entries, isWhole) {
   // Screen readers announce each change of the text, so measurements stay on the Cluster page.
   const degraded = worst && (BRIEFLY[worst.kind] ?? (["pending", "notice"].includes(worst.severity) ? "the cluster is degraded" : worst.text));
   const can = `The store can sell${degraded ? `, but ${degraded}` : ""}.`;
-  const seats = entries.filter(({ item }) => item.uncounted_units).map(({ item }) => ` ${seatless(item.uncounted_units)} in “${item.title}”.`).join("");
-  if (!isWhole) return [degraded || seats ? "degraded" : "selling", can + seats];
+  const isTroubled = degraded || entries.some(({ item }) => item.uncounted_units);
+  if (!isWhole) return [isTroubled ? "degraded" : "selling", can];
   const having = (state) => entries.filter(({ status }) => status[0] === state);
   const [open, gone] = [having("open").length, having("sold-out")];
   const offer = open ? `${plural(open, "item is", "items are")} on sale.` : "Nothing is on sale now.";
   const text = open || !gone.length ? `${can} ${offer}` : `${soldOut(gone, entries)}${degraded ? ` ${capitalized(degraded)}.` : ""}`;
-  return [degraded || seats ? "degraded" : open ? "selling" : "idle", text + seats];
+  return [isTroubled ? "degraded" : open ? "selling" : "idle", text];
 }
 
 function countdown(entries) {
@@ -67,32 +66,50 @@ function tiles({ totals }) {
   const { revenue, units, confirmed, cancelled, held, expired } = totals ?? {};
   const noted = (text) => (totals ? text() : "");
   return [
-    tile("Revenue", orDash(revenue, money), noted(() => "net of cancellations")),
+    tile("Revenue", orDash(revenue, money), noted(() => "all items, net of cancellations")),
     tile("Units sold", orDash(units), noted(() => "in confirmed orders")),
     tile("Confirmed orders", orDash(confirmed), noted(() => `${count(cancelled)} cancelled or replaced`)),
     tile("Open holds", orDash(held), noted(() => `${count(expired)} expired`)),
   ];
 }
 
+const problem = ({ item }) => make("p", { class: "warning" }, `${shortfall(item)} `, linkTo("item", { id: item.item }, `Go to “${item.title}”`));
+
 function capacity(entry) {
-  const { item, sold, users } = entry;
-  const { deducted_units: deducted, uncounted_units: uncounted } = item;
-  const figure = (kind, units, label = capitalized(kind)) => make("li", { class: kind }, `${label} `, make("b", {}, count(units)));
-  const share = (units, word) => `${Math.floor((100 * units) / (capacityOf(entry) || 1))}% ${word}`;
-  const taken = deducted || uncounted ? share(capacityOf(entry) - item.stock + (uncounted ?? 0), "sold or held") : share(sold, "sold");
-  const rows = [figure("sold", sold), figure("held", item.held), deducted ? figure("deducted", deducted, "Deducted for earlier sales") : ""];
-  const caveat = isChecked(entry) ? shortfall(item) : UNCHECKED;
+  const { item, split, users } = entry;
+  const [whole, excess] = [capacityOf(entry), excessOf(item)];
+  const occupied = whole - item.stock + (item.uncounted_units ?? 0); // without a capacity, moved orders still count
+  const figure = (kind, units, label = capitalized(kind)) => (units === undefined ? "" : make("li", { class: kind }, `${label} `, make("b", {}, count(units))));
+  const rest = excess ? figure("seatless", excess, "Overfull by") : figure("remaining", item.stock);
   return make(
     "div",
     { class: "capacity", "data-item": item.item },
-    paragraph(itemLink(item), make("span", {}, taken)),
+    paragraph(itemLink(item), make("span", {}, `${count(occupied)} of ${count(whole)} occupied`)),
     meter(entry),
-    make("ul", {}, ...rows, figure("remaining", item.stock), figure("whole", capacityOf(entry), "Total capacity")),
-    caveat && warning(caveat),
-    mayDeduct(item) && hasScope("manage") ? make("button", { type: "button", value: item.item }, "Deduct earlier sales") : "",
+    make("ul", {}, figure("sold", split.sold), figure("held", split.held), figure("occupied", item.deducted_units || undefined, "Deducted for earlier sales"), rest),
+    isChecked(entry) ? "" : warning(UNCHECKED),
     users.length ? make("p", { class: "soft" }, `Used by ${someOf(users)}`) : "",
   );
 }
+
+const isCurrent = (item) => item.on_sale && !isAfter(item);
+
+/** The `current` sales, the `rooms` that they use or that lack seats, and the `others`. */
+function grouped(entries) {
+  const current = entries.filter(({ item }) => isCurrent(item)).sort((a, b) => isBefore(a.item) - isBefore(b.item));
+  const rooms = entries.filter(({ item, users, status }) => item.uncounted_units || users.some(isCurrent) || (!current.length && status[0] === "shared"));
+  return { current, rooms, others: entries.filter((each) => !current.includes(each) && !rooms.includes(each)) };
+}
+
+/** Says which open sales the entries omit, if any. */
+function omitted(sales) {
+  if (sales.all_items) return "";
+  if (sales.open_items === undefined) return "Until the store's upgrade is finalized, this page lists only the best sellers and the next item to open.";
+  const listed = sales.items.filter(({ item }) => isOpen(item)).length;
+  return listed < sales.open_items ? `This page lists ${listed} of ${plural(sales.open_items, "open sale")}, including the newest.` : "";
+}
+
+const listing = (title, entries) => (entries.length ? [card(title, stockTable(entries), linkTo("items", {}, "All items"))] : []);
 
 function firstSteps() {
   const steps = [
@@ -134,37 +151,35 @@ function chartCard(state, changed) {
 
 export function salePage(state, signal) {
   const status = make("p", { id: "verdict", role: "status" });
-  const [opening, figures, capacities, stock] = [make("div"), make("dl", { class: "tiles" }), make("div"), make("div")];
+  const [problems, opening, open, capacities, closed] = ["problems", "opening", "current", "rooms", "closed"].map((id) => make("div", { id, class: "stack" }));
+  const [figures, more] = [make("dl", { class: "tiles" }), make("p", { id: "omitted", class: "soft" })];
   const chart = chartCard(state, () => loaded.refresh());
   const middle = make("div", { class: "columns", hidden: "" }, chart.root, capacities);
   let sales = null;
-  capacities.addEventListener("click", async ({ target }) => {
-    if (!target.matches("button")) return;
-    const link = target.parentNode.querySelector("a");
-    if ((await deductEarlierSales(sales.items.find(({ item }) => item.item === target.value).item)).data) link.focus();
-  });
 
   const tick = () => {
     const entries = analysed(sales?.items ?? []);
-    report(status, ...verdict(entries, sales?.all_items));
+    report(status, ...verdict(entries, sales && !omitted(sales)));
     patch(opening, ...countdown(entries));
     return entries;
   };
   const loaded = keepLoaded(signal, async () => {
-    sales = await readSales({ last: state.last, utc_offset: -new Date().getTimezoneOffset() });
+    sales = await readSales({ select: capacitiesEnabled() ? "current" : "", last: state.last, utc_offset: -new Date().getTimezoneOffset() });
     const entries = tick();
-    const shared = entries.filter(({ item, users }) => users.length || item.uncounted_units || item.deducted_units);
-    const listed = stockTable(entries.filter((each) => each.status[0] !== "shared"));
+    const { current, rooms, others } = grouped(entries);
+    patch(problems, ...rooms.filter(({ item }) => item.uncounted_units).map(problem));
+    patch(open, ...(entries.length ? listing("Current sales", current) : [firstSteps()]));
+    write(more, omitted(sales));
     patch(figures, ...(entries.length ? tiles(sales) : []));
     middle.hidden = !entries.length;
     chart.show(sales);
-    patch(capacities, ...(shared.length ? [card("Shared capacity", make("div", { class: "capacities" }, ...shared.map(capacity)))] : []));
-    patch(stock, entries.length ? card(sales.all_items ? "Items" : "Best sellers", listed, linkTo("items", {}, "All items")) : firstSteps());
+    patch(capacities, ...(rooms.length ? [card("Capacity", make("div", { class: "capacities" }, ...rooms.map(capacity)))] : []));
+    patch(closed, ...listing("Not on sale", others));
     return sales.progress < 1;
   }, LIVE_MS);
 
   const timer = setInterval(tick, TICK_MS);
   signal.addEventListener("abort", () => clearInterval(timer));
   tick();
-  return [pageHead(null, [heading("Sale")], status), loaded.said, opening, figures, middle, stock];
+  return [pageHead(null, [heading("Sale")], status), loaded.said, problems, opening, open, more, figures, middle, closed];
 }

@@ -5,6 +5,7 @@
 import { count, dateTime, draw, make } from "../dom.js";
 import { model, storeNow } from "../model.js";
 import { money } from "../money.js";
+import { excessOf, hasCapacity, unitsIn } from "./capacity.js";
 import { linkTo } from "./navigation.js";
 import { badge, table } from "./parts.js";
 
@@ -18,8 +19,11 @@ export const isBefore = (item) => Date.parse(item.sale_starts_at) > clusterNow()
 export const isAfter = (item) => Date.parse(item.sale_ends_at) <= clusterNow();
 export const isOpen = (item) => item.on_sale !== false && !isBefore(item) && !isAfter(item);
 
+/** A room's users may be missing from the entries, so a capacity without a price also counts as shared. */
+const isShared = (item, users) => users.length || (hasCapacity(item) ? !item.price : item.uncounted_units || item.deducted_units);
+
 function statusOf({ item, remaining, users, unusable }) {
-  if (item.on_sale === false) return users.length || item.uncounted_units || item.deducted_units ? ["shared", "Shared capacity"] : ["closed", "Not on sale"];
+  if (item.on_sale === false) return isShared(item, users) ? ["shared", "Shared capacity"] : ["closed", "Not on sale"];
   if (unusable) return ["closed", "Not on sale", `cannot use ${unusable}; correct its Uses`];
   if (isAfter(item)) return ["closed", "Ended", dateTime(item.sale_ends_at)];
   if (isBefore(item)) return ["scheduled", "Scheduled", `opens ${dateTime(item.sale_starts_at)}`];
@@ -27,7 +31,19 @@ function statusOf({ item, remaining, users, unusable }) {
   return ["open", "On sale", item.sale_ends_at && `until ${dateTime(item.sale_ends_at)}`];
 }
 
-/** Adds to each entry its `status`, the `users` among the others, how many can be bought now
+/** The `sold` and `held` units. A room's own counts do not follow a move, so it takes those of its
+ * users if they explain its occupancy, and has none if neither do. */
+function splitOf({ item, sold }, entries) {
+  const [own, used] = [{ sold, held: item.held }, { sold: 0, held: 0 }];
+  if (!hasCapacity(item)) return own;
+  for (const each of entries) {
+    used.sold += each.sold * unitsIn(each.item.uses, item.item);
+    used.held += each.item.held * unitsIn(each.item.uses, item.item);
+  }
+  return [used, own].find((each) => each.sold + each.held === item.occupied) ?? {};
+}
+
+/** Adds to each entry its `status` and `split`, the `users` among the others, how many can be bought now
  * (`remaining`), and the used item that allows fewer than its own stock (`limitedBy`).
  * `lackingSeats` lists the item and its used items if they have uncounted units. */
 export function analysed(entries) {
@@ -45,7 +61,7 @@ export function analysed(entries) {
       if (allowed < found.remaining) Object.assign(found, { remaining: allowed, limitedBy: used });
     }
     const lackingSeats = items.filter((each) => each.uncounted_units && (each === item || Object.hasOwn(item.uses ?? {}, each.item)));
-    return { ...found, lackingSeats, status: statusOf(found) };
+    return { ...found, lackingSeats, split: splitOf(entry, entries), status: statusOf(found) };
   });
 }
 
@@ -53,17 +69,17 @@ export const orDash = (value, format = count) => (value === null || value === un
 export const itemLink = ({ item, title }) => linkTo("item", { id: item }, title);
 const note = (text) => (text ? make("small", {}, text) : "");
 
-/** A bar of the units that are sold, held, deducted and without a seat. The figures beside it say the same. */
-export function meter({ item: { held = 0, deducted_units: deducted = 0, uncounted_units: uncounted = 0 }, sold = 0, remaining }) {
-  const percent = (units) => `${(100 * units) / (sold + held + deducted + remaining || 1)}%`;
-  return draw(
-    "svg",
-    { class: "meter", "aria-hidden": "true" },
-    draw("rect", { class: "seatless", width: percent(sold + held + deducted + Math.min(uncounted, remaining)), height: "100%" }),
-    draw("rect", { class: "deducted", width: percent(sold + held + deducted), height: "100%" }),
-    draw("rect", { class: "held", width: percent(sold + held), height: "100%" }),
-    draw("rect", { class: "sold", width: percent(sold), height: "100%" }),
-  );
+export const badges = ({ item, status }) => [badge(status[0], status[1]), ...(excessOf(item) ? [badge("overfull", "Overfull")] : [])];
+const occupancy = (item) => (hasCapacity(item) ? `${count(item.occupied)} of ${count(item.capacity)} occupied` : "");
+
+/** A bar of the units that are sold, held, otherwise occupied and without a seat. The figures beside it say the same. */
+export function meter({ item, split: { sold = 0, held = 0 }, remaining }) {
+  const { deducted_units: deducted = 0, uncounted_units: uncounted = 0 } = item;
+  const occupied = item.occupied ?? sold + held + deducted + uncounted;
+  const seated = occupied - uncounted;
+  const part = (kind, units) => draw("rect", { class: kind, width: `${(100 * units) / Math.max(occupied, seated + remaining, 1)}%`, height: "100%" });
+  const parts = Object.entries({ occupied, held: sold + held, sold }).map(([kind, units]) => part(kind, Math.min(units, seated)));
+  return draw("svg", { class: "meter", "aria-hidden": "true" }, part("seatless", occupied), ...parts);
 }
 
 const COLUMNS = [
@@ -74,17 +90,18 @@ const COLUMNS = [
 /** `select(item)` makes the checkbox of a row. */
 export function stockTable(entries, select) {
   const cells = (entry) => {
-    const { item, sold, revenue, remaining, limitedBy, status, lackingSeats } = entry;
-    const seats = lackingSeats.map((hall) => make("small", { class: "seatless" }, `${hall.item} has ${count(hall.uncounted_units)} in all without a seat`));
+    const { item, split, revenue, remaining, limitedBy, status, lackingSeats } = entry;
+    const lack = (room) => (excessOf(room) ? `is overfull by ${count(excessOf(room))}` : `has ${count(room.uncounted_units)} in all without a seat`);
+    const seats = lackingSeats.map((room) => make("small", { class: "seatless" }, `${room.item} ${lack(room)}`));
     const topic = item.topic !== model.cluster.edition && item.topic; // the default says nothing
     const facts = [item.title !== item.item && item.item, topic].filter(Boolean).join(" · ");
     return [
       make("div", { class: "named" }, select?.(item) ?? "", make("div", {}, itemLink(item), note(facts))),
-      [badge(status[0], status[1]), note(status[2])],
+      [...badges(entry), note(status[2])],
       money(item.price),
-      [orDash(sold), note(item.deducted_units && `${count(item.deducted_units)} deducted`), meter(entry)],
-      orDash(item.held),
-      [count(remaining), note(limitedBy && `limited by ${limitedBy.item}`), ...seats],
+      [orDash(split.sold), note(item.deducted_units && `${count(item.deducted_units)} deducted`), meter(entry)],
+      orDash(split.held),
+      [count(remaining), note(occupancy(item)), note(limitedBy && `limited by ${limitedBy.item}`), ...seats],
       orDash(revenue, money),
     ];
   };
