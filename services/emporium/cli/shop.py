@@ -5,13 +5,12 @@ from __future__ import annotations
 import argparse
 import dataclasses
 import json
-import sys
 from collections import deque
 from itertools import islice
 from typing import Any
 
-from emporium.admin._importing.earlier_sales import DEDUCT, added_shortfall, notice
-from emporium.cli import shop_output
+from emporium.admin._importing.earlier_sales import overfull
+from emporium.cli import _item_changes, shop_output
 from emporium.cli._amounts import amount, decimals_of, minor_units
 from emporium.cli._attribute_options import add_options, values_of
 from emporium.cli._order_search import indirect_orders, progress_line, scan
@@ -23,7 +22,6 @@ from emporium.cli.store_client import (
     nonempty_text,
     operator_of,
 )
-from emporium.client.catalog import item_from
 from emporium.client.http_client import Client
 from emporium.contracts._attributes import ITEM_ATTRIBUTES
 from emporium.contracts.catalog_requests import MOST_STOCK
@@ -95,7 +93,9 @@ def register(commands: Commands) -> None:
     )
     add_json(orders)
     orders.set_defaults(run=show_orders)
-    restock = commands.add_parser("restock", help="adjust an item's stock (negative to reduce it)")
+    restock = commands.add_parser(
+        "restock", help="adjust an item's stock or capacity (negative to reduce it)"
+    )
     add_store_options(restock)
     restock.add_argument("item", metavar="ITEM", help="item ID, as listed by `emporium items`")
     restock.add_argument(
@@ -120,7 +120,7 @@ def register(commands: Commands) -> None:
     edit.add_argument(
         "--deduct",
         action="store_true",
-        help="deduct earlier sales from the stock of the items in --uses",
+        help="deduct earlier sales from the stock of the items in --uses that have no capacity",
     )
     edit.set_defaults(run=edit_item)
 
@@ -135,7 +135,13 @@ def _add_item_fields(parser: argparse.ArgumentParser, *, is_new: bool) -> None:
     units = whole_number(0, MOST_STOCK)
     parser.add_argument("item", type=_item_id, metavar="ITEM", help="item ID")
     option("--price", "unit price, such as 12.50", "", type=amount, metavar="AMOUNT")
-    option("--stock", "units that can be bought, excluding held units", "", type=units, metavar="N")
+    option(
+        "--stock",
+        "units that can be bought, excluding held units",
+        "none; pass --capacity instead",
+        type=units,
+        metavar="N",
+    )
     option("--title", "name shown to customers", "the ID")
     option("--topic", "category", "none")
     add_options(parser, ITEM_ATTRIBUTES, is_new=is_new)
@@ -193,6 +199,8 @@ def show_items(arguments: argparse.Namespace, console: Console) -> int:
         console.line(json.dumps([dataclasses.asdict(each) for each in items], indent=1))
         return 0
     shop_output.print_items(console, items, decimals=decimals)
+    lacking = (each for each in items if getattr(each, "uncounted_units", None))
+    _item_changes.warn(overfull(dataclasses.asdict(each)) for each in lacking)
     return 0
 
 
@@ -207,8 +215,7 @@ def show_orders(arguments: argparse.Namespace, console: Console) -> int:
     if key:
         raise CommandLineError("--key needs an order NUMBER")
     with operator_of(arguments) as store:
-        for text in indirect_orders(store, items).values():
-            Console(sys.stderr).line(f"warning: {text}")
+        _item_changes.warn(indirect_orders(store, items).values())
         filters = {"customer": customer or "", "item": ",".join(items), "state": state or ""}
         orders = _orders(store, arguments.last, filters)
         decimals = decimals_of(store)
@@ -237,6 +244,8 @@ def _item_fields(arguments: argparse.Namespace) -> dict[str, Any]:
 
 def add_item(arguments: argparse.Namespace, console: Console) -> int:
     """Create an item, and print it."""
+    if (arguments.stock is None) == (vars(arguments).get("capacity") in (None, "")):
+        raise CommandLineError("pass either --stock for goods or --capacity for seats")
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
         fields = _item_fields(arguments) | {"price": minor_units(arguments.price, decimals)}
@@ -248,8 +257,8 @@ def add_item(arguments: argparse.Namespace, console: Console) -> int:
 def edit_item(arguments: argparse.Namespace, console: Console) -> int:
     """Change an item, and print it."""
     fields = _item_fields(arguments)
-    uses, deduct = fields["uses"] or {}, vars(arguments).get("deduct")
-    if deduct and not uses:
+    deduct = bool(vars(arguments).get("deduct"))
+    if deduct and not fields["uses"]:
         raise CommandLineError("--deduct needs --uses; a used item has --deduct-earlier-sales")
     if all(value is None for value in fields.values()):
         options = ", ".join(f"--{name.replace('_', '-')}" for name in fields)
@@ -257,18 +266,7 @@ def edit_item(arguments: argparse.Namespace, console: Console) -> int:
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
         fields["price"] = minor_units(arguments.price, decimals)
-        added = added_shortfall(store, {} if fields["uses"] is None else {arguments.item: uses})
-        flag = {DEDUCT: True} if deduct else {}
-        used = {name: dataclasses.asdict(store.lookup(name)) for name in uses | added}
-        notices = [notice(used[n] | (flag if n in uses else {}), added[n]) for n in used]
-        if deduct:
-            edit = {name: value for name, value in fields.items() if value is not None}
-            others = [flag | {"item": name} for name in uses]
-            item = store.change_items([edit | {"item": arguments.item}, *others])[0]
-        else:
-            item = item_from(store.change(arguments.item, **fields))
-    for text in filter(None, [*notices, notice(dataclasses.asdict(item), 0)]):
-        Console(sys.stderr).line(f"warning: {text}")
+        item = _item_changes.edit(store, arguments.item, fields, deduct=deduct)
     shop_output.print_item(console, item, as_json=arguments.json, decimals=decimals)
     return 0
 
@@ -276,11 +274,14 @@ def edit_item(arguments: argparse.Namespace, console: Console) -> int:
 def restock_item(arguments: argparse.Namespace, console: Console) -> int:
     """Add pieces, and print the new stock."""
     with operator_of(arguments) as store:
-        item = store.change(arguments.item, restock=arguments.pieces)
+        item = _item_changes.restock(store, arguments.item, arguments.pieces)
     if arguments.json:
         console.line(json.dumps(item))
     else:
-        console.line(f"{item['title']}: {item['stock']} in stock")
+        seats = "".join(
+            f", {name} {item[name]}" for name in ("capacity", "occupied") if name in item
+        )
+        console.line(f"{item['title']}: {item['stock']} in stock{seats}")
     return 0
 
 

@@ -107,7 +107,7 @@ def test_a_late_uses_reports_earlier_sales_and_deducts_them_once(run, root, caps
     words = [str(root / "late")] if command == "import" else [ticket, f"--uses={room}:1"]
     for _ in range(2):
         assert main([command, *words, f"--data={root / 'data'}"]) == 0
-        assert re.search(f" 137 .*{room}.*--deduct", capsys.readouterr().err)
+        assert re.search(f" 137 .*{room}.*--capacity", capsys.readouterr().err)
     assert " 137 " in run("items", "--search", room)
     for _ in range(2):
         run(command, *words, "--deduct")
@@ -149,3 +149,81 @@ def test_no_import_returns_deducted_seats(run, root, capsys):
         assert json.loads(run("items", "--search=attic", "--json"))[0]["stock"] == 113
     assert main(["edit-item", "course", "--uses=", f"--data={root / 'data'}"]) == 0
     assert re.search(" 87 .*attic", capsys.readouterr().err)
+
+
+@pytest.fixture
+def warnings(root, capsys):
+    """Runs a command that succeeds, and returns its standard error."""
+
+    def command(*words):
+        assert main([*words, f"--data={root / 'data'}"]) == 0
+        return capsys.readouterr().err
+
+    return command
+
+
+def follow(run, message, seats):
+    """Run the command that a message advises for each room in `seats`."""
+    for room, size in seats.items():
+        (advice,) = re.findall(f"`emporium (edit-item {room} .*?) N`", message)
+        run(*advice.split(), size)
+
+
+def available(run, *items):
+    """The units on offer."""
+    return [each["available"] for each in json.loads(run("availability", *items, "--json"))]
+
+
+def test_the_advice_after_a_swap_of_stages_leads_to_the_right_seats(run, warnings):
+    """Without capacities, orders keep the stage that they leave."""
+    for stage, seats, band, guests in (("big", 100, "jazz", 10), ("small", 40, "rock", 40)):
+        run("add-item", stage, "--price=0", f"--stock={seats}")
+        run("add-item", band, "--price=1", "--stock=500", f"--uses={stage}:1")
+        order = json.loads(run("buy", f"{band}:{guests}", "--json"))["number"]
+    assert re.search(" 40 .*small", warnings("edit-item", "rock", "--uses=big:1", "--deduct"))
+    message = warnings("edit-item", "jazz", "--uses=small:1", "--deduct")
+    assert "--capacity" in warnings("restock", "small", "40")
+    follow(run, message, {"big": 100, "small": 40})
+    assert available(run, "jazz", "rock") == [30, 60]
+    run("cancel", order)
+    assert available(run, "jazz", "rock") == [30, 100]
+
+
+def test_a_sold_out_room_can_lose_seats(run, warnings):
+    """Each command that leaves it overfull says so, and refunded seats do not sell again."""
+    run("add-item", "loft", "--price=1", "--stock=17")
+    order = json.loads(run("buy", "loft:17", "--json"))["number"]
+    follow(run, run("restock", "loft", -4, code=1), {"loft": 13})
+    run("buy", "loft:15", "--replaces", order)
+    assert available(run, "loft") == [0]
+    assert "overfull by 3" in warnings("restock", "loft", "-1", "--json")
+    assert "overfull by 15" in warnings("edit-item", "loft", "--capacity=0")
+    assert "overfull by 15" in warnings("items")
+    assert "capacity 0, occupied 15" in run("events").splitlines()[-1]
+    assert "--capacity" not in run("restock", "loft", -1, code=1)
+    assert re.findall(r"\d+", run("restock", "loft", 19)) == ["4", "19", "15"]
+
+
+def test_a_move_between_capacities_warns_only_of_an_overfull_room(run, warnings):
+    """`--deduct` is accepted, and is unnecessary."""
+    for options in ((), ("--stock=1", "--capacity=1")):
+        assert "--capacity" in run("add-item", "barn", "--price=0", *options, code=2)
+    run("add-item", "barn", "--price=0", "--capacity=9")
+    header, row = map(str.split, run("add-item", "shed", "--price=0", "--capacity=0").splitlines())
+    assert (row[header.index("capacity")], row[header.index("occupied")]) == ("0", "0")
+    run("add-item", "dance", "--price=1", "--stock=50", "--uses=barn:1")
+    run("buy", "dance:7")
+    assert re.fullmatch(
+        ".*shed is overfull by 7.*\n", warnings("edit-item", "dance", "--uses=shed:1")
+    )
+    assert not warnings("edit-item", "dance", "--uses=barn:1", "--deduct")
+    assert available(run, "dance") == [2]
+
+
+def test_a_new_title_warns_only_if_orders_would_show_it(run, warnings):
+    """A hold counts as an order."""
+    run("add-item", "show40", "--price=1", "--stock=5")
+    assert not warnings("edit-item", "show40", "--title=Show 2040")
+    run("buy", "show40", "--hold=600")
+    assert not warnings("edit-item", "show40", "--title=Show 2040")
+    assert "add-item" in warnings("edit-item", "show40", "--title=Show 2041")

@@ -9,9 +9,9 @@ from http import HTTPStatus
 from typing import Any, Final
 
 from emporium.client.http_client import Client, ReadItem, StoreError
+from emporium.contracts._attributes import OCCUPANCY_LEVEL
 
 DEDUCT: Final = "deduct_earlier_sales"
-OCCUPANCY_LEVEL: Final = 7
 _PAGE_ITEMS: Final = 25  # the limit of /v1/sales
 
 
@@ -96,16 +96,6 @@ def overfull(item: Mapping[str, Any]) -> str:
         f"{item['item']} is overfull by {occupied - capacity:,} (capacity {capacity:,}, occupied"
         f" {occupied:,}); it sells nothing until enough orders are cancelled or moved"
     )
-
-
-def added_shortfall(client: Client, uses: Mapping[str, Mapping[str, int]]) -> Counter[str]:
-    """See `Forecast.added`."""
-    return forecast(client, uses).added
-
-
-def notice(used: Mapping[str, Any], added: int) -> str:
-    """See `Forecast.notice`."""
-    return Forecast(0, added=Counter({used["item"]: added})).notice(used)
 
 
 def deducted(item: ReadItem) -> int:
