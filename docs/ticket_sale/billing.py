@@ -118,19 +118,19 @@ def issue_tickets(store: Client, number: int, key: str) -> Order | None:
     if order is None or order.request_id != key or order.state == "held":
         raise StoreError(f"cannot confirm order {number}; check KEY_SECRET and recent restores")
     if order.state == "expired" and not order.replaced_by:
-        lines = order.lines
-        if not all(store.lookup(line.item).on_sale for line in lines):
-            # A replacement ignores `on_sale`. A wrong price makes the store reject its key, so a
-            # concurrent call that saw the item on sale cannot issue the tickets that we refund.
-            lines = [Line(line.item, line.quantity, 0 if line.price else 1) for line in lines]
-        replace(store, order, lines)
+        outcome = replace(store, order, order.lines, require_on_sale=True)
+        if isinstance(outcome, Refused) and outcome.reason == "feature_not_enabled":
+            raise StoreError(outcome.detail)  # an unfinished upgrade is no reason for a refund
         order = store.order(number)
     if successor := successor_of(store, order):  # a hold, if staff reduced the order before payment
         return issue_tickets(store, successor.number, successor.request_id)
     return order if order.state == "confirmed" else None
 
 
-def replace(store: Client, old: Order, lines: Iterable[Line]) -> Order | Refused:
+def replace(
+    store: Client, old: Order, lines: Iterable[Line], **conditions: bool
+) -> Order | Refused:
     """Exchange an order for a confirmed order with these lines, or change nothing."""
     names = {"replaces": old.number, "replaces_request_id": old.request_id}
-    return decided(store.place_order(lines, request_id=key_for(f"after {old.request_id}"), **names))
+    key = key_for(f"after {old.request_id}")
+    return decided(store.place_order(lines, request_id=key, **names, **conditions))

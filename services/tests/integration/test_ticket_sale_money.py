@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium import Client
+from emporium import Client, Refused
 from emporium.lab.cluster.local import LocalCluster
 from tests.support.ticket_shop import TicketShop, tickets
 from tests.support.waiting import eventually
@@ -22,7 +22,7 @@ def cluster():
 def store(cluster):
     """The operator's client. Staff have left the hall on sale."""
     with Client(cluster.frontends(), token=cluster.operator_token(), deadline_s=120) as client:
-        client.create_item("hall", price=0, stock=50)
+        client.create_item("hall", price=0, capacity=50)
         for item in "early", "regular":
             client.create_item(item, price=29900, stock=50, uses={"hall": 1})
         yield client
@@ -88,6 +88,18 @@ def test_a_late_payment_for_a_closed_item_is_refunded(store, shop):
     run(shop, "reconcile")
     assert (tickets(store, "ended"), shop.refunds(ended)) == ({"early": 1}, [])
     assert (tickets(store, "closed"), shop.refunds(closed)) == ({}, [59800])
+
+
+def test_a_store_below_level_7_causes_no_refund(store, shop, monkeypatch):
+    """The late payment waits until the store can check that its items are on sale."""
+    shop.start(HOLD_SECONDS="1")
+    late = shop.pay(shop.checkout_briefly("ada", early=1))
+    eventually(lambda: store.lookup("hall").held == 0, "the hold expires")
+    with monkeypatch.context() as patch:
+        patch.setattr(Client, "place_order", lambda *_, **__: Refused("", "feature_not_enabled"))
+        run(shop, "reconcile", status=1)
+    run(shop, "reconcile")
+    assert (tickets(store, "ada"), shop.refunds(late)) == ({"early": 1}, [])
 
 
 def test_each_refund_is_made_once_and_reported(store, shop):
