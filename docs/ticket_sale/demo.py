@@ -28,7 +28,7 @@ def add_tickets(store: Client) -> None:
     """Create the guide's conference. One sale opens soon, to show the countdown."""
     now = datetime.now(UTC).replace(microsecond=0)
     store.create_item(
-        "hall", title="Hall", price=0, stock=2000, limit_per_customer=4, on_sale=False
+        "hall", title="Hall", price=0, capacity=2000, limit_per_customer=4, on_sale=False
     )
     for item, title, price, stock, window in (
         ("early", "Early bird", 19900, 500, {"sale_ends_at": now + timedelta(days=14)}),

@@ -53,7 +53,7 @@ def test_a_hold_is_confirmed_with_the_sell_token(
     with empty.evidence_of_failure():
         with connect(empty, token_of(empty, "manage")) as staff:
             assert staff.items() == []
-            staff.create_item("ticket", price=4500, stock=3)
+            staff.create_item("ticket", price=4500, capacity=3)
         sell, read = token_of(empty, "sell"), token_of(empty, "read")
         for token in ("", read):
             expect_rejected(empty, token)

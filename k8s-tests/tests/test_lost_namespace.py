@@ -89,7 +89,7 @@ def lose_while_selling(shop: Shop, bucket: Bucket) -> list[tuple[float, Order]]:
     """Returns each order that was acknowledged before the loss, with its age at that moment."""
     with clients(shop) as connect:
         with connect() as staff:
-            staff.create_item("ticket", price=4500, stock=STOCK)
+            staff.create_item("ticket", price=4500, capacity=STOCK)
         with selling(connect) as sales:
             wait_for_backups(shop, bucket, 1)
             wait_until("it sells", READY_S, lambda: sales and sales[-1][0] - sales[0][0] > LOAD_S)

@@ -27,7 +27,7 @@ def first_steps(launcher: Launcher) -> list[str]:
         ]
 
     manage_file = folder.token_files["manage"]
-    item = '{"item": "ticket", "price": 2500, "stock": 100}'
+    item = '{"item": "ticket", "price": 2500, "capacity": 100}'
     order = '{"lines": [{"item": "ticket", "quantity": 2}]}'
     return [
         f"The shop is empty. Set up a sale in the web UI at {frontend.url}/",

@@ -53,7 +53,7 @@ def cluster():
 def store(cluster):
     """The operator's client of a store with the guide's items in a small hall."""
     with Client(cluster.frontends(), token=cluster.operator_token(), deadline_s=120) as client:
-        client.create_item("hall", price=0, stock=SEATS, on_sale=False, limit_per_customer=4)
+        client.create_item("hall", price=0, capacity=SEATS, on_sale=False, limit_per_customer=4)
         for item, price in PRICES.items():
             client.create_item(item, price=price, stock=SEATS, uses={"hall": 1})
         yield client

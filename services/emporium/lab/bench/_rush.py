@@ -115,7 +115,10 @@ def run(size: Size, progress: Progress) -> Result:
             LocalCluster.fresh(DEFAULT_COUNTS, items=items, edition="shop", faults=False) as shop,
             Client(shop.frontends(), token=shop.operator_token(), direct=True) as client,
         ):
-            client.create_item(TICKET, price=4_500, stock=size.tickets, limit_per_customer=LIMIT)
+            seats = {"capacity" if size.types > 1 else "stock": size.tickets}
+            client.create_items(
+                [{"item": TICKET, "price": 4_500, "limit_per_customer": LIMIT} | seats]
+            )
             for name in size.offered if size.types > 1 else ():
                 client.create_item(name, price=4_500, stock=size.tickets, uses={TICKET: 1})
             wait_for_failback(shop)
