@@ -85,6 +85,8 @@ def check(
             return Finding(NAME, passed=False, detail=f"event {position}: {error}: {event}")
     if any(map(awaited_successor, model.events[-1:])):
         return Finding(NAME, passed=False, detail="the feed ends inside a replacement")
+    if wrong := model.miscounted.get(len(model.events)):
+        return Finding(NAME, passed=False, detail=f"at the end of the feed, {min(wrong.values())}")
     history = _History(model)
     problems = list(history.match(calls))
     if complete_after is not None and not problems:
@@ -192,7 +194,8 @@ class _History:
         known = self._fits[call.request, call.response] if is_common else {}
         for at in positions:
             if at not in known:
-                known[at] = at not in self._inside_batch and fits(self._model, call, at)
+                is_hidden = at in self._inside_batch or at in self._model.miscounted
+                known[at] = not is_hidden and fits(self._model, call, at)
             if known[at]:
                 return at
         return None

@@ -2,6 +2,13 @@
 
 It replays the feed, rejects an event that the rules do not allow, and keeps every state. Position
 n is the state after n events.
+
+For an item with a capacity, the model counts the occupied units itself:
+
+    occupied = its own held and confirmed units + those of its users, under their current `uses`
+    stock    = max(0, capacity - occupied)
+
+The feed may disagree only inside a command, until the item events that end the command.
 """
 
 from __future__ import annotations
@@ -11,6 +18,7 @@ import math
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Iterator
+from itertools import filterfalse
 from operator import itemgetter
 from typing import Generic, TypeVar
 
@@ -94,6 +102,8 @@ def edited(item: ItemState, edit: shop.ItemEdit) -> ItemState:
     given, names = fields.pop("attributes", None), fields.pop("names", ())
     later = structs.replace(_later(item), **{name: getattr(given, name) for name in names})
     changes = {name: value for name, value in fields.items() if value is not None}
+    if later.capacity is not None:
+        later = structs.replace(later, capacity=later.capacity + changes.pop("restock", 0))
     changes.setdefault("stock", item.stock + changes.pop("restock", 0))
     return extended(structs.replace(item, **changes), later)
 
@@ -108,10 +118,14 @@ def canonical(item: ItemState) -> ItemState:
 
 
 def undeducted(item: ItemState) -> ItemState:
-    """The item without what the store has counted and deducted for earlier orders (6.11)."""
+    """The item without what the store has counted and deducted for earlier orders (6.11). With a
+    capacity, that includes the whole stock."""
     later = _later(item)
-    plain = structs.replace(later, uncounted_units=0, deducted_units=0, balances=())
-    return extended(structs.replace(item, stock=item.stock + later.deducted_units), plain)
+    plain = structs.replace(
+        later, uncounted_units=0, deducted_units=0, balances=(), forgotten_balance=0
+    )
+    stock = item.stock + later.deducted_units if later.capacity is None else later.capacity
+    return extended(structs.replace(item, stock=stock), plain)
 
 
 def _used_units(lines: tuple[CartLine, ...], uses: _Uses) -> Counter[str]:
@@ -152,6 +166,9 @@ class ShopModel:
         self.orders: _Versions[int, SeenOrder] = _Versions()
         self._units: _Versions[tuple[str, str], int] = _Versions()  # by customer and item
         self._placements: dict[int, tuple[str, _Uses]] = {}  # by order: its key and its uses
+        self._occupied: _Versions[str, int] = _Versions()
+        self._ordered: Counter[str] = Counter()  # the held and confirmed units, without used units
+        self.miscounted: dict[int, dict[str, str]] = {}  # by position and item: the disagreement
         self._holds = [0]  # by position
         self._max_holds = max_holds
 
@@ -166,6 +183,9 @@ class ShopModel:
         if isinstance(subject, ItemState):
             self._check_item(event, subject, before)
             self.items.put(subject.item, before + 1, subject)
+            sold = (CartLine(subject.item, self._ordered[subject.item]),)
+            seats = self._seats(sold, before + 1)
+            seats.subtract(self._seats(sold, before))
         else:
             if event.type != f"order.{subject.state}":
                 raise IllegalEventError("the type does not match the order's state")
@@ -178,13 +198,19 @@ class ShopModel:
             self._move_units(subject, bought if subject.side == BUY else -bought, held, before + 1)
             self.orders.put(subject.number, before + 1, subject)
             holds += held
+            sign, needed = bought * (subject.side == BUY), self._seats(subject.lines, before)
+            self._ordered.update({n: sign * q for n, q in quantities(subject.lines).items()})
+            seats = Counter({name: sign * needed[name] for name in needed | _taken(subject)})
+        self._occupy(seats, before + 1)
         self._holds.append(holds)
         self.events.append(event)
 
     def forget_events(self) -> None:
         """Make the current state position 0."""
+        last = self.miscounted.get(len(self.events))
+        self.miscounted = {0: last} if last else {}
         self.legacy, self.events, self._holds = 0, [], self._holds[-1:]
-        for versions in (self.items, self.orders, self._units):
+        for versions in (self.items, self.orders, self._units, self._occupied):
             versions.keep_newest()
 
     def rejections(self, request: KeyedWrite, position: int) -> Iterator[Rejection]:
@@ -215,6 +241,27 @@ class ShopModel:
     def decided_at(self, before: int) -> int:
         """The position that decided the event after `before`. A replacement can have two events."""
         return before - bool(before and awaited_successor(self.events[before - 1]))
+
+    def _seats(self, lines: tuple[CartLine, ...], position: int) -> Counter[str]:
+        """The units that the lines occupy under the `uses` at `position`."""
+        seats = quantities(lines)
+        seats.update(_used_units(lines, self._uses(lines, None, position)))
+        return seats
+
+    def _occupy(self, seats: Counter[str], position: int) -> None:
+        """Add to the occupied units of these items, and compare them with the feed."""
+        wrong = dict(self.miscounted.get(position - 1, {}))
+        for name, units in seats.items():
+            occupied = (self._occupied.get(name, position) or 0) + units
+            self._occupied.put(name, position, occupied)
+            wrong.pop(name, None)
+            item = self.items.get(name, position)
+            if item and (capacity := _later(item).capacity) is not None:
+                expected = max(0, capacity - occupied), max(0, occupied - capacity)
+                if (item.stock, _later(item).uncounted_units) != expected:
+                    wrong[name] = f"orders occupy {occupied} of {capacity} units, unlike in {item}"
+        if wrong:
+            self.miscounted[position] = wrong
 
     def _check_item(self, event: Event, item: ItemState, before: int) -> None:
         old = self.items.get(item.item, before)
@@ -270,12 +317,18 @@ class ShopModel:
         return [self._uses(cart.lines, each, position) for each in sources]
 
     def _uses(self, lines: tuple[CartLine, ...], old: SeenOrder | None, position: int) -> _Uses:
-        return {
-            name: self._placements[old.number][1][name]
-            if old and _keeps(old, name, quantity)
-            else _later(self.items.get(name, position)).uses
-            for name, quantity in quantities(lines).items()
-        }
+        """A line that does not grow keeps the stock that it took, but its seats move."""
+
+        def has_capacity(use: tuple[str, int]) -> bool:
+            return _later(self.items.get(use[0], position)).capacity is not None
+
+        uses = {}
+        for name, quantity in quantities(lines).items():
+            uses[name] = current = _later(self.items.get(name, position)).uses
+            if old and _keeps(old, name, quantity):
+                taken = self._placements[old.number][1][name]
+                uses[name] = (*filterfalse(has_capacity, taken), *filter(has_capacity, current))
+        return uses
 
     def _check_transition(self, event: Event, order: SeenOrder, before: int) -> None:
         old = self.orders.get(order.number, before)
@@ -336,11 +389,17 @@ class ShopModel:
             if (item := self.items.get(line.item, position)) is None:
                 yield Rejection(UNKNOWN_ITEM, index)
                 continue
+            if later_of(cart).require_on_sale and not item.on_sale:
+                yield Rejection(shop.NOT_ON_SALE, index)
             for why, value in _offer_problems(item, line.price, ordered[line.item], old, times):
                 yield Rejection(why, index, value)
             for name in (line.item, *dict(uses[line.item])):
-                for why, value in self._shortages(
-                    name, needed[name], customer, side, old, position
+                for why, value in (
+                    shortage
+                    for at in set(times)
+                    for shortage in self._shortages(
+                        name, needed[name], customer, side, old, position, at
+                    )
                 ):
                     used = _ExplainedRejection(why, index, value, name)
                     yield Rejection(why, index, value) if name == line.item else used
@@ -355,21 +414,37 @@ class ShopModel:
         return Rejection(shop.ORDER_STATE, -1, shop.ORDER_STATES.index(old.state))
 
     def _shortages(
-        self, name: str, units: int, customer: str, side: str, old: SeenOrder | None, position: int
+        self,
+        name: str,
+        units: int,
+        customer: str,
+        side: str,
+        old: SeenOrder | None,
+        position: int,
+        at: float,
     ) -> list[tuple[str, int]]:
         """The reasons, with their values, why the stock or the limit does not allow the units."""
         if (item := self.items.get(name, position)) is None:
             return [(UNKNOWN_ITEM, 0)]
+        capacity = _later(item).capacity
         if side != BUY:
-            return [(STOCK_LIMIT, MOST_STOCK)] * (item.stock + item.held + units > MOST_STOCK)
-        freed = _taken(old)[name] if old and old.state not in RELEASED else 0
-        increase = units - (freed if old and old.customer == customer else 0)
-        limit = item.limit_per_customer if increase > 0 else 0
-        total = increase + (self._units.get((customer, name), position) or 0)
+            is_full = capacity is not None or item.stock + item.held + units > MOST_STOCK
+            return [(STOCK_LIMIT, MOST_STOCK)] * is_full
+        live = old if old and old.state not in RELEASED else None
+        stock = item.stock
+        kept = freed = _taken(live)[name] if live else 0
+        if capacity is not None:
+            free = capacity - (self._occupied.get(name, position) or 0)
+            stock, kept = max(0, free), self._seats(live.lines, position)[name] if live else 0
+            if live and live.state == HELD and at >= live.expires_at:  # as if it had expired
+                kept = max(0, free + kept) - stock
+        is_owner = bool(old and old.customer == customer)
+        limit = item.limit_per_customer if units > kept * is_owner else 0
+        total = units - freed * is_owner + (self._units.get((customer, name), position) or 0)
         causes = (
             (shop.CUSTOMER_REQUIRED, limit, limit and not customer),
             (shop.CUSTOMER_LIMIT, limit, customer and 0 < limit < total),
-            (OUT_OF_STOCK, item.stock + freed, units > item.stock + freed),
+            (OUT_OF_STOCK, stock + kept, units > stock + kept),
         )
         return [(why, value) for why, value, applies in causes if applies]
 
@@ -393,6 +468,20 @@ class ShopModel:
             yield Rejection(shop.ITEM_LIMIT, -1, MAX_ITEMS)
         yield from self._invalid_items(list(request.items), position)
 
+    def _needs_capacity(self, item: ItemState, position: int) -> bool:
+        """Whether it is overfull, or the orders of a user took other units than they occupy."""
+        moved: Counter[str] = Counter()
+        for order in self.orders.values(position):
+            if order.side == BUY and order.state not in RELEASED:
+                now, then = (
+                    self._uses(order.lines, None, position),
+                    self._placements[order.number][1],
+                )
+                for user, quantity in quantities(order.lines).items():
+                    units = dict(now[user]).get(item.item, 0) - dict(then[user]).get(item.item, 0)
+                    moved[user] += quantity * units
+        return bool(_later(item).uncounted_units) or any(moved.values())
+
     def _edit_rejections(self, request: shop.EditItems, position: int) -> Iterator[Rejection]:
         written = []
         for index, edit in enumerate(request.items):
@@ -401,9 +490,16 @@ class ShopModel:
                 yield Rejection(UNKNOWN_ITEM, index)
                 continue
             written.append(edited(item, edit))
-            if (stock := written[-1].stock) < 0:
+            units, before = written[-1].stock, item.stock
+            if (capacity := _later(written[-1]).capacity) is not None:
+                if edit.stock is not None:
+                    yield Rejection(shop.INVALID_ITEM, index)
+                units, before = capacity, capacity - (edit.restock or 0)
+            elif _later(item).capacity is not None and self._needs_capacity(item, position):
+                yield Rejection(shop.INVALID_ITEM, index)
+            if units < 0:
                 yield Rejection(OUT_OF_STOCK, index, item.stock)
-            elif stock > max(MOST_STOCK - item.held, item.stock):
+            elif units > max(MOST_STOCK - item.held, before):
                 yield Rejection(STOCK_LIMIT, index, MOST_STOCK)
         if len(written) == len(request.items):
             yield from self._invalid_items(written, position)

@@ -79,7 +79,8 @@ def _availability_fits(
         } - {shop.CUSTOMER_REQUIRED}
 
     may_return = seen.reason == OUT_OF_STOCK and all(
-        (each := model.items.get(name, position)) and each.stock + each.held >= units
+        (each := model.items.get(name, position))
+        and _without_holds(each, item.held * units) >= units
         for name, units in ((item.item, 1), *attributes_of(item).uses)
     )
     if seen.price not in (None, item.price) or seen.may_return not in (None, may_return):
@@ -87,6 +88,13 @@ def _availability_fits(
     if not seen.available:
         return seen.reason in reasons(1)
     return not (seen.reason or reasons(seen.available)) and bool(reasons(seen.available + 1))
+
+
+def _without_holds(item: ItemState, seats_held: int) -> int:
+    """The stock once holds are released. A user's `seats_held` may have moved into a capacity."""
+    if attributes_of(item).capacity is None:
+        return item.stock + item.held
+    return item.stock - attributes_of(item).uncounted_units + max(item.held, seats_held)
 
 
 def _justified(model: ShopModel, request: KeyedWrite, seen: shop.Rejection, position: int) -> bool:
