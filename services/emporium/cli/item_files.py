@@ -121,13 +121,19 @@ def _column(text: str) -> tuple[str, str]:
 
 
 def read_item_file(
-    arguments: argparse.Namespace, topic: str, *, is_import: bool = False, decimals: int = 2
+    arguments: argparse.Namespace,
+    topic: str,
+    *,
+    is_import: bool = False,
+    decimals: int = 2,
+    capacities: bool = False,
 ) -> ItemFile:
     """Read the file that the command line names. Raises LocalError."""
     columns = dict(arguments.column)
     for field, name in arguments.column:
         if columns[field] != name:
             raise CommandLineError(f"--column {field} is both {name!r} and {columns[field]!r}")
+    adds, sets = map(vars(arguments).get, ("add_stock", "set_stock"))
     options = ReadOptions(
         topic,
         columns,
@@ -143,6 +149,8 @@ def read_item_file(
         sheet=getattr(arguments, "sheet", None) or "",
         round_prices=getattr(arguments, "round_prices", False),
         price_decimals=decimals,
+        capacities=capacities,
+        stock_use="add" if adds else "set" if sets else "",
     )
     try:
         return reader.read(arguments.items, options)
@@ -153,7 +161,7 @@ def read_item_file(
 def check_items(arguments: argparse.Namespace, console: Console) -> int:
     """Print or write the items, and report on standard error how they were read."""
     decimals = getattr(arguments, "price_decimals", DEFAULT_DECIMALS)
-    found = read_item_file(arguments, arguments.topic, decimals=decimals)
+    found = read_item_file(arguments, arguments.topic, decimals=decimals, capacities=True)
     if arguments.output:
         write_new(Path(arguments.output), items_as_lines(found.items, decimals))
     else:

@@ -184,7 +184,7 @@ def _items(
             raise CommandLineError(f"--{option} needs --items FILE")
     if path and is_new:
         if not _is_missing_table(arguments, edition):
-            found = read_item_file(arguments, edition.name, decimals=decimals)
+            found = read_item_file(arguments, edition.name, decimals=decimals, capacities=True)
             return found.items, found.summary()
         notes.append(
             f"Warning: {path} does not exist. It will be created with the edition's"

@@ -98,7 +98,10 @@ def _read_items(settings: CatalogSettings, edition: Edition) -> tuple[InitialIte
             f"EMPORIUM_ITEMS_OPTIONS is {settings.items_options!r}: {error}; it must be a JSON"
             " object with any of strict, sheet, roundPrices and ignoreColumns"
         ) from None
-    options = ReadOptions(edition.name, columns, stock, price_decimals=settings.price_decimals)
+    # Only a new group uses the items, and it starts at the newest feature level.
+    options = ReadOptions(
+        edition.name, columns, stock, price_decimals=settings.price_decimals, capacities=True
+    )
     found = reader.read(settings.items_file, replace(options, **msgspec.structs.asdict(further)))
     for line in found.summary():
         (_log.warning if found.warnings else _log.info)(line.strip())

@@ -12,6 +12,7 @@ by the same rules.
 | `sheet`, `columns` | the header and rows of a CSV file; which column holds which field |
 | `plain_table`, `shopify`, `woocommerce`, `shop_values` | the kinds of CSV file |
 | `_foreign_columns` | which columns only resemble an attribute |
+| `_stock_columns`, `_quantities` | the column and the value of a stock, delivery or capacity |
 | `_column_names` | the kind of price that a column's name suggests |
 | `_offers` | the rules of all tables, from `_prices` and `_status` |
 | `_unused` | the message about the columns and sheets that nothing has read |

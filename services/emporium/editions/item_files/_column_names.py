@@ -7,7 +7,7 @@ from collections.abc import Collection
 from itertools import islice
 from typing import Final
 
-from emporium.editions.item_files.amounts import CURRENCY, readings
+from emporium.editions.item_files.amounts import CURRENCY, RARE_CODES, readings
 
 SAMPLE: Final = 200  # distinct values that decide what a column holds
 MEASURE: Final = (
@@ -31,6 +31,13 @@ _ABOUT_A_PRICE: Final = re.compile(
 )
 _DISCOUNT: Final = re.compile(r"\b(discount|reduction|rabatt|remise|descuento|sconto|off)\b")
 _NEUTRAL: Final = "price prix precio product item variant unit online web in de".split()
+_PLAIN_WORDS: Final = re.compile(
+    r"prices?|(einzel|verkaufs|stück|laden|brutto|netto|end)?preis|(verkoop)?prijs|pris|prezzo|preço"
+    r"|cena|hinta|pvp|vk|retail|sell(ing)?|sales?|regular|standard|base|default|normal|list|final"
+    r"|current|new|our|store|shop|ticket|special|discount(ed)?|cost|each|per|piece|at|for|with"
+    r"|(in|ex)[ck]?(l|lud\w+)?|tax|vat|gst|mw|st|mwst|iva|ttc|ht|net|netto|gross|brutto|vente|venta"
+    r"|unitaire|unitario|dollars?|euros|amount"
+)
 # (role, words, whether the name must also mention a price). The first match counts.
 _ROLES: Final = tuple(
     (role, re.compile(pattern), needs_price)
@@ -105,6 +112,13 @@ def is_plain_sale(name: str, price_name: str) -> bool:
     words = set(words_of(re.sub(CURRENCY, "", name)).split())
     added = words - {*words_of(price_name).split(), *_NEUTRAL}
     return len(added) <= 1 and "reduced" not in added
+
+
+def unknown_words(price_name: str) -> list[str]:
+    """The words in a price's name that could change its meaning, such as "paise" or "dozen"."""
+    words = words_of(re.sub(rf"{CURRENCY}|(?<![A-Z])({RARE_CODES})(?![A-Z])", " ", price_name))
+    parts = words.replace("price", " price").split()
+    return [each for each in parts if each not in _NEUTRAL and not _PLAIN_WORDS.fullmatch(each)]
 
 
 def is_nonzero(text: str) -> bool:

@@ -9,12 +9,12 @@ from typing import Final
 from emporium.contracts._attribute_kinds import Attribute
 from emporium.contracts._attributes import ITEM_ATTRIBUTES
 from emporium.contracts._spreadsheet import unescaped
+from emporium.contracts._still_selling import WINDOW
 from emporium.editions.item_files._column_names import is_nonzero, is_reduction, price_role
 from emporium.editions.item_files.columns import SALE_RULES, fields_in, key_of, may_mean_discounted
 
-WINDOW: Final = ("sale_starts_at", "sale_ends_at")
 _BY_KEY: Final = {
-    key: each for each in ITEM_ATTRIBUTES for key in " ".join(SALE_RULES[each.name]).split()
+    key: each for each in ITEM_ATTRIBUTES for key in " ".join(SALE_RULES.get(each.name, ())).split()
 }
 _Values = Callable[[int], Sequence[str]]
 

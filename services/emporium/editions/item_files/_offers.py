@@ -9,17 +9,20 @@ import shlex
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
+from emporium.contracts._still_selling import WINDOW
 from emporium.editions.item_files._column_names import is_nonzero, is_reduction
-from emporium.editions.item_files._foreign_columns import WINDOW
 from emporium.editions.item_files._prices import Prices
+from emporium.editions.item_files._quantities import with_one_quantity
 from emporium.editions.item_files._status import SOLD_OUT, UNKNOWN, Status, word_of
+from emporium.editions.item_files._stock_columns import is_ours
 from emporium.editions.item_files.columns import may_mean_discounted
 from emporium.editions.item_files.drafts import CellError, Draft, FileCell
 from emporium.editions.item_files.ids import ids_of
 from emporium.editions.item_files.sheet import Sheet, SheetRow
 from emporium.editions.item_files.shop_values import is_published
 
-_NO_STOCK: Final = SOLD_OUT | {"no", "false", "unavailable"}
+_NO_STOCK: Final = SOLD_OUT | {"no", "false", "unavailable", "notstocked", "notinstock"}
+_PRODUCT_RULES: Final = ("limit_per_customer", "uses", *WINDOW)
 
 
 class Offers:
@@ -27,6 +30,8 @@ class Offers:
 
     def __init__(self, sheet: Sheet, *, is_shop: bool = False, zero_is_free: bool = False) -> None:
         self._sheet = sheet
+        # An export states both the stock and the capacity of a room.
+        self._has_both = is_ours(sheet.header) and "stock" in sheet.report.columns
         self._shifted = set(sheet.report.invalid)  # no other rows are invalid yet
         self._prices = Prices(sheet, zero_is_free=zero_is_free)
         published = (sheet.keys.get(key) for key in ("published", "publishedononlinestore"))
@@ -102,12 +107,25 @@ class Offers:
                 cause = f"sold out according to {cell.column}, so the stock is 0"
                 sheet.report.warnings[cause].append(row.line)
             draft = draft._replace(sold_out=True)
-        return draft
+        return draft if self._has_both else with_one_quantity(draft)
+
+    def check_rules(self, row: SheetRow, first: SheetRow) -> None:
+        """Warn if a variant lacks a rule that the `first` one may state for the whole product."""
+        sheet = self._sheet
+        for field in _PRODUCT_RULES if row is not first else ():
+            rule = sheet.field(first, field)
+            if rule.text not in {"", "0"} and not sheet.field(row, field).text:
+                sheet.report.warnings[
+                    f"the variant sells without the {rule.column} of its product's first row;"
+                    " repeat the value in each row to which it applies"
+                ].append(row.line)
 
     def with_rules_of(self, parent: SheetRow, draft: Draft) -> Draft:
         """The draft with its parent's attributes, where it has none of its own."""
 
         def filled(field: str, cell: FileCell) -> FileCell:
+            if field == "capacity":  # each variant would sell all of it
+                return cell
             return cell.holding(cell.text or self._sheet.field(parent, field).text)
 
         return draft._replace(

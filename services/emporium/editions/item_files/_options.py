@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Literal
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,3 +24,5 @@ class ReadOptions:
     strict: bool = False  # an unused column or sheet is an error
     sheet: str = ""  # of a workbook; empty: the first with a header
     round_prices: bool = False  # to the store's decimal places
+    capacities: bool = False  # the store has them; otherwise, a column `Capacity` is the stock
+    stock_use: Literal["", "set", "add"] = ""  # what an import does with existing items' stock

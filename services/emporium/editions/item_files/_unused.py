@@ -58,7 +58,8 @@ class Unused:
         if count := len(left) - len(names):
             sheet.report.skipped[f"{count} descriptive column{'s' * (count > 1)}"] = []
         if names:
-            missing = " or ".join(each for each in ("title", "stock") if each not in sheet.fields)
+            expected = ("stock",) if sheet.options.stock_use else ("title", "stock")
+            missing = " or ".join(each for each in expected if each not in sheet.fields)
             lack = f"; no column was found for the {missing}" if missing else ""
             advice = "pass --column FIELD=NAME to read a column, or --ignore-column NAME"
             self._parts.insert(0, f"{_listed('column', names)}{lack}; {advice}")
@@ -83,11 +84,15 @@ def _is_harmless(sheet: Sheet, index: int) -> bool:
 def _hint(sheet: Sheet, index: int) -> str:
     """The option for a column whose name or values suggest a field."""
     name, texts = sheet.header[index], sheet.distinct(index)[:SAMPLE]
+    if sheet.options.stock_use == "add":  # a delivery has no other fields
+        return ""
     cause = ""
     if attribute := attribute_named(name):
         fields = [attribute.name]
         invalid = (text for text in sheet.distinct(index) if not is_valid(attribute, text))
         cause = next((f"{text[:_MAX_NAME]!r} is invalid; " for text in invalid), "")
+    elif key_of(name) == "capacity" and sheet.options.capacities:
+        fields, cause = ["capacity"], "if it counts seats and replaces the stock, "
     elif may_mean_limit(name):
         fields = ["limit_per_customer"]
     else:  # a number, a truth value or a time of day could be anything

@@ -128,7 +128,8 @@ class _Lines:
         if shared := [
             f"{_column_name(at)}{top + 1}:{_column_name(at)}{bottom + 1}"
             for top, bottom, at in merged
-            if top >= self._header_row and "stock" in self.fields.get(at - self._first_column, ())
+            if top >= self._header_row
+            and {"stock", "capacity"}.intersection(self.fields.get(at - self._first_column, ()))
         ]:
             yield (
                 f"each row gets the whole stock of the merged cells {_some(shared)} (to share a"

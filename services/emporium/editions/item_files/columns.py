@@ -29,6 +29,7 @@ SALE_RULES: Final[Synonyms] = {
         f"{words_of(each.label).replace(' ', '')} {_SHORT_LABELS.get(each.name, '')}",
     )
     for each in ITEM_ATTRIBUTES
+    if each.name != "capacity"  # see `_stock_columns`
 }
 """Optional columns of every kind of table: each attribute's names, and then its labels."""
 SYNONYMS: Final[Synonyms] = {
@@ -79,7 +80,7 @@ SYNONYMS: Final[Synonyms] = {
     ),
     **SALE_RULES,
 }
-FIELDS: Final = tuple(SYNONYMS)
+FIELDS: Final = (*SYNONYMS, "capacity")
 _CURRENCY: Final = re.compile(rf"(?i:\bin )?{CURRENCY}")
 _PRICE_KEYS: Final = frozenset(" ".join(SYNONYMS["price"]).split())
 _CHARGED: Final = re.compile(
@@ -107,7 +108,8 @@ def checked_choices(chosen: Mapping[str, object]) -> dict[str, str]:
     ValueError."""
     result = {}
     for name, column in chosen.items():
-        field = next((each for each in FIELDS if _matches([name], SYNONYMS[each])), None)
+        named = (each for each, ranks in SYNONYMS.items() if _matches([name], ranks))
+        field = key_of(name) if key_of(name) in FIELDS else next(named, None)
         if field is None:
             raise ValueError(f"unknown field {name!r}; the fields are {', '.join(FIELDS)}")
         if not isinstance(column, str) or not column.strip():
@@ -160,7 +162,7 @@ def positions(
     ordered = {field: found[field] for field in FIELDS if field in found}
     if "price" not in found:
         if needs_price or len(found) == 1:
-            raise _missing(header, "price")
+            raise _missing(header, "price" if needs_price else "stock")
         return ordered
     name = header[found["price"]]
     if "¢" in name or re.search(r"\b(cents|pence|micros|minor)\b", words_of(name)):

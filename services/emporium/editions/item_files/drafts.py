@@ -50,6 +50,7 @@ class ItemFile:
     inactive: dict[str, int] = field(default_factory=dict)  # id -> line, of drafts and the like
     invalid: dict[int, CellError] = field(default_factory=dict)  # by line
     exported: dict[int, ExportCells] = field(default_factory=dict)  # by line
+    may_be_valuation: bool = False  # the prices may be the values of a count, such as costs
 
     def summary(self) -> list[str]:
         """The report for the user."""

@@ -106,4 +106,6 @@ class _Table:
         if title.column and item.text and not text and not sheet.options.is_import:
             sheet.report.warnings["the title is missing, so it is the id"].append(row.line)
         draft = Draft(id_of(item), stock, price, topic, title if title.text else item)
+        if not is_parent:
+            self._offers.check_rules(row, product)
         return self._offers.completed(row, product, draft, *names, is_parent=is_parent)

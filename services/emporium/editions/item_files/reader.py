@@ -9,12 +9,15 @@ from collections.abc import Iterator
 from dataclasses import replace
 from itertools import islice
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
+
+from msgspec import structs
 
 from emporium.contracts import shop_limits
 from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
 from emporium.contracts._item_rules import first_problem
 from emporium.contracts._price_decimals import price_rule
+from emporium.contracts._still_selling import still_selling
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.limits import ITEM_ID, LONGEST_TITLE, LONGEST_TOPIC
 from emporium.contracts.text import RULE, in_a_line, is_text
@@ -30,6 +33,7 @@ from emporium.editions.item_files import (
     shopify,
     woocommerce,
 )
+from emporium.editions.item_files._quantities import DuplicateError, Stocks
 from emporium.editions.item_files._unused import Unused
 from emporium.editions.item_files.columns import fields_in
 from emporium.editions.item_files.drafts import (
@@ -43,10 +47,13 @@ from emporium.editions.item_files.drafts import (
 from emporium.editions.item_files.ids import ids_of
 from emporium.editions.item_files.sheet import MAX_CELL_CHARACTERS, SEPARATORS, Sheet, rows_of
 from emporium.editions.text_files import FileError
+from emporium.ledger._item_export import RECORD_COLUMN
 
 MAX_ITEMS: Final = 100_000
 MAX_TITLE_ROWS: Final = 50
-NO_STOCK: Final = "missing stock is read as 0; see --stock N and --column stock=NAME"
+NO_STOCK: Final = (
+    "missing stock is read as 0; see --column stock=NAME, or --stock N if no row has a stock"
+)
 _MAX_SHEETS: Final = 10  # that are searched for a header; each takes a process
 _EMPTY_ROW: Final = f'{SEPARATORS}" \r'
 
@@ -91,6 +98,8 @@ def _parse(text: str, name: str, options: ReadOptions, unused: Unused) -> ItemFi
         drafts = list(islice(_drafts(lines, options, report, unused), limit + 1))
         items = dict(_validated(drafts, limit, options, report))
         report.items = _consistent(items, options, report)
+        if "uses" in report.columns and not options.is_import:  # an import also knows the store
+            _check_windows(report)
     except CellError as error:
         raise FileError(f"{name}:{error}") from None
     if currency := _currency.warning(drafts, options.price_decimals):
@@ -165,6 +174,10 @@ def _sheet(
 
 def _table(sheet: Sheet, unused: Unused) -> Iterator[Draft]:
     kind = next((shop for shop in (shopify, woocommerce) if shop.recognizes(sheet)), plain_table)
+    is_export = kind is not plain_table or {"held", RECORD_COLUMN} & sheet.keys.keys()
+    if is_export and sheet.options.stock_use == "add":
+        cause = "an export lists the whole stock; --add-stock needs a table of delivered quantities"
+        raise FileError(f"{sheet.report.name}: {cause}")
     yield from kind.drafts(sheet)
     unused.add_columns(sheet)
 
@@ -177,13 +190,17 @@ def _validated(
     amounts.check_one_currency(draft.price for draft in drafts)
     numbers = (cell.text for draft in drafts for cell in (draft.price, draft.stock))
     mark = options.decimal_mark or amounts.decimal_mark(numbers)
+    stocks, is_delivery = Stocks(drafts, options, mark, report), options.stock_use == "add"
     first_lines: dict[str, int] = {}
     titles: dict[int, str] = {}
     for draft in drafts:
         line = draft.item.line
         try:
-            _check_id(draft.item, first_lines)
-            quantity = _quantity(draft, options, mark)
+            _check_id(draft.item, {} if is_delivery else first_lines)
+            quantity, attributes = stocks.of(draft), _attributes(draft, mark)
+            is_compared = options.is_import and draft.stock.text  # with an export's record
+            if attributes and attributes.capacity is not None and not is_compared:
+                quantity = attributes.capacity
             item = InitialItem(
                 draft.item.text,
                 quantity or 0,
@@ -192,7 +209,7 @@ def _validated(
                 _text(draft.title, LONGEST_TITLE),
                 sale_rules.on_sale_of(draft.on_sale),
                 sale_rules.limit_of(draft.limit_per_customer, mark),
-                _attributes(draft),
+                attributes,
             )
             if options.is_import:
                 report.sources.append(_source(draft, options, mark, report))
@@ -206,7 +223,7 @@ def _validated(
         titles[line] = item.title
         yield line, item
     counts = Counter(titles.values())
-    if report.columns and len(counts) < len(titles):
+    if report.columns and len(counts) < len(titles) and not is_delivery:
         lines = [line for line, title in titles.items() if counts[title] > 1]
         report.warnings["several items have the same title"] = lines
 
@@ -231,6 +248,15 @@ def _consistent(
     return tuple(items.values())
 
 
+def _check_windows(report: ItemFile) -> None:
+    items = {
+        each.item: structs.replace(each.attributes, on_sale=each.on_sale)
+        for each in report.items
+        if each.attributes
+    }
+    report.warnings.update({text: [] for _, text in still_selling(items, items)})
+
+
 def _check_id(item: FileCell, first_lines: dict[str, int]) -> None:
     if not ITEM_ID.fullmatch(item.text):
         raise CellError(
@@ -239,7 +265,7 @@ def _check_id(item: FileCell, first_lines: dict[str, int]) -> None:
             " underscores, starting with a letter or digit",
         )
     if (first := first_lines.setdefault(item.text, item.line)) != item.line:
-        raise CellError(item, f"duplicate id {item.text} (also on line {first})")
+        raise DuplicateError(item, first)
 
 
 def _price(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> int:
@@ -255,24 +281,12 @@ def _price(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> i
     return rounded
 
 
-def _quantity(draft: Draft, options: ReadOptions, mark: str) -> int | None:
-    stock = draft.stock
-    if draft.sold_out:
-        return 0
-    if options.stock is not None or not stock.text.strip():
-        return options.stock
-    if not any(map(str.isdigit, stock.text)):
-        raise CellError(
-            stock,
-            f"{stock.text[:40]!r} is not a quantity; enter a number, or pass --stock N to set the"
-            " stock of every item that is not sold out",
-        )
-    return amounts.stock_of(stock, mark)
-
-
-def _attributes(draft: Draft) -> ItemAttributes | None:
-    values = {}
+def _attributes(draft: Draft, mark: str) -> ItemAttributes | None:
+    values: dict[str, Any] = {}
     for each, cell in draft.attributes:
+        if each.name == "capacity" and cell.text.strip():
+            values[each.name] = amounts.stock_of(cell, mark)
+            continue
         try:
             if (text := cell.text.strip()) and (value := each.kind.parse(text)) != each.default:
                 values[each.name] = value

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import csv
 import re
+import shlex
 from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final, NamedTuple
 
 from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES
-from emporium.editions.item_files._column_names import is_nonzero
+from emporium.editions.item_files._column_names import is_nonzero, unknown_words
 from emporium.editions.item_files._foreign_columns import foreign_columns
+from emporium.editions.item_files._stock_columns import StockColumns, may_be_valuation
 from emporium.editions.item_files._workbook_script import MAX_ROWS
 from emporium.editions.item_files.amounts import could_be_one_number, readings
 from emporium.editions.item_files.columns import (
@@ -19,7 +21,6 @@ from emporium.editions.item_files.columns import (
     fields_in,
     key_of,
     may_mean_discounted,
-    positions,
 )
 from emporium.editions.item_files.drafts import (
     NO_CELL,
@@ -112,20 +113,18 @@ class Sheet:
 
     def find_columns(self, kind: str, synonyms: Synonyms = SYNONYMS) -> None:
         """Assign the columns to fields, and check that no row is shifted against them."""
+        columns = StockColumns(self._without_foreign_columns(), self._values, self.options)
         try:
-            self.fields = positions(
-                self._without_foreign_columns(),
-                self.options.columns,
-                synonyms,
-                self._values,
-                needs_price=not self.options.is_import,
-            )
+            self.fields = columns.fields(synonyms)
         except ValueError as error:
             raise CellError(FileCell("", self._line, ""), str(error)) from None
         self.report.kind = kind
         self.used = {*self.fields.values(), *self._ignored}
         self.report.columns = {field: self.header[at] for field, at in self.fields.items()}
         self._check_other_headers()
+        if self.fields.get("stock", -1) == self.fields.get("capacity"):
+            del self.report.columns["stock"]
+        self.report.warnings.update({each: [] for each in columns.warnings})
         self._check_long_rows()
         self._shifted = set(self.report.invalid)
         self._check_currency_column()
@@ -133,12 +132,27 @@ class Sheet:
             self.options.is_import or not any(map(is_nonzero, self.distinct(held)))
         ):
             self.used.add(held)
-        if "price" not in self.fields:
-            self.report.warnings[
-                "no price column, so prices are kept; see --column price=NAME"
-            ] = []
-        elif "price" not in self.options.columns and key_of(self.report.columns["price"]) == "cost":
-            self.report.warnings["the items are sold at their cost, the only price"] = []
+        if "price" not in self.options.columns:
+            self.report.may_be_valuation = may_be_valuation(self.header, self.report.columns)
+            if doubt := self._doubt_about_price():
+                self.report.warnings[doubt] = []
+
+    def _doubt_about_price(self) -> str:
+        name = self.report.columns.get("price")
+        if name is None:
+            kept = "no price column, so prices are kept; see --column price=NAME"
+            return "" if self.options.stock_use else kept
+        if key_of(name) == "cost":
+            if self.options.is_import and self.report.may_be_valuation:
+                return ""  # the import warns, because it knows which items are new
+            return "the items are sold at their cost, the only price"
+        if words := unknown_words(name):
+            return (
+                f"{' '.join(words)!r} in the column {name!r} is not understood, so 4500 is read as"
+                " 4,500 in the main unit of the currency, for one item; convert the prices, or"
+                f" confirm them with --column price={shlex.quote(name)}"
+            )
+        return ""
 
     def _without_foreign_columns(self) -> list[str]:
         header = list(self.header)

@@ -71,6 +71,7 @@ def drafts(sheet: Sheet) -> Iterator[Draft]:
         text = f"{title.text} - {' / '.join(options)}" if options else title.text
         title = title.holding(without_entities(text))
         draft = Draft(id_of(item), without_backorders(sheet, row), price, topic, title)
+        offers.check_rules(row, product)
         return offers.completed(row, product, draft, *names)
 
     return offers.drafts(item_rows(sheet), draft_of)

@@ -80,15 +80,18 @@ def test_columns_that_a_rule_reads_or_that_an_export_always_has_are_accepted(tex
 def test_every_displayed_name_is_read_back(field):
     """The label, the header of a command's table, and that of an export."""
     cell = "yes" if field.default is False else CELLS[field.kind.metavar]
-    rows = f"\na,1,1,{cell},A\nhall,1,1,,H"
-    items = parsed(f"sku,stock,price,{field.name},title{rows}").items
+    stock = cell if field.name == "capacity" else 1
+    rows = f"\na,{stock},1,{cell},A\nhall,1,1,,H"
+    items = parsed(f"sku,stock,price,{field.name},title{rows}", capacities=True).items
     assert item_values(items[0])[field.name] != field.default
     print_items(Console(table := io.StringIO()), items)
     for header in (
-        ",".join(re.split(r"\s{2,}", table.getvalue().splitlines()[0].strip())),
+        ",".join(
+            re.split(r"\s{2,}", table.getvalue().splitlines()[0].replace("occupied", "").strip())
+        ),
         f"Id,Stock,Price (€),{field.label},Title",
     ):
-        assert parsed(header + rows, strict=True).items == items
+        assert parsed(header + rows, strict=True, capacities=True).items == items
     assert parsed(items_as_lines(items), strict=True).items == items
     assert field.name in ITEM_COLUMNS
 

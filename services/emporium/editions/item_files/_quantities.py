@@ -1,0 +1,70 @@
+"""The stock or capacity of a row."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Final
+
+from emporium.editions.item_files import amounts
+from emporium.editions.item_files._stock_columns import NO_NUMBER
+from emporium.editions.item_files.drafts import CellError, Draft, FileCell, ItemFile, ReadOptions
+
+_NEGATIVE: Final = re.compile(r"[-\u2212\u2013] ?(.+)|\((.+)\)|([0-9]+)-")
+
+
+class DuplicateError(CellError):
+    """A row with the id of an earlier row, which therefore may have only a part of the stock."""
+
+    def __init__(self, item: FileCell, first_line: int) -> None:
+        super().__init__(item, f"duplicate id {item.text} (also on line {first_line})")
+        self.first_line = first_line
+
+
+def with_one_quantity(draft: Draft) -> Draft:
+    """The draft with either its capacity or its stock."""
+    for each, cell in draft.attributes:
+        if each.name == "capacity":
+            if not draft.sold_out and cell.text.strip().lower() not in NO_NUMBER:
+                return draft._replace(stock=draft.stock.holding(""))
+            return draft._replace(attributes=tuple(x for x in draft.attributes if x[0] is not each))
+    return draft
+
+
+class Stocks:
+    """Reads the stock of a file's drafts. Raises CellError if a delivery would become the stock."""
+
+    def __init__(
+        self, drafts: Sequence[Draft], options: ReadOptions, mark: str, report: ItemFile
+    ) -> None:
+        self._options, self._mark, self._report = options, mark, report
+        self._has_numbers = any(amounts.readings(each.stock.text) for each in drafts)
+        if options.stock_use == "set" and options.stock is None:
+            for cell in (each.stock for each in drafts):
+                if cell.text.startswith("+") and amounts.readings(cell.text):
+                    raise CellError(
+                        cell,
+                        f"{cell.text!r} is a change, not a count; if every row is a delivery, pass"
+                        " --add-stock instead of --set-stock",
+                    )
+
+    def of(self, draft: Draft) -> int | None:
+        """The stock, if there is one. Raises CellError."""
+        stock, options = draft.stock, self._options
+        if draft.sold_out:
+            return 0
+        if options.stock is not None or not stock.text.strip():
+            if options.stock_use and amounts.readings(stock.text):
+                self._report.warnings["--stock replaces the file's number"].append(stock.line)
+            return options.stock
+        if not any(map(str.isdigit, stock.text)):
+            advice = "pass --stock N to set the stock of every item that is not sold out"
+            if self._has_numbers or options.stock_use:
+                advice = "leave the cell empty"
+            cause = f"{stock.text[:40]!r} is not a quantity; enter a number, or {advice}"
+            raise CellError(stock, cause)
+        negative = options.stock_use == "set" and _NEGATIVE.fullmatch(stock.text)
+        if negative and amounts.readings("".join(negative.groups(""))):
+            self._report.warnings["negative stock is read as 0"].append(stock.line)
+            return 0
+        return amounts.stock_of(stock, self._mark)

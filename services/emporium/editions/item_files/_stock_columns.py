@@ -1,0 +1,160 @@
+"""Which column of a table holds a stock, a count, a delivery or a capacity."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from typing import Final
+
+from emporium.editions.item_files._column_names import price_role, words_of
+from emporium.editions.item_files._options import ReadOptions
+from emporium.editions.item_files.amounts import readings
+from emporium.editions.item_files.columns import LOCAL_STOCK, Synonyms, key_of, positions
+from emporium.ledger._item_export import RECORD_COLUMN
+
+_UNITS: Final = "(qty|quantity|units|stock|count)"
+_COUNTED: Final = re.compile(
+    rf"({_UNITS} )?(count|counted|recount|stock ?take|actual|physical|gezählt)( {_UNITS})?"
+    rf"|new {_UNITS}|on hand new"
+)
+_DELIVERED: Final = re.compile(
+    rf"({_UNITS} )?(received|delivered|shipped|added|restock|geliefert|liefermenge)( {_UNITS})?"
+)
+NO_NUMBER: Final = frozenset({"", "-", "n/a"})
+_OUR_COLUMNS: Final = frozenset("title topic price stock on_sale limit_per_customer".split())
+
+
+class StockColumns:
+    """Assigns a header's columns to fields. `values` reads a column."""
+
+    def __init__(
+        self, header: Sequence[str], values: Callable[[int], tuple[str, ...]], options: ReadOptions
+    ) -> None:
+        self._header, self._values, self._options = list(header), values, options
+        self._chosen = dict(options.columns)
+        self.warnings: list[str] = []
+
+    def fields(self, synonyms: Synonyms) -> dict[str, int]:
+        """The position of each field. In a table with only capacities, their column is also that
+        of the stock. Raises ValueError."""
+        chosen, options = self._chosen, self._options
+        if not options.capacities and "capacity" in chosen:
+            chosen.setdefault("stock", chosen.pop("capacity"))
+        if options.stock_use == "add":
+            return self._of_delivery(synonyms)
+        if options.stock_use == "set" and "stock" not in chosen:
+            self._choose_location(synonyms)
+        found = self._with_capacity(synonyms)
+        if "stock" in found and "capacity" not in found:
+            self._check_stock(found)
+        return found
+
+    def _positions(self, synonyms: Synonyms, hidden: Sequence[int] = ()) -> dict[str, int]:
+        header = ["" if at in hidden else name for at, name in enumerate(self._header)]
+        needs_price = not self._options.is_import
+        try:
+            return positions(header, self._chosen, synonyms, self._values, needs_price=needs_price)
+        except ValueError:
+            # A count needs no choice between its cost and its other amounts.
+            costs = self._named(lambda name: price_role(name) == "cost")
+            if not self._options.stock_use or {*costs} <= {*hidden}:
+                raise
+        return self._positions(synonyms, [*hidden, *costs])
+
+    def _named(self, matches: Callable[[str], object]) -> list[int]:
+        """The matching columns that the user has not chosen."""
+        taken = [name.casefold().split() for name in self._options.columns.values()]
+        names = enumerate(self._header)
+        return [at for at, name in names if matches(name) and name.casefold().split() not in taken]
+
+    def _quantities(self, *patterns: re.Pattern[str]) -> list[int]:
+        named = self._named(lambda name: any(each.fullmatch(words_of(name)) for each in patterns))
+        return [at for at in named if any(readings(x.lstrip("'-")) for x in self._values(at))]
+
+    def _choose(self, candidates: list[int]) -> None:
+        if len(set(map(self._values, candidates))) > 1:
+            raise ValueError(self._ambiguity(candidates))
+        if candidates:
+            self._chosen["stock"] = self._header[candidates[0]]
+
+    def _ambiguity(self, candidates: list[int]) -> str:
+        names = " or ".join(repr(self._header[at]) for at in candidates)
+        return f"stock is ambiguous: it could be {names}; choose one with --column stock=NAME"
+
+    def _choose_location(self, synonyms: Synonyms) -> None:
+        """An invalid or negative count does not rule out a location's column."""
+        keys = " ".join(synonyms["stock"]).split()
+        if self._options.stock is None and not self._named(lambda name: key_of(name) in keys):
+            self._choose(self._quantities(LOCAL_STOCK))
+
+    def _check_stock(self, found: dict[str, int]) -> None:
+        stock, is_set = found["stock"], self._options.stock_use == "set"
+        name = self._header[stock]
+        if is_set and _DELIVERED.fullmatch(words_of(name)):
+            raise ValueError(f"{name!r} is a delivery; pass --add-stock instead of --set-stock")
+        if "stock" in self._options.columns or self._options.stock is not None:
+            return
+        patterns = [_COUNTED, _DELIVERED] * is_set
+        patterns += [LOCAL_STOCK] * bool(LOCAL_STOCK.fullmatch(words_of(name)))
+        numbers = self._values(stock)
+        if rivals := [at for at in self._quantities(*patterns) if self._values(at) != numbers]:
+            has_prices = "price" in found and price_role(self._header[found["price"]]) != "cost"
+            if is_set and not has_prices:
+                raise ValueError(self._ambiguity([stock, *rivals]))
+            self.warnings.append(self._ambiguity([stock, *rivals]))
+
+    def _of_delivery(self, synonyms: Synonyms) -> dict[str, int]:
+        if "stock" not in self._chosen:
+            self._choose(self._quantities(_DELIVERED))
+        hidden = self._named(lambda name: price_role(name) or key_of(name) == "capacity")
+        found = self._positions(synonyms, hidden)
+        return {field: at for field, at in found.items() if field in {"id", "title", "stock"}}
+
+    def _with_capacity(self, synonyms: Synonyms) -> dict[str, int]:
+        if "capacity" in self._chosen:
+            found = self._positions(synonyms)
+            return {"stock": found["capacity"]} | found
+        named = self._named(lambda name: key_of(name) == "capacity")
+        if len(named) != 1 or not (self._options.capacities or is_ours(self._header)):
+            return self._positions(synonyms)
+        others: dict[str, int] = {}
+        with suppress(ValueError):  # raised again below, unless the capacity is the only field
+            others = self._positions(synonyms, named)
+        if "stock" in others:
+            is_read = is_ours(self._header) or self._lists_rooms(others["stock"], named[0])
+            return others | {"capacity": named[0]} if is_read else others
+        found = self._positions(synonyms)
+        is_read = found.get("stock") == named[0] and self._options.stock is None
+        return found | {"capacity": named[0]} if is_read else found
+
+    def _lists_rooms(self, stock: int, capacity: int) -> bool:
+        """A product's capacity, such as 64 or 500 ml, is in addition to its stock. Shops' exports
+        have no rooms, but leave a stock empty if it is not tracked."""
+        pairs = zip(self._values(stock), self._values(capacity), strict=True)
+        rows = {(units, size) for units, size in pairs if size.lower() not in NO_NUMBER}
+        return (
+            not self._named(lambda name: key_of(name) in {"variantprice", "regularprice"})
+            and any(size != "0" or not units for units, size in rows)
+            and all(
+                (units == size or units.lower() in NO_NUMBER)
+                and any(value == int(value) for value in readings(size).values())
+                for units, size in rows
+            )
+        )
+
+
+def may_be_valuation(header: Sequence[str], columns: Mapping[str, str]) -> bool:
+    """Whether a table with these columns, by field, may be a count that states what its units are
+    worth. In the bookstore's tables, which have a title and a topic, the cost is the price."""
+    if not {"price", "stock"} <= columns.keys() or {"title", "topic"} <= {*map(key_of, header)}:
+        return False
+    stock = words_of(columns["stock"])
+    is_count = _COUNTED.fullmatch(stock) and not (stock == "count" and "title" in columns)
+    return bool(is_count) or price_role(columns["price"]) == "cost"
+
+
+def is_ours(header: Sequence[str]) -> bool:
+    """Whether the header is that of an export, a listing or a normalized file with capacities."""
+    names = {*header}
+    return "capacity" in names and bool(names & {RECORD_COLUMN, "occupied"} or names > _OUR_COLUMNS)
