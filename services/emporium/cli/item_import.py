@@ -4,23 +4,27 @@ from __future__ import annotations
 
 import argparse
 import json
+import shlex
 import sys
 from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from emporium.admin._importing.delivery import Delivery
 from emporium.admin._importing.earlier_sales import DEDUCT
 from emporium.admin._importing.import_plan import ImportPlan, ItemWrite
 from emporium.admin._importing.item_import import ItemImport
 from emporium.cli._amounts import decimals_of
+from emporium.cli._returning_units import confirm
 from emporium.cli.console import Console
 from emporium.cli.item_files import add_item_options, read_item_file
 from emporium.cli.options import Commands, add_json
 from emporium.cli.store_client import add_store_options, nonempty_text, operator_of
-from emporium.client.http_client import RejectedError, StoreError
-from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES
+from emporium.client.http_client import Client, RejectedError, StoreError
+from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES, OCCUPANCY_LEVEL
 from emporium.contracts.prices import format_price
-from emporium.local.errors import LocalError
+from emporium.editions.item_files.drafts import ItemFile
+from emporium.local.errors import CommandLineError, LocalError
 
 RETRY_S = 60.0
 MAX_SHOWN = 20
@@ -39,10 +43,27 @@ def register(commands: Commands) -> None:
     )
     add_store_options(parser)
     parser.add_argument("--dry-run", action="store_true", help="show the changes and write nothing")
-    parser.add_argument(
+    stock = parser.add_mutually_exclusive_group()
+    stock.add_argument(
         "--set-stock",
         action="store_true",
         help="also set the stock of existing items; held units count toward the file's stock",
+    )
+    stock.add_argument(
+        "--add-stock",
+        action="store_true",
+        help="add the file's quantities to the stock of existing items, once, and change nothing"
+        " else",
+    )
+    parser.add_argument(
+        "--delivery",
+        type=nonempty_text,
+        metavar="NAME",
+        help="unique name of the delivery for --add-stock, such as its supplier and note number"
+        " (default: derived from its ids and quantities)",
+    )
+    parser.add_argument(
+        "--yes", action="store_true", help="do not ask on a terminal before sold units may return"
     )
     parser.add_argument(
         "--deduct",
@@ -61,38 +82,49 @@ def register(commands: Commands) -> None:
 
 def import_items(arguments: argparse.Namespace, console: Console) -> int:
     """Import the file. Progress and warnings go to standard error."""
+    _check_delivery_options(arguments)
     status = Console(sys.stderr)
     with operator_of(arguments) as store:  # a wrong address fails sooner than a batch would
         cluster = store.get("/v1/cluster")
         decimals = decimals_of(store)
+    level = cluster.get("feature_level", 1)
+    capacities = level is None or level >= OCCUPANCY_LEVEL  # a wrong guess is rejected
     with operator_of(arguments, RETRY_S) as store:
         try:
             status.progress("Reading the file")
             topic = arguments.topic or cluster.get("edition", "shop")
-            file = read_item_file(arguments, topic, is_import=True, decimals=decimals)
+            file = read_item_file(
+                arguments, topic, is_import=True, decimals=decimals, capacities=capacities
+            )
             status.progress(f"Comparing {len(file.items):,} items with the store")
-            deduct = vars(arguments).get("deduct", False)
-            job = ItemImport(store, file, set_stock=arguments.set_stock, deduct=deduct)
+            job = _job(arguments, store, file, status)
             plan = job.plan()
-            _check_level(plan, cluster.get("feature_level", 1))
+            _check_level(plan, level)
         finally:
             status.progress("")
         file.warnings.update(plan.warnings)
         status.line("\n".join(file.summary()))
+        if not (arguments.dry_run or vars(arguments).get("yes")):
+            confirm(store, plan.returning, status)
         writes = plan.writes if arguments.dry_run else _apply(job, plan, status)
     created = sum(each.before is None for each in writes)
     unlisted = {each.item for each in writes if [*each.values] == [DEDUCT]}
     unlisted = unlisted.difference(each.item for each in file.items) | file.inactive.keys()
     listed = sum(each.item not in unlisted for each in writes)
+    rows = zip(file.items, file.sources, strict=True)
+    valid = {item.item for item, source in rows if source.line not in file.invalid}
     summary = {
         "dry_run": arguments.dry_run,
         "created": created,
         "updated": len(writes) - created,
-        "unchanged": len(file.items) - listed,
+        "unchanged": len(valid) - listed,
         "stock_kept": plan.stock_kept,
         "not_in_file": plan.not_in_file,
         "invalid": len(file.invalid),
     }
+    if isinstance(job, Delivery):
+        earlier = None if arguments.dry_run else len(plan.writes) - len(writes)
+        summary |= {"delivery": job.name, "added_earlier": earlier}
     if arguments.json:
         changes = [{"action": _action(each), "item": each.item, **each.values} for each in writes]
         warnings = [{"text": text, "lines": lines} for text, lines in file.warnings.items()]
@@ -100,6 +132,34 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
     else:
         _print_summary(console, summary, writes, decimals)
     return 0
+
+
+def _check_delivery_options(arguments: argparse.Namespace) -> None:
+    option = vars(arguments).get  # a caller's namespace may predate these options
+    if not option("add_stock"):
+        if option("delivery"):
+            raise CommandLineError("--delivery needs --add-stock")
+    elif option("deduct") or {*dict(arguments.column)} - {"id", "title", "stock"}:
+        raise CommandLineError(
+            "--add-stock changes only the stock", "omit --deduct, and --column for other fields"
+        )
+    elif option("skip_invalid") and not option("delivery"):
+        raise CommandLineError(
+            "--add-stock with --skip-invalid needs --delivery NAME",
+            "use the same name for the corrected file, so that only the skipped rows are added",
+        )
+
+
+def _job(
+    arguments: argparse.Namespace, store: Client, file: ItemFile, status: Console
+) -> ItemImport | Delivery:
+    option = vars(arguments).get
+    skips, deduct = bool(option("skip_invalid")), bool(option("deduct"))
+    if option("add_stock"):
+        return Delivery(store, file, option("delivery") or "", skip_invalid=skips)
+    job = ItemImport(store, file, set_stock=arguments.set_stock, deduct=deduct, skip_invalid=skips)
+    job.on_compared = lambda done, total: status.progress(f"Compared {done:,} of {total:,} edits")
+    return job
 
 
 def _check_level(plan: ImportPlan, level: int | None) -> None:
@@ -112,7 +172,7 @@ def _check_level(plan: ImportPlan, level: int | None) -> None:
             )
 
 
-def _apply(job: ItemImport, plan: ImportPlan, status: Console) -> list[ItemWrite]:
+def _apply(job: ItemImport | Delivery, plan: ImportPlan, status: Console) -> list[ItemWrite]:
     try:
         job.apply(plan, _progress(status))
     except (StoreError, KeyboardInterrupt) as error:
@@ -122,6 +182,11 @@ def _apply(job: ItemImport, plan: ImportPlan, status: Console) -> list[ItemWrite
                 f"Stopped after {len(job.written):,} of {len(plan.writes):,} items."
                 " Run the command again to continue."
             )
+        raise
+    except LocalError:
+        status.progress("")
+        if job.written:
+            status.line(f"Wrote {len(job.written):,} of {len(plan.writes):,} items.")
         raise
     status.progress("")
     return job.written
@@ -158,7 +223,17 @@ def _print_summary(
     if fields := Counter(name for each in writes if each.before for name in each.values):
         console.line(f"  updates: {', '.join(f'{name} ({n:,})' for name, n in fields.items())}")
     if count := summary["stock_kept"]:
-        console.line(f"  stock differs from the file and is kept: {count:,} (see --set-stock)")
+        options = "see --set-stock for a count, or --add-stock for a delivery"
+        console.line(f"  stock differs from the file and is kept: {count:,} ({options})")
+    if name := summary.get("delivery"):
+        if summary["dry_run"]:
+            console.line(f"  not checked: whether delivery {name} has already been added")
+        else:
+            console.line(
+                f"  to add forgotten rows to this file, pass --delivery {shlex.quote(name)}"
+            )
+    if count := summary.get("added_earlier"):
+        console.line(f"  already added by an earlier run of this delivery: {count:,}")
     if count := summary["not_in_file"]:
         console.line(f"  only in the store, and left unchanged: {count:,}")
 

@@ -1,4 +1,5 @@
-"""Recognizes the ids that a spreadsheet has converted, such as 17 for 0017 or 1-Mar for MAR1."""
+"""Recognizes the ids that a spreadsheet has converted, such as 17 for 0017 or 1-Mar for MAR1,
+and those that were retyped, such as ts_red for TS-RED."""
 
 from __future__ import annotations
 
@@ -23,6 +24,7 @@ _SAVED_DATE: Final = re.compile(
     rf"|\d+-(?:{MONTHS})(?:-\d+)?|(?:{MONTHS})-\d+",
     re.IGNORECASE,
 )
+_INSIGNIFICANT: Final = re.compile(r"^0+(?=\d+$)|(?<!\d)[._-]|[._-](?!\d)")
 _DIGITS: Final = 15  # that a spreadsheet keeps of a number
 
 
@@ -32,7 +34,9 @@ class ConvertedIds:
     def __init__(self, unlisted: Iterable[ReadItem]) -> None:
         self._numbers: dict[str, str] = {}
         self._dates: dict[tuple[int, ...], list[ReadItem]] = defaultdict(list)
+        self._spellings: dict[str, str] = {}
         for each in unlisted:
+            self._spellings[_spelling(each.item)] = each.item
             if is_converted(each.item):
                 self._numbers |= dict.fromkeys(_saved_forms(each.item), each.item)
                 self._dates[_date_parts(each.item)].append(each)
@@ -40,7 +44,7 @@ class ConvertedIds:
     def original(self, new_id: str, title: str) -> str:
         """The id that a new id was converted from, or an empty string. `title` is empty if the file
         has none. A date matches by its parts, which says so little that titles must not differ."""
-        if found := self._numbers.get(new_id):
+        if found := self._numbers.get(new_id) or self._spellings.get(_spelling(new_id)):
             return found
         if not (date := _SAVED_DATE.fullmatch(new_id)):
             return ""
@@ -50,6 +54,11 @@ class ConvertedIds:
                 if not title or each.title.strip() in {title, each.item}:
                     return each.item
         return ""
+
+
+def _spelling(item: str) -> str:
+    """The id without case, leading zeros and separators, except for those between digits."""
+    return _INSIGNIFICANT.sub("", item.lower())
 
 
 def _saved_forms(item: str) -> Iterator[str]:

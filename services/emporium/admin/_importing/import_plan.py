@@ -9,8 +9,10 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from emporium.admin._importing.converted_ids import ConvertedIds
+from emporium.admin._importing.counts import reviewed
 from emporium.admin._importing.earlier_sales import DEDUCT, Forecast, deducted, returning
 from emporium.admin._importing.edited_cells import Edits, Version, Versions, version_of
+from emporium.admin._importing.open_users import open_users
 from emporium.admin._importing.rule_changes import CLOSES, rule_changes
 from emporium.client.catalog import ReadItem
 from emporium.contracts._attribute_kinds import json_values
@@ -82,18 +84,23 @@ def plan_import(
     deduct: bool = False,
     shortfall: Callable[[_Uses], Counter[str] | Forecast] = lambda _: Counter(),
     versions: Versions | None = None,
+    skip_invalid: bool = False,
 ) -> ImportPlan:
     """`has_sales` is called only for items whose stock would rise or whose rules would change.
     `shortfall` is `forecast`. Without `versions`, no item has confirmed orders. Raises LocalError
     if the file cannot be imported completely."""
     if set_stock and not any({"stock", "capacity"} & {*source.given} for source in file.sources):
         raise LocalError(
-            f"{file.name} has no stock for --set-stock", "pass --column stock=NAME or --stock N"
+            f"{file.name} has no stock for --set-stock",
+            "pass --column stock=NAME, or omit --set-stock",
         )
-    ids = stable_ids(file, stored)
+    plan, ids = ImportPlan(), _stable_ids(file, stored)
+    file, ids = reviewed(
+        file, ids, stored, plan.warnings, set_stock=set_stock, skip_invalid=skip_invalid
+    )
     unlisted = stored.keys() - ids
     unlisted_titles = {stored[each].title.casefold() for each in unlisted}
-    plan = ImportPlan(not_in_file=len(unlisted - file.inactive.keys()))
+    plan.not_in_file = len(unlisted - file.inactive.keys())
     _check_converted(file, ids, stored, unlisted - file.inactive.keys())
     if (count := len(ids) + len(unlisted)) > MAX_ITEMS:
         raise LocalError(f"the store would have {count:,} items; the limit is {MAX_ITEMS:,}")
@@ -105,7 +112,7 @@ def plan_import(
     plan.warnings.update(edits.warnings)
     for item_id, item, source in zip(ids, file.items, file.sources, strict=True):
         before, is_recorded = stored.get(item_id), item_id in edits.values
-        _check_row(file, item, source, before)
+        _check_row(file, item, source)
         values = edits.values[item_id] if is_recorded else _changes(item, source, before)
         if "capacity" in values or getattr(before, "capacity", None) is not None:
             plan.rooms.add(item_id)
@@ -155,6 +162,7 @@ def plan_import(
     if deduct:
         _plan_deductions(plan, lines, stored)
     _warn_of_earlier_orders(plan, lines, stored, effect, versions)
+    _warn_of_open_users(plan, file.inactive | lines, stored)
     _check_deducted(plan, stored, effect.added)
     return plan
 
@@ -163,14 +171,14 @@ def _without_orders(stored: Mapping[str, ReadItem], names: list[str]) -> dict[st
     return {name: version_of(stored[name], stored[name].held) for name in names}
 
 
-def _check_row(
-    file: ItemFile, item: InitialItem, source: ItemSource, before: ReadItem | None
+def _warn_of_open_users(
+    plan: ImportPlan, lines: Mapping[str, int], stored: Mapping[str, ReadItem]
 ) -> None:
-    if before is None and "price" not in source.given:
-        raise LocalError(
-            f"{file.name}:{source.line}: item {item.item} is new, but the file has no price",
-            "correct the id, add a price column, or pass --column price=NAME",
-        )
+    for names, text in open_users(stored, {each.item: each.values for each in plan.writes}):
+        plan.warnings[text] = sorted(lines[name] for name in names if name in lines)
+
+
+def _check_row(file: ItemFile, item: InitialItem, source: ItemSource) -> None:
     if item.stock + source.held > MOST_STOCK:
         raise LocalError(f"{file.name}:{source.line}: stock and held exceed {MOST_STOCK:,}")
 
@@ -274,7 +282,7 @@ def _listed(cause: str, rows: list[str]) -> str:
 def _check_converted(
     file: ItemFile, ids: list[str], stored: Mapping[str, ReadItem], unlisted: Iterable[str]
 ) -> None:
-    """Raise LocalError if a new id is a spreadsheet's version of an id that the file lacks."""
+    """Raise LocalError if a new id is another spelling of an id that the file lacks."""
     converted = ConvertedIds(stored[each] for each in sorted(unlisted))
     found = []
     for new, item, source in zip(ids, file.items, file.sources, strict=True):
@@ -282,15 +290,15 @@ def _check_converted(
         if new not in stored and (original := converted.original(new, title)):
             found.append(f"{file.name}:{source.line}: {new} looks like the store's item {original}")
     if found:
-        cause = "a spreadsheet seems to have converted ids, so items would be duplicated"
+        cause = "ids seem retyped or converted by a spreadsheet, so items would be duplicated"
         raise LocalError(
             _listed(cause, found),
-            "restore the ids and format their column as text; if the items differ, list both ids"
-            " in the file",
+            "restore the ids and format their column as text; if the items differ, create the new one"
+            " with `emporium add-item`",
         )
 
 
-def stable_ids(file: ItemFile, stored: Mapping[str, ReadItem]) -> list[str]:
+def _stable_ids(file: ItemFile, stored: Mapping[str, ReadItem]) -> list[str]:
     """The id of each row. In a shop's export, an id changes when the product gets an SKU or its SKU
     is reused. Such a row keeps the id that the store has, or its stock would be added twice."""
     ids = [item.item for item in file.items]

@@ -36,11 +36,22 @@ class ItemImport:
     gets the progress of reading the items that were edited in an export."""
 
     def __init__(
-        self, client: Client, file: ItemFile, *, set_stock: bool = False, deduct: bool = False
+        self,
+        client: Client,
+        file: ItemFile,
+        *,
+        set_stock: bool = False,
+        deduct: bool = False,
+        skip_invalid: bool = False,
     ) -> None:
         self._client = client
         self._plan = partial(
-            plan_import, file, set_stock=set_stock, deduct=deduct, versions=self._versions
+            plan_import,
+            file,
+            set_stock=set_stock,
+            deduct=deduct,
+            versions=self._versions,
+            skip_invalid=skip_invalid,
         )
         self._batch_items = MAX_BATCH_ITEMS
         self.on_compared: Callable[[int, int], None] = lambda _done, _total: None

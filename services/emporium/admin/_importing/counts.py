@@ -1,0 +1,95 @@
+"""Keeps a count of the stock from changing prices or duplicating items."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from emporium.admin._importing.converted_ids import ConvertedIds
+from emporium.client.catalog import ReadItem
+from emporium.contracts.text import in_a_line
+from emporium.editions.item_files import _invalid_rows
+from emporium.editions.item_files._quantities import DuplicateError
+from emporium.editions.item_files.drafts import CellError, FileCell, ItemFile
+from emporium.local.errors import LocalError
+
+
+def reviewed(
+    file: ItemFile,
+    ids: Sequence[str],
+    stored: Mapping[str, ReadItem],
+    warnings: dict[str, list[int]],
+    *,
+    set_stock: bool,
+    skip_invalid: bool,
+) -> tuple[ItemFile, list[str]]:
+    """The file and the `ids` of its rows, without the rows and values that must not be imported.
+    Its invalid rows and the `warnings` name those. Raises LocalError."""
+    split = {each.first_line for each in file.invalid.values() if isinstance(each, DuplicateError)}
+    unknown, column = UnknownIds(ids, stored), file.columns.get("price", "")
+    choice = f"if customers pay {column}, pass --column price={shlex.quote(column)}"
+    is_count = set_stock and file.may_be_valuation and bool(stored)
+    items, sources, causes = {}, [], {}
+    for name, item, source in zip(ids, file.items, file.sources, strict=True):
+        line, given = source.line, list(source.given)
+        if name not in stored:
+            is_namesake = unknown.namesake(item.title) and (is_count or "id" not in file.columns)
+            if "price" not in given:
+                causes[line] = unknown.cause(name, item.title, "a new item needs a selling price")
+            elif (set_stock and is_namesake) or (is_count and "title" not in file.columns):
+                causes[line] = unknown.cause(
+                    name, item.title, f"a new item needs a title, or, {choice}"
+                )
+            elif file.may_be_valuation:
+                warnings[f"the new item is sold at its {column}"].append(line)
+        else:
+            if file.may_be_valuation and "price" in given and item.price != stored[name].price:
+                given.remove("price")
+                warnings[f"existing items keep their prices; {choice}"].append(line)
+            if set_stock and line in split and "stock" in given:
+                given.remove("stock")
+                cause = "has several rows, so its stock is kept; put the total in one row"
+                if "price" in given:
+                    warnings[f"the item {cause}"].append(line)
+                else:
+                    causes[line] = f"{name} {cause}"
+        if line not in causes:
+            items[name] = item
+            sources.append(source._replace(given=tuple(given)))
+    reject(file, causes, skip_invalid=skip_invalid)
+    return replace(file, items=tuple(items.values()), sources=sources), [*items]
+
+
+def reject(file: ItemFile, causes: Mapping[int, str], *, skip_invalid: bool) -> None:
+    """Report the rows on these lines as invalid. Raises LocalError unless others can proceed."""
+    file.invalid |= {at: CellError(FileCell("", at, ""), cause) for at, cause in causes.items()}
+    valid = len(file.items) - len(causes)
+    if causes and not (skip_invalid and valid):
+        others = f", or pass --skip-invalid to import the other {valid:,}" if valid else ""
+        raise LocalError(
+            "\n".join(map(in_a_line, _invalid_rows.messages(file.name, file.invalid))),
+            f"nothing was written; correct these rows{others}",
+        )
+
+
+class UnknownIds:
+    """Finds the item that a row with an unknown id may mean."""
+
+    def __init__(self, ids: Sequence[str], stored: Mapping[str, ReadItem]) -> None:
+        has_unknown = any(name not in stored for name in ids)
+        unlisted = [stored[name] for name in sorted(stored.keys() - ids)] if has_unknown else []
+        self._converted = ConvertedIds(unlisted)
+        self._by_title = {each.title.casefold(): each.item for each in unlisted}
+
+    def namesake(self, title: str) -> str:
+        """The id of an item with this title that the file does not list, or an empty string."""
+        return self._by_title.get(title.casefold(), "")
+
+    def cause(self, name: str, title: str, advice: str) -> str:
+        """The error for the row. It has the `advice` only if the item seems to be new."""
+        if meant := self._converted.original(name, "") or self.namesake(title):
+            advice = (
+                f"if the row means {meant}, give it that id; otherwise, use `emporium add-item`"
+            )
+        return f"the store has no item {name}; {advice}"

@@ -1,0 +1,105 @@
+"""Adds the quantities of a file to the stock, exactly once.
+
+Each item is written under an idempotency key that derives from its id and the delivery's name, and
+the ledger keeps that key forever. A repeated run therefore adds only the missing items, on any
+machine. Batches would lose that property as soon as a row is corrected.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import replace
+from http import HTTPStatus
+
+from emporium.admin._importing.counts import UnknownIds, reject
+from emporium.admin._importing.import_plan import ImportPlan, ItemWrite
+from emporium.client.http_client import Client, ReadItem, RejectedError
+from emporium.contracts.catalog_requests import MOST_STOCK
+from emporium.contracts.limits import QUANTITY_LIMIT
+from emporium.editions.item_files.drafts import MAX_LINES_SHOWN, ItemFile
+from emporium.local.errors import LocalError
+
+
+class Delivery:
+    """Like `ItemImport`. Without a `name`, the delivery is named after its ids and quantities."""
+
+    def __init__(
+        self, client: Client, file: ItemFile, name: str = "", *, skip_invalid: bool = False
+    ) -> None:
+        self._client, self._file, self._skip_invalid = client, file, skip_invalid
+        self._units: Counter[str] = Counter()
+        for each in file.items:
+            self._units[each.item] += each.stock
+        self.name = name or _digest(sorted((+self._units).items()))[:12]
+        self.written: list[ItemWrite] = []
+
+    def plan(self) -> ImportPlan:
+        """Compare the file with the store. Raises StoreError and LocalError."""
+        file, stored = self._file, self._stored()
+        if not any("stock" in source.given for source in file.sources):
+            raise LocalError(f"{file.name} has no quantities", "pass --column stock=NAME")
+        unknown, causes, writes = UnknownIds([*self._units], stored), {}, {}
+        plan = ImportPlan(not_in_file=len(stored.keys() - self._units))
+        for item, source in zip(file.items, file.sources, strict=True):
+            name, line = item.item, source.line
+            before, units = stored.get(name), self._units[name]
+            if before is None:
+                advice = "create a new item first, with `emporium add-item --stock 0`"
+                causes[line] = unknown.cause(name, item.title, advice)
+            elif getattr(before, "capacity", None) is not None:
+                causes[line] = f"{name} has a capacity; see `emporium edit-item --capacity`"
+            elif units > (room := min(QUANTITY_LIMIT, MOST_STOCK - before.stock - before.held)):
+                causes[line] = f"{name} can get at most {room:,} units, not {units:,}"
+            elif "stock" not in source.given:
+                plan.warnings["the row has no quantity"].append(line)
+            elif name in writes:
+                plan.warnings["the item has several rows, which are all added"].append(line)
+            elif units:
+                writes[name] = ItemWrite(name, {"stock": before.stock + units}, before)
+        reject(file, causes, skip_invalid=self._skip_invalid)
+        plan.writes = [*writes.values()]
+        return plan
+
+    def _stored(self) -> dict[str, ReadItem]:
+        return {each.item: each for each in self._client.items()}
+
+    def apply(self, plan: ImportPlan, progress: Callable[[int, int], None]) -> None:
+        """Add what is missing. Raises StoreError, and LocalError if nothing was missing or an item
+        got another quantity under this name."""
+        conflicts = []
+        for done, write in enumerate(plan.writes, 1):
+            try:
+                self._add(write)
+            except RejectedError as error:
+                if error.status != HTTPStatus.UNPROCESSABLE_ENTITY:
+                    raise
+                conflicts.append(write.item)
+            progress(done, len(plan.writes))
+        if conflicts:
+            more = " and others" if conflicts[MAX_LINES_SHOWN:] else ""
+            raise LocalError(
+                f"delivery {self.name} has already added other quantities of"
+                f" {', '.join(conflicts[:MAX_LINES_SHOWN])}{more}, so they are unchanged",
+                "check the stock of the file's items, and correct it with `emporium restock`",
+            )
+        if plan.writes and not self.written:
+            raise LocalError(
+                f"delivery {self.name} has already been added; nothing was written",
+                "if the same goods have arrived again, pass a new name with --delivery NAME",
+            )
+
+    def _add(self, write: ItemWrite) -> None:
+        key = f"delivery-{_digest([self.name, write.item])}"
+        [result] = self._client.change_items([write.request()], key)
+        # A repeated write has its original index, which can be higher than today's after a restore.
+        index, planned = result.commit_index, write.before.commit_index if write.before else 0
+        if planned < index <= self._client.lookup(write.item).commit_index:
+            before = replace(result, stock=result.stock - self._units[write.item])
+            self.written.append(ItemWrite(write.item, {"stock": result.stock}, before))
+
+
+def _digest(value: object) -> str:
+    return hashlib.sha256(json.dumps(value).encode()).hexdigest()[:32]

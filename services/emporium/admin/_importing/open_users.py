@@ -1,0 +1,50 @@
+"""Applies `still_selling` to writes to a running store."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from emporium.client.http_client import Client, ReadItem, StoreError
+from emporium.contracts._attributes import ITEM_ATTRIBUTES, ItemAttributes
+from emporium.contracts._still_selling import RULES, WINDOW, still_selling
+
+_KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES if each.name in RULES}
+
+
+def open_users(
+    stored: Mapping[str, ReadItem], written: Mapping[str, Mapping[str, Any]]
+) -> Iterator[tuple[list[str], str]]:
+    """The warnings for writing these fields, which are in the API's form."""
+    changed = {name: values for name, values in written.items() if RULES & values.keys()}
+    if not changed:
+        return
+    closed = {name for name in changed.keys() & stored if changed[name].get("on_sale") is False}
+    items = {}
+    for name in {**stored, **changed}:
+        values = {rule: getattr(stored.get(name), rule, None) for rule in RULES}
+        values |= changed.get(name, {})
+        items[name] = ItemAttributes(
+            **{n: kind.from_json(values[n]) for n, kind in _KINDS.items() if values[n] is not None}
+        )
+    yield from still_selling(items, changed, closed, int(1000 * time.time()))
+
+
+def after_write(
+    client: Client, item: ReadItem, fields: Mapping[str, Any], *, is_new: bool = False
+) -> list[str]:
+    """The warnings for an item whose `fields` were written, except for those that are None."""
+    values = {name: getattr(item, name) for name in RULES if fields.get(name) is not None}
+    uses = getattr(item, "uses", None)
+    try:
+        if uses and values:
+            related = [item, *map(client.lookup, uses)]
+        elif not is_new and (values.get("on_sale") is False or any(map(values.get, WINDOW))):
+            related = client.items()  # the store has no query for an item's users
+        else:
+            return []
+    except StoreError as error:
+        return [f"{item.item} was written, but its related items were not checked: {error}"]
+    stored = {each.item: each for each in related}
+    return [text for _, text in open_users(stored, {item.item: values})]
