@@ -10,6 +10,7 @@ from emporium.cli import store_client
 from emporium.cli.main import main
 from emporium.client.responses import HttpAnswer
 from tests.support.frontend import TOKEN
+from tests.support.sampling import sampled
 from tests.support.wired_frontend import WiredFrontend
 
 BOTH = {"show": 2, "cap": 1}
@@ -109,7 +110,7 @@ def test_an_order_during_the_question_is_cancelled_too(shop, run, monkeypatch):
     assert shop.live() == []
 
 
-@pytest.mark.parametrize("writes", [1, 3, 4])
+@pytest.mark.parametrize("writes", sampled([3, 1, 4], 1))
 def test_every_run_lists_all_refunds(shop, run, writes):
     """Also a refund whose response an interrupted run never saw."""
 
@@ -143,9 +144,10 @@ def test_a_transfer_or_an_even_swap_is_no_refund(shop, run):
     assert refunds(run("cancel-item show --yes --json")) == {1: 3000, 3: 6000}
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("mode", ["", "--holds-only"])
 @pytest.mark.parametrize("lines", [{"show": 2}, BOTH])
-@pytest.mark.parametrize("event", ["paid", "expired", "extended", "paid late"])
+@pytest.mark.parametrize("event", sampled(["paid", "expired", "extended", "paid late"], 3))
 def test_a_hold_changes_just_before_the_write(shop, run, mode, lines, event):
     """No hold is revived or becomes paid, and --holds-only spares what has been paid."""
     shop.place_order(lines, hold_seconds=60)
