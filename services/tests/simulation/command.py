@@ -70,6 +70,8 @@ EXPECTED = (
     " started_at_level_5 earlier_sales_deducted keyed_confirmations cached_availability"
     " looked_available looked_out_of_stock looked_not_on_sale looked_sale_not_started"
     " looked_sale_ended"
+    # feature level 7
+    " rooms_converted rooms_resized rooms_overfull capacities_removed seats_moved cached_rooms"
 ).split()
 PER_MODE = (
     "group_formed campaign_started leadership_began leadership_open log_truncated"

@@ -137,6 +137,7 @@ class Plan:
     shoppers: int = 0  # clients of level 3, which also bring a feed consumer
     conference: bool = False  # the shoppers also use the operations of level 5
     looks: bool = False  # and then also read availability, and confirm with keys
+    rooms: bool = False  # and also use the capacities of level 7
     spare_batch_ms: float = 0.0
     liveness: bool = False  # the faults stay in place around a healthy core (`liveness`)
     long_liveness: bool = False  # and the store is watched long after it has settled
@@ -190,6 +191,8 @@ def full_plan_of(seed: int) -> Plan:
     group whose voters are changing leaves no replica outside the core."""
     plan, random = plan_of(seed), Random(f"liveness {seed}")
     plan = plan.changed(looks=True, spare_batch_ms=Random(f"spare {seed}").choice((0, 5, 25, 25)))
+    if plan.conference and Random(f"rooms {seed}").randrange(2) == 0:
+        plan = plan.changed(rooms=True, think_ms=plan.think_ms / 3)
     if Random(f"disks {seed}").randrange(4) == 0:
         plan = plan.changed(faults=plan.faults | BAD_DISKS)
     long_liveness, share = random.randrange(40) == 0, random.choice((0.25, 1.0))

@@ -211,6 +211,7 @@ PROFILES: dict[str, dict[str, object]] = {
     "rush": {"clients": 4, "think_ms": 3.0, "fault_ms": 1_500.0},
 }
 PROFILES["conference"] = {**PROFILES["shop"], "conference": True, "fault_ms": 2_500.0}
+PROFILES["rooms"] = {**PROFILES["conference"], "rooms": True}
 PROFILES["short pages"] = {**PROFILES["conference"], "small_limits": True}
 
 UNWATCHED: Final[dict[str, Any]] = dict.fromkeys(

@@ -28,6 +28,7 @@ from tests.simulation.replica import Replica
 from tests.simulation.shop_recorder import ShopRecorder
 from tests.simulation.shop_verdict import check_shop
 from tests.simulation.shoppers import Consumer, Shopper
+from tests.simulation.venue import Organizer
 from tests.simulation.watch import Watch
 from tests.simulation.world import SimulationFailure, World
 
@@ -82,7 +83,7 @@ class Store:
         self.names = [r.name for r in self.everyone] + [each.name for each in self.listeners]
         self.clients = [Client(self, number) for number in range(plan.clients)]
         if plan.shoppers:
-            shopper = Attendee if plan.conference else Shopper
+            shopper = (Organizer if plan.rooms else Attendee) if plan.conference else Shopper
             self.clients += [shopper(self, plan.clients + each) for each in range(plan.shoppers)]
             self.clients.append(Consumer(self, len(self.clients)))
         self.operator = Operator(self)

@@ -1,4 +1,4 @@
-"""Injected bugs of feature levels 3 and 5.
+"""Injected bugs of feature levels 3 to 7.
 
 Each keeps the replicas equal and the inventory balanced, so the product's own assertions pass.
 `shows` names the check that must find it.
@@ -9,6 +9,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from emporium.catalog import _sale_rule, _stock, item_writes, ledger_feed
+from emporium.catalog.cache_keys import cache_keys, list_keys
 from emporium.catalog.expirer import Expirer
 from emporium.catalog.fingerprints import fingerprint_of
 from emporium.catalog.ordering import Ordering
@@ -209,6 +210,18 @@ def _ordered_items_only(original):
     return place
 
 
+def _left_room_stays_cached(original):
+    def write(self, index, stamp, request, fingerprint):
+        outcome = original(self, index, stamp, request, fingerprint)
+        named = {name for each in request.items for name in self._inventory.with_used(each.item)}
+        rooms = [each for each in self._inventory.all() if each.attributes.capacity is not None]
+        left = [each for each in rooms if each.item not in named]
+        stale = {*cache_keys(left)} - {*list_keys(left)}
+        return type(outcome)(outcome.fact, tuple(key for key in outcome.keys if key not in stale))
+
+    return write
+
+
 def _plant(name, rule, target, bug, shows, seed=1, profile="shop"):
     return Plant(name, rule, *target, bug, seed, profile, shows=shows, shop=True)
 
@@ -308,6 +321,10 @@ SHOP_PLANTS = (
     _plant(
         *("a feed page splits a replacement", "6.9", (event_feed, "continues")),
         *(always(value=False), "wrong response to ReadEvents", 1, "short pages"),
+    ),
+    _plant(
+        *("the room that orders leave stays cached", "6.14", (item_writes.ItemWrites, "write")),
+        *(_left_room_stays_cached, "stale response to QueryItem", 1, "rooms"),
     ),
     *(
         _plant(*each, profile="conference")

@@ -53,11 +53,10 @@ def check_shop(store):
 
 
 def _notable(model: ShopModel) -> Iterator[str]:
-    """A name for each use of feature levels 5 and 6 in the feed."""
+    """A name for each use of feature levels 5 to 7 in the feed."""
     for before, event in enumerate(model.events):
         if not isinstance(order := event.subject, SeenOrder):
-            if attributes_of(order).deducted_units:
-                yield "earlier_sales_deducted"
+            yield from _item_changes(model, order, before)
             continue
         if order.used:
             yield f"used_items_{order.state if order.side == BUY else 'sold_back'}"
@@ -70,6 +69,27 @@ def _notable(model: ShopModel) -> Iterator[str]:
             yield f"replaced_{old.state}"
             if old.customer != order.customer:
                 yield "transfers"
+            if any(_overfull(model, each.item, before + 1) for each in order.used):
+                yield "replaced_in_overfull_room"
+
+
+def _item_changes(model, item, before):
+    old, new = attributes_of(model.items.get(item.item, before)), attributes_of(item)
+    occupied = model._occupied.get
+    changes = {
+        "earlier_sales_deducted": new.deducted_units,
+        "rooms_converted": old.capacity is None and new.capacity and occupied(item.item, before),
+        "rooms_resized": old.capacity and new.capacity not in (None, old.capacity),
+        "rooms_overfull": _overfull(model, item.item, before + 1),
+        "capacities_removed": old.capacity and new.capacity is None,
+        "seats_moved": old.uses != new.uses and before + 1 in model.miscounted,
+    }
+    return filter(changes.get, changes)
+
+
+def _overfull(model, name, position):
+    capacity = attributes_of(model.items.get(name, position)).capacity
+    return capacity is not None and (model._occupied.get(name, position) or 0) > capacity
 
 
 def _feed(store):

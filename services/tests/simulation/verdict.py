@@ -19,6 +19,7 @@ from emporium.replication.settings import DRIFT
 from tests.simulation.clock import WALL_START_MS
 from tests.simulation.plan import ITEMS
 from tests.simulation.replica import Replica
+from tests.simulation.venue import ROOMS
 from tests.simulation.world import NANOSECONDS, SimulationFailure
 
 if TYPE_CHECKING:
@@ -139,7 +140,7 @@ def audit(store: Store) -> list[Finding]:
         _listed(each, used_lines(order_change_of(book.placement(each.number))))
         for each in _all_orders(ledger)
     ]
-    reduced = [item for item, _, _ in ITEMS] if store.plan.shoppers else []
+    reduced = [*(item for item, _, _ in ITEMS), *ROOMS] if store.plan.shoppers else []
     return conservation.check_all(_digests(store), orders, store.history, reduced)
 
 
