@@ -30,8 +30,6 @@ CAPACITY_LEVEL: Final = 6
 """The feature level that accounts for orders from before a change of `uses`."""
 OCCUPANCY_LEVEL: Final = 7
 """The feature level from which an item can have a `capacity`."""
-COUNTING_LEVELS: Final = (CAPACITY_LEVEL, OCCUPANCY_LEVEL)
-"""The levels at which the catalog counts the balances of its existing orders."""
 
 
 class ItemAttributes(Attributes, frozen=True):
