@@ -131,8 +131,11 @@ class StockColumns:
     def _lists_rooms(self, stock: int, capacity: int) -> bool:
         """A product's capacity, such as 64 or 500 ml, is in addition to its stock. Shops' exports
         have no rooms, but leave a stock empty if it is not tracked."""
-        pairs = zip(self._values(stock), self._values(capacity), strict=True)
-        rows = {(units, size) for units, size in pairs if size.lower() not in NO_NUMBER}
+        stocks, sizes = self._values(stock), self._values(capacity)
+        filled = [at for at, size in enumerate(sizes) if size.lower() not in NO_NUMBER]
+        if filled and _is_total(stocks, filled[-1]) and _is_total(sizes, filled[-1]):
+            filled.pop()
+        rows = {(stocks[at], sizes[at]) for at in filled}
         return (
             not self._named(lambda name: key_of(name) in {"variantprice", "regularprice"})
             and any(size != "0" or not units for units, size in rows)
@@ -142,6 +145,11 @@ class StockColumns:
                 for units, size in rows
             )
         )
+
+
+def _is_total(texts: Sequence[str], row: int) -> bool:
+    *above, last = (max(readings(text).values(), default=0) for text in texts[: row + 1])
+    return 0 < last == sum(above)
 
 
 def may_be_valuation(header: Sequence[str], columns: Mapping[str, str]) -> bool:

@@ -266,9 +266,11 @@ def _one(header: Sequence[str], field: str, matches: list[int], name: str = "") 
         raise _missing(header, field, name)
     if len(matches) > 1:
         names = " or ".join(f"{header[index]!r} (column {index + 1})" for index in matches)
+        is_cost = field == "price" and any(price_role(header[at]) == "cost" for at in matches)
+        caution = " if customers pay it; a count needs --set-stock instead" if is_cost else ""
         raise ValueError(
             f"{field} is ambiguous: it could be {names}; rename a column, or choose one with"
-            f" --column {field}=NAME"
+            f" --column {field}=NAME{caution}"
         )
     return matches[0]
 

@@ -25,6 +25,7 @@ def read(text, **options):
         ("Capacity\na,1,80", {"columns": {"stock": "Capacity"}}, [(80, None)]),
         ("Capacity\na,1,500 ml", {"stock": 3}, [(3, None)]),
         ("Units,Capacity\na,1,,80\nb,1,5,\nc,1,9,9", {}, [(80, 80), (5, None), (9, 9)]),
+        ("stock,capacity\na,1,,80\nb,1,5,\nTotal,,5,80", {}, [(80, 80), (5, None)]),
         ("stock,capacity\na,1,5,64\nb,1,,128", {}, [(5, None), (0, None)]),
         ("stock,Capacity\na,1,5,\nb,1,,500 ml", {}, [(5, None), (0, None)]),
         ("stock,Capacity\na,1,5,\nb,1,0,0", {}, [(5, None), (0, None)]),
