@@ -10,6 +10,7 @@ from itertools import islice
 from typing import Any
 
 from emporium.admin._importing.earlier_sales import overfull
+from emporium.admin._importing.open_users import after_write
 from emporium.cli import _item_changes, shop_output
 from emporium.cli._amounts import amount, decimals_of, minor_units
 from emporium.cli._attribute_options import add_options, values_of
@@ -250,6 +251,7 @@ def add_item(arguments: argparse.Namespace, console: Console) -> int:
         decimals = decimals_of(store)
         fields = _item_fields(arguments) | {"price": minor_units(arguments.price, decimals)}
         item = store.create_item(arguments.item, **fields)
+        _item_changes.warn(after_write(store, item, fields, is_new=True))
     shop_output.print_item(console, item, as_json=arguments.json, decimals=decimals)
     return 0
 
@@ -267,6 +269,7 @@ def edit_item(arguments: argparse.Namespace, console: Console) -> int:
         decimals = decimals_of(store)
         fields["price"] = minor_units(arguments.price, decimals)
         item = _item_changes.edit(store, arguments.item, fields, deduct=deduct)
+        _item_changes.warn(after_write(store, item, fields))
     shop_output.print_item(console, item, as_json=arguments.json, decimals=decimals)
     return 0
 

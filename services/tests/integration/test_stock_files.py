@@ -1,0 +1,182 @@
+"""Counts, deliveries and rules without effect, in a running shop."""
+
+from __future__ import annotations
+
+import io
+import json
+from itertools import count
+
+import pytest
+
+from emporium import Client
+from emporium.cli.main import main
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from tests.support.up_process import Up, config_text
+
+pytestmark = pytest.mark.acceptance
+LATER = "2040-01-01T10:00:00Z"
+UNCHANGED = {"mug": (1000, 10), "tea": (1000, 40)}
+_numbers = count(100)
+
+
+@pytest.fixture(scope="module")
+def root(tmp_path_factory):
+    """The directory of a shop with a room."""
+    root = tmp_path_factory.mktemp("stock")
+    (root / "config").write_text(config_text({"frontend": 1, "catalog": 1, "order": 1}))
+    (root / "items").write_text("sku,price,Capacity\nroom,1,100\n")
+    options = (f"--{name}={root / name}" for name in ("data", "config", "items"))
+    up = Up(*options, "--edition=shop").ready()
+    launcher = Launcher.recorded(StoreFolder(root / "data"))
+    yield root
+    up.close(list(launcher.keys().values()))
+
+
+class Shop:
+    """Runs commands. A `~` stands for a suffix that keeps the tests' items apart."""
+
+    def __init__(self, root, capsys):
+        self._root, self._capsys, self._suffix = root, capsys, f"-{next(_numbers)}"
+
+    def run(self, command, code=0):
+        words = command.replace("~", self._suffix).split()
+        result = main([*words, "--data", str(self._root / "data")])
+        output = "".join(self._capsys.readouterr()).replace(self._suffix, "~")
+        assert result == code, output
+        return output
+
+    def load(self, text, options="", code=0):
+        (self._root / "file").write_text(text.replace("~", self._suffix))
+        return self.run(f"import {self._root / 'file'} {options}", code)
+
+    def items(self):
+        found = json.loads(self.run("items --json"))
+        return {x["item"][:-1]: (x["price"], x["stock"]) for x in found if "~" in x["item"]}
+
+
+@pytest.fixture
+def shop(root, capsys):
+    """A shop with the `UNCHANGED` items."""
+    shop = Shop(root, capsys)
+    shop.load("sku,title,price,stock\nmug~,Red mug~,10,10\ntea~,Tea~,10,40")
+    return shop
+
+
+@pytest.mark.parametrize(
+    ("text", "options", "changed"),
+    [
+        ("SKU,Count,Cost\nmug~,7,4.10", "", {"mug": (1000, 7)}),
+        ("SKU,Name,Qty,Cost (€)\nmug~,Mug,7,4\nn~,N,1,2", "", {"mug": (1000, 7), "n": (200, 1)}),
+        ("SKU,Count,Unit price\nmug~,7,4.10", "", {"mug": (1000, 7)}),
+        ("SKU,Count,Cost\nmug~,7,4.10", "--column price=Cost", {"mug": (410, 7)}),
+        ("sku,price,stock\nmug~,12,7\ncap~,3,4", "", {"mug": (1200, 7), "cap": (300, 4)}),
+        ("sku,qty\nmug~,-2\ntea~,(1)", "", {"mug": (1000, 0), "tea": (1000, 0)}),
+        ("sku,qty\nmug~,7\ntea~,not stocked", "", {"mug": (1000, 7), "tea": (1000, 0)}),
+        ("sku,qty\ntea~,4\ntea~,26\nmug~,7", "--skip-invalid", {"mug": (1000, 7)}),
+        ("sku,qty\nmug~,7\nlamp~,2\nTEA~,1", "--skip-invalid", {"mug": (1000, 7)}),
+        ("sku,Inventory Shop\nmug~,7\ntea~,-1", "", {"mug": (1000, 7), "tea": (1000, 0)}),
+    ],
+)
+def test_a_count_sets_only_the_stock(shop, text, options, changed):
+    """A catalog also sets prices and creates items."""
+    shop.load(text, f"--set-stock {options}")
+    assert shop.items() == UNCHANGED | changed
+
+
+@pytest.mark.parametrize(
+    ("text", "options", "named"),
+    [
+        ("sku,qty\ntea~,+12\nmug~,3", "--set-stock --skip-invalid", "--add-stock"),
+        ("sku,price,stock\nMUG~,12,8\ntea_~,1,1", "--set-stock", "mug~ tea~"),
+        ("name,price,stock\nRed mug~,12,8", "--set-stock", "file:2"),
+        ("sku,qty,cost\nmugg~,7,4", "--set-stock", "mugg~"),
+        ("sku,Inventory Shop,Inventory Attic\nmug~,3,0\ntea~,-1,0", "--set-stock", "Shop Attic"),
+        ("sku,On hand,Counted\nmug~,9,7", "--set-stock", "Counted"),
+        ("sku,qty\ntea~,4\ntea~,26", "--set-stock --skip-invalid", "tea~"),
+        ("sku,qty\nmug~,7\nlamp~,2\nrug~,1", "--set-stock", "lamp~ rug~"),
+        ("sku,counted\nmug~,7", "--set-stock", "stock=NAME"),
+        ("sku,qty,price\nmug~,7,1\nlamp~,2,1", "--add-stock", "lamp~"),
+        ("sku,qty\nmug~,7\ntea~,-2", "--add-stock", "file:3"),
+        ("sku,qty\nmug~,7\ntea~,2000000\nroom,1", "--add-stock", "file:3 file:4"),
+        ("name,title,topic,price,stock,held\nmug~,M,,1,7,0", "--add-stock", "export"),
+    ],
+)
+def test_a_doubtful_stock_file_writes_nothing(shop, text, options, named):
+    """The error names every cause."""
+    error = shop.load(text, options, code=1)
+    assert all(word in error for word in named.split())
+    assert shop.items() == UNCHANGED
+
+
+def test_a_delivery_is_added_once(shop):
+    """An identical delivery needs a name of its own."""
+    text = "sku,name,price,qty,received\ntea~,T,n/a,9,+5\nmug~,M,2,9,1\ntea~,T,2,9,7"
+    shop.load(text, "--add-stock --dry-run")
+    shop.load(text, "--add-stock")
+    shop.run("buy tea~:12")
+    assert "--delivery" in shop.load("SKU;Qty\nmug~;1\ntea~;12", "--add-stock", code=1)
+    assert shop.items() == {"mug": (1000, 11), "tea": (1000, 40)}
+    shop.load(text, "--add-stock --delivery week-2")
+    assert shop.items() == {"mug": (1000, 12), "tea": (1000, 52)}
+
+
+def test_an_interrupted_delivery_adds_only_the_rest(shop, monkeypatch):
+    """The response to its first write is lost."""
+    text, change = "sku,qty\nmug~,1\ntea~,12", Client.change_items
+
+    def interrupted(*arguments):
+        change(*arguments)
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Client, "change_items", interrupted)
+        shop.load(text, "--add-stock", code=130)
+    assert '"updated": 1' in shop.load(text, "--add-stock --json")
+    assert shop.items() == {"mug": (1000, 11), "tea": (1000, 52)}
+
+
+def test_a_corrected_delivery_adds_only_the_skipped_rows(shop):
+    """Only its name shows that it is the same delivery."""
+    text, options = "sku,qty\nmug~,1\ntee~,12", "--add-stock --skip-invalid"
+    shop.load(text, options, code=2)
+    shop.load(text, f"{options} --delivery 17")
+    shop.load(text.replace("tee", "tea"), f"{options} --delivery 17")
+    assert "mug~" in shop.load("sku,qty\nmug~,2", f"{options} --delivery 17", code=1)
+    assert shop.items() == {"mug": (1000, 11), "tea": (1000, 52)}
+
+
+@pytest.mark.parametrize(
+    ("is_terminal", "typed", "options", "stock"),
+    [(True, "", "", 6), (True, "yes\n", "", 10), (True, "", "--yes", 10), (False, "", "", 10)],
+)
+def test_a_terminal_asks_before_sold_units_return(
+    shop, monkeypatch, is_terminal, typed, options, stock
+):
+    """A script is not asked."""
+    shop.run("buy mug~:4")
+    monkeypatch.setattr("sys.stdin", io.StringIO(typed))
+    for stream in ("stdin", "stdout", "stderr"):
+        monkeypatch.setattr(f"sys.{stream}.isatty", lambda: is_terminal)
+    shop.load("sku,qty\nmug~,10", f"--set-stock {options}", code=0 if stock == 10 else 2)
+    assert shop.items()["mug"] == (1000, stock)
+
+
+def test_closing_a_used_item_names_the_items_that_still_sell(shop):
+    """A hall that is created closed is the ordinary case."""
+    text = "sku,price,stock,on_sale,uses\nhall~,1,9,false,\ngig~,1,9,true,hall~:1 mug~:1"
+    assert "gig~" not in shop.load(text) + shop.load(text)
+    assert "warning" not in shop.run("add-item vip~ --price 1 --stock 1 --uses hall~:1")
+    assert "gig~" in shop.load("sku,price,status\nmug~,10,draft")
+    assert "gig~, vip~" in shop.run("edit-item hall~ --no-on-sale")
+    assert "gig~, vip~" in shop.load(f"sku,sale_starts_at\nhall~,{LATER}")
+    assert "warning" in shop.run("add-item kid~ --price 1 --stock 1 --uses hall~:1")
+    assert "warning" not in shop.run(f"edit-item kid~ --sale-starts-at {LATER}")
+
+
+def test_a_capacity_column_creates_and_resizes_a_room(shop):
+    """The sold seats count toward it."""
+    shop.run("buy room:15")
+    shop.load("sku,Capacity\nroom,80", "--set-stock")
+    room = json.loads(shop.run("items --json"))[0]
+    assert (room["capacity"], room["stock"]) == (80, 65)
