@@ -138,8 +138,11 @@ def _print_plan(console: Console, plan: Sequence[Removal], decimals: int) -> Non
         console.line("There are no orders to change.")
         return
     rows = [
-        (str(order), state, customer or "-", str(units), format_price(amount, decimals), str(kept))
-        for order, state, customer, units, amount, kept in plan
+        (
+            *(str(each.order), each.state, each.customer or "-", str(each.units)),
+            *(format_price(each.amount, decimals), str(each.kept_lines)),
+        )
+        for each in plan
     ]
     console.table(Removal._fields, rows)
     for state, label in (CONFIRMED, "Paid, to cancel and refund"), (HELD, "Unpaid, to release"):
