@@ -225,6 +225,7 @@ def test_a_reduced_hold_is_still_a_hold(browser: Browser, store: RunningStore) -
         agree(page)
     successor = store.get(f"v1/orders/{held['number'] + 1}")
     assert (successor["state"], successor["total"]) == ("held", 2500)
+    assert successor["expires_at"] <= held["expires_at"]
 
 
 def test_an_expired_hold_is_not_revived(browser: Browser, store: RunningStore) -> None:
