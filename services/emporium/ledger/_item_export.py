@@ -102,7 +102,8 @@ def _row(item: ItemFigures, columns: Sequence[str], decimals: int) -> list[objec
 
 
 def _hash_of(name: str, value: object) -> str:
-    value = value.strip() if isinstance(value, str) else value  # the reader trims cells
+    if isinstance(value, str):  # the reader trims cells, and editors exchange these spaces
+        value = value.strip().replace("\xa0", " ")
     return "" if value == DEFAULTS[name] else _crc(str(value))
 
 

@@ -38,14 +38,15 @@ class Version(NamedTuple):
     item: ReadItem
     supply: int
     revision: str
+    occupied: int  # as if it had a capacity; 0 below level 7
 
 
 Versions = Callable[[list[str]], Mapping[str, Version]]
 
 
-def version_of(item: ReadItem, ordered: int, revision: str = "") -> Version:
+def version_of(item: ReadItem, ordered: int, revision: str = "", occupied: int = 0) -> Version:
     """`ordered` counts the item's held and confirmed units."""
-    return Version(item, supply_of(item.stock, ordered, deducted(item)), revision)
+    return Version(item, supply_of(item.stock, ordered, deducted(item)), revision, occupied)
 
 
 class _Row(NamedTuple):
@@ -94,6 +95,8 @@ class Edits:
         line, fields, now = source.line, fields_of(item) | {"stock": item.stock}, _fields(before)
         given = {name: fields[name] for name in source.given}
         if record is None or not record.had("item", item.item):
+            if "capacity" in given:
+                given.pop("stock", None)
             return _Row(line, None, _differing(given, now))
         cells, edited = self._file.exported[line], {}
         if "capacity" in self._file.columns:
@@ -104,7 +107,9 @@ class Edits:
                     self.warnings[f"{name} is empty, so it is kept"].append(line)
             elif record.had(name, given[name]):
                 if not record.had(name, now[name]):
-                    self.warnings[f"{name} was not edited, so the store's is kept"].append(line)
+                    self.warnings[
+                        f"{name} was not edited, so the store keeps its other value"
+                    ].append(line)
             elif _is_garbled(now[name], given[name]):
                 cause = f"a spreadsheet seems to have converted the {name}, so it is kept"
                 self.warnings[f"{cause}; change it with `emporium edit-item`"].append(line)
@@ -132,7 +137,7 @@ class Edits:
                 )
             return
         different.pop("stock", None)
-        if different.get("capacity", 0) is None and getattr(version.item, "uncounted_units", 0):
+        if different.get("capacity", 0) is None and getattr(version.item, "uncounted_units", None):
             yield "the capacity cannot be removed while the item is overfull"
         for name, new in different.items():
             if not row.record.had(name, now[name]):

@@ -32,7 +32,8 @@ _RETURNS: Final = (
     " units return to stock"
 )
 _STAYS_CLOSED: Final = (
-    "the item is active in the file but stays closed in the store; --column on_sale=NAME opens it"
+    "the item is active in the file but stays closed in the store;"
+    " `emporium edit-item ID --on-sale` opens it"
 )
 _HAS_CAPACITY: Final = (
     "the item has a capacity, so the file's stock is not used; a column `capacity` resizes it"
@@ -224,13 +225,10 @@ def _warn_of_earlier_orders(
     converted = versions([x for x in existing if getattr(stored[x], "capacity", None) is None])
     for name in dict.fromkeys([*users, *sized, *effect.rooms]):
         fields = asdict(stored[name]) if name in stored else {"item": name, "stock": 0}
-        doubt = ""
-        if version := converted.get(name):  # an upper bound; only the store knows who has left
-            missing = fields["uncounted_units"] or 0
-            fields["occupied"] = version.supply - version.item.stock + missing
-            doubt = "unless some of its orders have moved to other rooms, "
+        if name in converted:
+            fields["occupied"] = converted[name].occupied
         if text := effect.notice(fields | written.get(name, {})):
-            plan.warnings[doubt + text] += sized.get(name) or users[name]
+            plan.warnings[text] += sized.get(name) or users[name]
 
 
 def _check_deducted(plan: ImportPlan, stored: Mapping[str, ReadItem], added: Counter[str]) -> None:
@@ -293,8 +291,8 @@ def _check_converted(
         cause = "ids seem retyped or converted by a spreadsheet, so items would be duplicated"
         raise LocalError(
             _listed(cause, found),
-            "restore the ids and format their column as text; if the items differ, create the new one"
-            " with `emporium add-item`",
+            "restore the ids and format their column as text; if the items differ, create the new"
+            " one with `emporium add-item`",
         )
 
 

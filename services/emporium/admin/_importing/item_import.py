@@ -92,7 +92,9 @@ class ItemImport:
         found = {}
         for entry in takewhile(lambda each: each.get("revision"), sales_of(self._client, names)):
             item = item_from(entry["item"])
-            found[item.item] = version_of(item, entry["sold"] + item.held, entry["revision"])
+            found[item.item] = version_of(
+                item, entry["sold"] + item.held, entry["revision"], entry.get("occupied", 0)
+            )
             self.on_compared(len(found), len(names))
         if missing := {*names} - found.keys():  # below feature level 6
             stored = self._stored()

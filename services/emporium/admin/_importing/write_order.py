@@ -17,6 +17,8 @@ def steps_of(writes: Sequence[ItemWrite], rooms: Collection[str]) -> list[Step]:
     """`rooms` are the items that have or get a capacity. Their changes come first, after the new
     items that they need, so that no sale opens before its room is right. Raises LocalError."""
     moves = list(_moves([each for each in writes if each.before], rooms))
+    # The plan cannot tell whether the store will reject the removal of a capacity.
+    moves.sort(key=lambda step: all(each.values.get("capacity", 0) is not None for each in step))
     moved = {each.item for step in moves for each in step}
     needed = {used for step in moves for each in step for used in each.values.get("uses") or ()}
     rest = sorted((each for each in writes if each.item not in moved), key=_rank)
