@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Final
 
@@ -57,18 +56,17 @@ class Predecessor:
         self.uses: dict[str, list[tuple[str, int]]] = {}  # per unit, as they were then
         for user, item, units in uses_of(change):
             self.uses.setdefault(user, []).append((item, units // self.lines[user].quantity))
-        self._occupied: Counter[str] = Counter()
-        for line in order.lines if self.returned else ():
-            for item, units in ((line.item, 1), *inventory[line.item].attributes.uses):
-                self._occupied[item] += units * line.quantity
+        self._occupied = inventory.occupied_by(order.lines if self.returned else ())
 
-    def reusable(self, item: Item) -> int:
-        """The units of an item that the successor can have besides its stock. A hold that has run
-        out has no claim on the seats that an overfull item lacks."""
-        if item.attributes.capacity is None:
-            return self.returned.get(item.item, 0)
-        lacking = item.attributes.uncounted_units if self.lapsed else 0
-        return max(self._occupied[item.item] - lacking, 0)
+    def freed(self, item: Item) -> int:
+        """The units of an item that its release frees."""
+        return (self.returned if item.attributes.capacity is None else self._occupied).get(
+            item.item, 0
+        )
+
+    def keeps_claim(self, item: Item) -> bool:
+        """Whether the successor may have the freed units beyond the item's capacity and limit."""
+        return not self.lapsed or item.attributes.capacity is None
 
     def kept(self, item: str, quantity: int) -> Line | None:
         """The item's line, unless this quantity increases it."""
@@ -140,11 +138,7 @@ class SaleRule:
             return self.explained(found, cart)
         if len(basket.ordered) + len(basket.uses) > shop_limits.MAX_LINES:
             return Rejection(LINE_LIMIT, value=shop_limits.MAX_LINES)
-        owned: dict[str, int] = {}
-        if basket.customer:
-            items = map(inventory.get, basket.needed)
-            limited = [item.item for item in items if item is not None and item.limit_per_customer]
-            owned = self._book.customer_units(basket.customer, limited)
+        owned = self._owned(basket) if basket.customer else {}
         for position, line in enumerate(cart.lines):
             item = inventory.get(line.item)
             if item is None:
@@ -166,6 +160,22 @@ class SaleRule:
         if cart.hold_seconds and open_holds >= shop_limits.MAX_OPEN_HOLDS:
             return Rejection(shop.HOLD_LIMIT, value=shop_limits.MAX_OPEN_HOLDS)
         return None
+
+    def _owned(self, basket: Basket) -> dict[str, int]:
+        """The customer's units of the limited items. The ledger's totals do not follow seats that
+        have moved, so those are counted from the customer's orders, if these are few enough."""
+        inventory = self._inventory
+        items = map(inventory.get, basket.needed)
+        limited = [item.item for item in items if item is not None and item.limit_per_customer]
+        owned = self._book.customer_units(basket.customer, limited)
+        if rooms := [
+            name for name in limited if name in inventory.moved and self._has_capacity(name)
+        ]:
+            lines = self._book.live_lines(basket.customer, shop_limits.MAX_RECOUNTED_LINES)
+            if lines is not None:
+                occupied = inventory.occupied_by(lines)
+                return owned | {name: occupied[name] for name in rooms}
+        return owned
 
     def _is_invalid(self, item: Item) -> bool:
         """Level 5 was released without this check, and must replay as it was."""
@@ -235,18 +245,16 @@ def _short(
     """Whether the stock and the customer's limit allow the needed units."""
     quantity, old = basket.needed[item.item], basket.old
     if side == SELL:
-        full = (
-            quantity > MOST_STOCK - item.stock - item.held or item.attributes.capacity is not None
-        )
-        return Rejection(STOCK_LIMIT, position) if full else None
-    reusable = old.reusable(item) if old else 0
+        room = MOST_STOCK - item.stock - item.held if item.attributes.capacity is None else 0
+        return Rejection(STOCK_LIMIT, position) if quantity > room else None
+    freed, has_claim = (old.freed(item), old.keeps_claim(item)) if old else (0, True)
     if limit := item.limit_per_customer:
-        added, grows = quantity, True
-        if old and old.order.customer == basket.customer:
-            added, grows = quantity - old.returned.get(item.item, 0), quantity > reusable
-        if grows and (not basket.customer or owned[item.item] + added > limit):
+        added = quantity - (freed if old and old.order.customer == basket.customer else 0)
+        is_checked = added > 0 or not has_claim
+        if is_checked and (not basket.customer or owned[item.item] + added > limit):
             reason = shop.CUSTOMER_LIMIT if basket.customer else shop.CUSTOMER_REQUIRED
             return Rejection(reason, position, limit)
+    reusable = freed if has_claim else max(freed - item.attributes.uncounted_units, 0)
     if quantity > item.stock + reusable:
         # Cancellations can raise the stock beyond what the rejection table can store.
         return Rejection(OUT_OF_STOCK, position, min(item.stock + reusable, MOST_STOCK))

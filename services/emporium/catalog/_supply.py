@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Container, Iterable
+
 from msgspec.structs import replace
 
 from emporium.catalog.inventory import Inventory, Item
@@ -10,8 +12,11 @@ from emporium.contracts.catalog_requests import MOST_STOCK, OUT_OF_STOCK, STOCK_
 from emporium.contracts.shop_requests import INVALID_ITEM, ItemEdit, Rejection, _ExplainedRejection
 
 
-def supply_rejection(inventory: Inventory, edit: ItemEdit, position: int = 0) -> Rejection | None:
-    """Why an existing item cannot get the units that the edit gives it."""
+def supply_rejection(
+    inventory: Inventory, edit: ItemEdit, position: int = 0, moving: Container[str] = ()
+) -> Rejection | None:
+    """Why an existing item cannot get the units that the edit gives it. `moving` has the
+    `moving_rooms` of its batch."""
     name, item = edit.item, inventory[edit.item]
     capacity = _capacity_after(item, edit)
     if capacity is not None and edit.stock is not None:
@@ -20,16 +25,28 @@ def supply_rejection(inventory: Inventory, edit: ItemEdit, position: int = 0) ->
         )
         return _ExplainedRejection(INVALID_ITEM, position, field="stock", rule=rule)
     is_removed = capacity is None and item.attributes.capacity is not None
-    if is_removed and (name in inventory.overfull or name in inventory.moved):
+    if is_removed and (name in inventory.overfull or name in inventory.moved or name in moving):
         rule = f"cannot be removed while {name} is overfull, or orders have moved into or out of it"
         return _ExplainedRejection(INVALID_ITEM, position, field="capacity", rule=rule)
     before = item.stock if capacity is None else capacity
     units = before + (edit.restock or 0) if edit.stock is None else edit.stock
     if units < 0:
-        return Rejection(OUT_OF_STOCK, position, item.stock)
+        return Rejection(OUT_OF_STOCK, position, before)
     if units > max(MOST_STOCK - item.held, before):
         return Rejection(STOCK_LIMIT, position, MOST_STOCK)
     return None
+
+
+def moving_rooms(inventory: Inventory, edits: Iterable[ItemEdit]) -> set[str]:
+    """The items into or out of which these edits move existing orders."""
+    return {
+        used
+        for edit in edits
+        if "uses" in getattr(edit, "names", ())
+        and (item := inventory.get(edit.item))
+        and item.bought
+        for used, _ in {*item.attributes.uses} ^ {*attributes_of(edit).uses}
+    }
 
 
 def apply_edit(inventory: Inventory, edit: ItemEdit) -> None:

@@ -26,7 +26,7 @@ from emporium.contracts._extended import edited_values, extended, extension, spl
 from emporium.contracts._item_rules import ItemProblem, first_problem
 from emporium.contracts.audit_requests import MAX_PAGE_ITEMS, ItemCounts, ItemCountsPage
 from emporium.contracts.catalog_requests import ItemDetails, ItemView
-from emporium.contracts.events import ItemState
+from emporium.contracts.events import ItemState, Line
 from emporium.contracts.shop_requests import ItemEdit
 from emporium.ledger.columns import Columns, rows_of
 from emporium.ledger.json_text import dump
@@ -189,6 +189,14 @@ class Inventory:
     def occupied(self, name: str) -> int:
         """The held and confirmed units of an item and of its users, under the current `uses`."""
         return self[name].bought + self.moved[name]
+
+    def occupied_by(self, lines: Iterable[Line]) -> Counter[str]:
+        """The units of each item that these ordered lines occupy, under the current `uses`."""
+        occupied: Counter[str] = Counter()
+        for line in lines:
+            for name, units in ((line.item, 1), *self[line.item].attributes.uses):
+                occupied[name] += units * line.quantity
+        return occupied
 
     def problem(self, written: Mapping[str, ItemAttributes]) -> ItemProblem | None:
         """What would be wrong if these new or existing items had these later attributes."""

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from emporium.catalog._capacity import Capacity
 from emporium.catalog._figures import revision_of
-from emporium.catalog._supply import apply_edit, supply_rejection
+from emporium.catalog._supply import apply_edit, moving_rooms, supply_rejection
 from emporium.catalog.cache_keys import cache_keys, list_keys
 from emporium.catalog.inventory import Inventory, Item, details_of
 from emporium.contracts import shop_limits
@@ -74,13 +74,14 @@ class ItemWrites:
         return _ExplainedRejection(INVALID_ITEM, found.position, field=found.field, rule=found.rule)
 
     def _edit_rejection(self, request: EditItems) -> Rejection | None:
+        moving = moving_rooms(self._inventory, request.items)
         for position, edit in enumerate(request.items):
             item = self._inventory.get(edit.item)
             if item is None:
                 return Rejection(UNKNOWN_ITEM, position)
             if (seen := attributes_of(edit).if_revision) and seen != revision_of(item):
                 return Rejection(ITEM_CHANGED, position)
-            if found := supply_rejection(self._inventory, edit, position):
+            if found := supply_rejection(self._inventory, edit, position, moving):
                 return found
         return None
 
@@ -99,8 +100,9 @@ class ItemWrites:
                 before, uses = item.stock, item.attributes.uses
                 apply_edit(inventory, edit)
                 self._capacity.uses_changed(item, uses)
-                if edit.price is not None or item.stock != before:
-                    updates.append(ItemUpdated(item.item, edit.price, item.stock - before or None))
+                added = edit.restock or item.stock - before
+                if edit.price is not None or added:
+                    updates.append(ItemUpdated(item.item, edit.price, added or None))
             named = {item.item for item in items}
             others = [item for item in self._capacity.adjust(items) if item.item not in named]
             keys = tuple(dict.fromkeys((*cache_keys(items + others), *former_lists)))

@@ -21,6 +21,7 @@ from emporium.contracts.catalog_requests import LedgerRecord, Order
 from emporium.contracts.events import (
     EXPIRED,
     HELD,
+    RELEASED,
     LedgerEvent,
     Line,
     OrderChange,
@@ -268,6 +269,17 @@ class OrderBook:
             return dict.fromkeys(items, 0)
         units = self._current_units(self._stated_after({(customer, item): 0 for item in items}))
         return {item: units.get((customer, item), 0) for item in items}
+
+    def live_lines(self, customer: str, limit: int) -> list[Line] | None:
+        """The lines of a customer's held and confirmed orders, or None if the customer's orders in
+        any state have more than `limit` lines."""
+        lines: list[Line] = []
+        for order in map(self.current, self._placed_by(customer, 0)):
+            if (limit := limit - len(order.lines)) < 0:
+                return None
+            if order.state not in RELEASED:
+                lines += order.lines
+        return lines
 
     def _placed_by(self, customer: str, after: int) -> Iterator[LedgerRecord]:
         ledger = self._ledger

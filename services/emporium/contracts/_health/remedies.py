@@ -35,8 +35,8 @@ _FIXED: Final = {
     "archive": "Check that an archiver runs, and that it can read and write its target.",
     "archive_lag": "Wait. If the lag keeps growing, check the archiver's link to its target.",
     "overfull": (
-        "`emporium items` shows which. Set each room's capacity to its real size. If it is still"
-        " overfull, cancel orders or move ticket types to another room."
+        "`emporium items` shows which. Finalize any upgrade, and set each room's capacity to its"
+        " real size. If an item is still overfull, cancel orders or change the uses."
     ),
     "low_disk": "Free space or enlarge the volume. A replica stops when its disk is full.",
     "replica_behind": "Wait for it before you stop another replica.",

@@ -171,7 +171,7 @@ def _changed(answer: object, change: ChangeItem) -> ItemView:
         case TakeRefused(reason=reason) if reason == STOCK_LIMIT:
             raise errors.OutOfStock(f"stock cannot exceed {MOST_STOCK}").settling(key)
         case TakeRefused():
-            raise errors.OutOfStock("stock cannot go below zero").settling(key)
+            raise errors.OutOfStock("stock or capacity cannot go below zero").settling(key)
         case TakeConflict():
             raise errors.Conflict().settling(key)
         case _:

@@ -16,7 +16,7 @@ from __future__ import annotations
 import dataclasses
 import math
 from bisect import bisect_right
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from itertools import filterfalse
 from operator import itemgetter
@@ -36,7 +36,7 @@ from emporium.contracts.catalog_requests import (
 )
 from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED, HELD, RELEASED, ItemState
 from emporium.contracts.order_requests import Purchase
-from emporium.contracts.shop_limits import MAX_ITEMS, MAX_OPEN_HOLDS
+from emporium.contracts.shop_limits import MAX_ITEMS, MAX_OPEN_HOLDS, MAX_RECOUNTED_LINES
 from emporium.contracts.shop_requests import CartLine, Rejection, _ExplainedRejection
 from emporium.lab.checkers.shop_history import Event, KeyedWrite, SeenOrder
 
@@ -166,6 +166,7 @@ class ShopModel:
         self.orders: _Versions[int, SeenOrder] = _Versions()
         self._units: _Versions[tuple[str, str], int] = _Versions()  # by customer and item
         self._placements: dict[int, tuple[str, _Uses]] = {}  # by order: its key and its uses
+        self._numbers: defaultdict[str, list[int]] = defaultdict(list)  # by customer
         self._occupied: _Versions[str, int] = _Versions()
         self._ordered: Counter[str] = Counter()  # the held and confirmed units, without used units
         self.miscounted: dict[int, dict[str, str]] = {}  # by position and item: the disagreement
@@ -304,6 +305,7 @@ class ShopModel:
             linked = dataclasses.replace(old, replaced_by=order.number)
             self.orders.put(old.number, before + 1, linked)
         self._placements[order.number] = event.key, uses
+        self._numbers[order.customer].append(order.number)
 
     def _possible_uses(
         self, cart: shop.PlaceOrder, position: int, times: tuple[float, float]
@@ -431,22 +433,33 @@ class ShopModel:
             is_full = capacity is not None or item.stock + item.held + units > MOST_STOCK
             return [(STOCK_LIMIT, MOST_STOCK)] * is_full
         live = old if old and old.state not in RELEASED else None
-        stock = item.stock
+        stock, is_overdue = item.stock, False
         kept = freed = _taken(live)[name] if live else 0
         if capacity is not None:
             free = capacity - (self._occupied.get(name, position) or 0)
-            stock, kept = max(0, free), self._seats(live.lines, position)[name] if live else 0
-            if live and live.state == HELD and at >= live.expires_at:  # as if it had expired
-                kept = max(0, free + kept) - stock
-        is_owner = bool(old and old.customer == customer)
-        limit = item.limit_per_customer if units > kept * is_owner else 0
-        total = units - freed * is_owner + (self._units.get((customer, name), position) or 0)
+            stock = max(0, free)
+            kept = freed = self._seats(live.lines, position)[name] if live else 0
+            if is_overdue := bool(live and live.state == HELD and at >= live.expires_at):
+                kept = max(0, free + kept) - stock  # as if it had expired
+        added = units - freed * bool(old and old.customer == customer)
+        limit = item.limit_per_customer if added > 0 or is_overdue else 0
+        total = limit and added + self._owned(customer, item, position)
         causes = (
             (shop.CUSTOMER_REQUIRED, limit, limit and not customer),
             (shop.CUSTOMER_LIMIT, limit, customer and 0 < limit < total),
             (OUT_OF_STOCK, stock + kept, units > stock + kept),
         )
         return [(why, value) for why, value, applies in causes if applies]
+
+    def _owned(self, customer: str, item: ItemState, position: int) -> int:
+        """The units that count toward the customer's limit (6.14)."""
+        if customer and _later(item).capacity is not None:
+            numbers = self._numbers[customer][: MAX_RECOUNTED_LINES + 1]
+            orders = [order for n in numbers if (order := self.orders.get(n, position))]
+            if sum(len(order.lines) for order in orders) <= MAX_RECOUNTED_LINES:
+                live = (order.lines for order in orders if order.state not in RELEASED)
+                return sum(self._seats(lines, position)[item.item] for lines in live)
+        return self._units.get((customer, item.item), position) or 0
 
     def _invalid_items(self, written: list[ItemState], position: int) -> Iterator[Rejection]:
         """The rules for `uses` and windows apply to the result of the whole batch."""

@@ -91,6 +91,7 @@ def test_a_capacity_is_removed_only_if_a_stock_can_replace_it(shop):
     for name in ("big", "small"):
         assert change(shop, **{name: {"capacity": None}}).field == "capacity"
     shop.ask(cancel(1))
+    assert change(shop, big={"capacity": None}, rock=into("big")).field == "capacity"
     change(shop, big={"capacity": None})
     assert seats(shop, "big") == (100, None)
 
@@ -103,15 +104,30 @@ def test_a_moved_order_can_shrink_despite_the_new_rooms_limit(shop):
     assert shop.ask(replacing(3, ("jazz", 4))).order.number == 4
 
 
+def test_a_rooms_limit_counts_the_tickets_that_are_in_it_now(shop):
+    """Ann's jazz tickets have left `big`, and Bob's are refunded."""
+    for customer in ("ann", "bob"):
+        shop.ask(cart(("jazz", 2), customer=customer))
+    limit = {"limit_per_customer": 2}
+    change(shop, jazz=into("small"), rock=into("big"), small=limit, big=limit)
+    shop.ask(cancel(4))
+    assert shop.ask(cart(("jazz", 1), customer="ann")).reason == "customer_limit"
+    assert shop.ask(cart(("rock", 2), customer="ann")).order
+    first, second = shop.race(*[cart(("jazz", n), customer="bob") for n in (2, 1)])
+    assert (first.order.quantity, second.reason) == (2, "customer_limit")
+
+
 @pytest.mark.parametrize("is_expired", [True, False], ids=["expired", "overdue"])
 def test_a_late_payment_has_no_claim_on_an_overfull_room(shop, is_expired):
     """The result does not depend on how soon the leader proposes expiry."""
-    shop.ask(cart(("jazz", 3), hold_seconds=1))
+    shop.ask(cart(("jazz", 3), hold_seconds=1, customer="ann"))
     change(shop, big={"capacity": 12})
     if not is_expired:
         shop.catalog.service._expirer.tick = lambda _: None
     shop.wait(2_000)
     assert shop.ask(replacing(3, ("jazz", 3))).value == 2
+    change(shop, big={"capacity": 99, "limit_per_customer": 2})
+    assert shop.ask(replacing(3, ("jazz", 3))).reason == "customer_limit"
 
 
 def test_a_replacement_can_require_its_items_to_be_on_sale(shop):
