@@ -44,7 +44,8 @@ class Organizer(Attendee):
 
     def _resize(self):
         item = self._random.choice((*ROOMS, *ROOMS, *TICKETS))
-        yield editing(shop.ItemEdit(item), {"capacity": self._random.choice((*SIZES, None, None))})
+        edit = shop.ItemEdit(item, limit_per_customer=self._random.choice((None, None, 0, 4)))
+        yield editing(edit, {"capacity": self._random.choice((*SIZES, None, None))})
 
     def _replacement(self, order):
         return with_later(super()._replacement(order), require_on_sale=self.world.chance(0.3))

@@ -495,8 +495,20 @@ class ShopModel:
                     moved[user] += quantity * units
         return bool(_later(item).uncounted_units) or any(moved.values())
 
+    def _moving(self, request: shop.EditItems, position: int) -> Iterator[str]:
+        """The items into or out of which the batch moves orders."""
+        for edit in request.items:
+            item = self.items.get(edit.item, position)
+            if item and (changed := {*_later(item).uses} ^ {*_later(edited(item, edit)).uses}):
+                orders = self.orders.values(position)
+                if any(
+                    n.side == BUY and n.state not in RELEASED and _taken(n)[item.item]
+                    for n in orders
+                ):
+                    yield from dict(changed)
+
     def _edit_rejections(self, request: shop.EditItems, position: int) -> Iterator[Rejection]:
-        written = []
+        written, moving = [], set(self._moving(request, position))
         for index, edit in enumerate(request.items):
             item = self.items.get(edit.item, position)
             if item is None:
@@ -508,10 +520,12 @@ class ShopModel:
                 if edit.stock is not None:
                     yield Rejection(shop.INVALID_ITEM, index)
                 units, before = capacity, capacity - (edit.restock or 0)
-            elif _later(item).capacity is not None and self._needs_capacity(item, position):
+            elif _later(item).capacity is not None and (
+                item.item in moving or self._needs_capacity(item, position)
+            ):
                 yield Rejection(shop.INVALID_ITEM, index)
             if units < 0:
-                yield Rejection(OUT_OF_STOCK, index, item.stock)
+                yield Rejection(OUT_OF_STOCK, index, before)
             elif units > max(MOST_STOCK - item.held, before):
                 yield Rejection(STOCK_LIMIT, index, MOST_STOCK)
         if len(written) == len(request.items):
