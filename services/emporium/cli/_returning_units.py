@@ -8,10 +8,10 @@ from contextlib import suppress
 
 from emporium.admin._importing.earlier_sales import sales_of
 from emporium.admin._importing.import_plan import ItemWrite
+from emporium.cli._confirmation import require_yes
 from emporium.cli.console import Console
 from emporium.client.http_client import Client, StoreError
 from emporium.editions.item_files.drafts import MAX_LINES_SHOWN
-from emporium.local.errors import CommandLineError
 
 
 def confirm(store: Client, writes: Sequence[ItemWrite], status: Console) -> None:
@@ -23,7 +23,6 @@ def confirm(store: Client, writes: Sequence[ItemWrite], status: Console) -> None
     with suppress(StoreError):
         for entry in sales_of(store, [each.item for each in shown]):
             sold[entry["item"]["item"]] = str(entry["sold"])
-    status.line("If the file predates these sales, their units will be sold twice:", "yellow")
     rows = [
         (item, sold.get(item, "unknown"), str(before.stock), str(values["stock"]))
         for item, values, before in shown
@@ -32,6 +31,4 @@ def confirm(store: Client, writes: Sequence[ItemWrite], status: Console) -> None
     status.table(("item", "sold", "stock now", "new stock"), rows)
     if more := len(writes) - len(shown):
         status.line(f"  and {more:,} more; --dry-run --json lists all changes")
-    status.line("Type `yes` to continue:")
-    if sys.stdin.readline().strip().lower() not in {"y", "yes"}:
-        raise CommandLineError("import canceled", "nothing was written")
+    require_yes(status, "import", "If the file predates these sales, their units will sell twice.")

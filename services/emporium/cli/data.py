@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import os
 import shlex
-import sys
 from pathlib import Path
 
 from emporium.admin._archive.restore import add_options
@@ -29,6 +28,7 @@ from emporium.admin._inspect.verify import (
     read_groups,
 )
 from emporium.cli import _archive, _audit
+from emporium.cli._confirmation import require_yes
 from emporium.cli._stored_data import data_of, description_of
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, folder_of, store_in
@@ -254,16 +254,6 @@ def backup_store(arguments: argparse.Namespace, console: Console) -> int:
     return 0
 
 
-def _confirm(console: Console, text: str) -> None:
-    """Ask for a confirmation. Raises CommandLineError without a `yes`."""
-    if not sys.stdin.isatty():
-        raise CommandLineError(text, "nothing was changed; add --yes to confirm")
-    console.line(text, "yellow")
-    console.line("Type `yes` to continue:")
-    if sys.stdin.readline().strip() != "yes":
-        raise CommandLineError("restore canceled", "nothing was changed")
-
-
 def restore_store(arguments: argparse.Namespace, console: Console) -> int:
     """Put a backup in place; `up` starts the store from it."""
     folder = folder_of(arguments)
@@ -294,7 +284,7 @@ def _place(
     store_backup.check_stopped(folder)
     dropped = store_backup.dropped_by(folder, backup)
     if dropped and not arguments.yes:
-        _confirm(console, f"{folder.root}: {dropped}")
+        require_yes(console, "restore", f"{folder.root}: {dropped}")
     for line in store_backup.restore(folder, backup, arguments.mode, console.progress):
         console.line(f"  {line}")
     _audit.record(folder, "restored", backup=backup.made)
