@@ -8,19 +8,23 @@ import sys
 from collections.abc import Sequence
 from typing import Final
 
+from emporium.admin._importing.earlier_sales import level_of, sales_of
+from emporium.admin._importing.open_users import open_users
 from emporium.cli._amounts import decimals_of
+from emporium.cli._confirmation import require_yes
 from emporium.cli._item_cancellation import ItemCancellation, Refund, Removal
-from emporium.cli._order_search import Progress, indirect_orders, progress_line, scan
+from emporium.cli._order_search import progress_line
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
 from emporium.cli.store_client import add_store_options, nonempty_text, operator_of
 from emporium.client.http_client import DEADLINE_S, Client, StoreError
 from emporium.contracts.events import CONFIRMED, HELD
 from emporium.contracts.prices import format_price
-from emporium.local.errors import CommandLineError, LocalError
+from emporium.local.errors import LocalError
 from emporium.ops.terminal import plural
 
 _LEVEL: Final = 5  # of replacements, `if_state` and histories
+_NAMED_USERS: Final = 25
 
 
 def register(commands: Commands) -> None:
@@ -40,6 +44,11 @@ def register(commands: Commands) -> None:
         action="store_true",
         help="change only unpaid holds, and do not take the items off sale",
     )
+    parser.add_argument(
+        "--direct-only",
+        action="store_true",
+        help="continue although other items use these; they keep their orders and stay on sale",
+    )
     parser.add_argument("--dry-run", action="store_true", help="show the orders and write nothing")
     parser.add_argument("--yes", action="store_true", help="do not ask for confirmation")
     add_json(parser)
@@ -50,10 +59,13 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
     """Show the orders, ask, change them, and print the refunds."""
     items, status = list(dict.fromkeys(arguments.items)), Console(sys.stderr)
     with operator_of(arguments, DEADLINE_S) as store, progress_line() as progress:
-        _check_items(store, items, progress, status)
-        level, decimals = _level_of(store), decimals_of(store)
+        on_sale = [each for each in items if store.lookup(each).on_sale]
+        level, decimals = level_of(store), decimals_of(store)
+        _check_level(level)
+        users = _active_users(store, items, holds_only=arguments.holds_only)
+        _check_users(users, status, allowed=arguments.direct_only)
         job = ItemCancellation(store, items, progress, holds_only=arguments.holds_only)
-        plan, on_sale = job.plan(), [each for each in items if store.lookup(each).on_sale]
+        plan = job.plan()
         closing = [] if arguments.holds_only else on_sale
         writes = bool(plan or closing) and not arguments.dry_run
         asks = writes and not arguments.yes
@@ -64,7 +76,7 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
             if on_sale:
                 shown.line(f"{'To take off' if closing else 'Still on'} sale: {' '.join(on_sale)}")
         if asks:
-            _confirm(status)
+            require_yes(status, "command", "A cancellation cannot be undone.")
         try:
             if writes:
                 if closing:
@@ -79,6 +91,7 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
         report = {
             "dry_run": arguments.dry_run,
             "off_sale": closing,
+            "used_by": users,
             "orders": [each._asdict() for each in (job.removed if writes else plan)],
             "paid_meanwhile": job.spared,
             "remaining": [{"order": n, "detail": text} for n, text in job.remaining.items()],
@@ -96,36 +109,43 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
     return 0
 
 
-def _check_items(store: Client, items: Sequence[str], progress: Progress, status: Console) -> None:
+def _active_users(store: Client, items: Sequence[str], *, holds_only: bool) -> list[str]:
+    """The other items that use these, and have live orders or an open or scheduled sale."""
+    stored, named = {each.item: each for each in store.items()}, set(items)
+    users = [
+        name
+        for name, item in stored.items()
+        if name not in named and named.intersection(getattr(item, "uses", None) or ())
+    ]
+    active = {name for name in users if stored[name].held}
+    if users and not holds_only:
+        active.update(each["item"]["item"] for each in sales_of(store, users) if each["sold"] != 0)
+        for names, _ in open_users(stored, {name: {"on_sale": False} for name in items}):
+            active.update(names)
+    return [name for name in users if name in active]
+
+
+def _check_users(users: Sequence[str], status: Console, *, allowed: bool) -> None:
     """A used item has no price in an order, so it cannot be removed or refunded by itself."""
-    for item, warning in indirect_orders(store, items).items():
-        if not any(scan(store, {"item": item}, progress)):
-            raise LocalError(
-                f"no order has a line of {item}, and {warning}",
-                "nothing was changed; name the items whose orders should be cancelled",
-            )
-        progress("")
-        status.line(f"warning: {warning}")
+    if not users:
+        return
+    names = " ".join(users[:_NAMED_USERS]) + " and others" * (len(users) > _NAMED_USERS)
+    text = f"other items use these, and would keep their orders or stay on sale: {names}"
+    if not allowed:
+        raise LocalError(
+            text, "nothing was changed; name them to cancel them too, or add --direct-only"
+        )
+    status.line(f"warning: {text}")
 
 
-def _level_of(store: Client) -> int:
-    level: int | None = store.get("/v1/cluster").get("feature_level")
-    if level is None:
+def _check_level(level: int) -> None:
+    if not level:
         raise LocalError("the store's feature level is unknown", "see `emporium status`")
     if level < _LEVEL:
         raise LocalError(
             f"this command needs feature level {_LEVEL}, but the store has level {level}",
             "nothing was changed; run `emporium upgrade finalize` first",
         )
-    return level
-
-
-def _confirm(status: Console) -> None:
-    if not (sys.stdin and sys.stdin.isatty()):
-        raise CommandLineError("nothing was changed", "add --yes to confirm")
-    status.line("A cancellation cannot be undone. Type `yes` to continue:", "yellow")
-    if sys.stdin.readline().strip() != "yes":
-        raise CommandLineError("nothing was changed")
 
 
 def _total(entries: Sequence[Removal | Refund], decimals: int) -> str:
@@ -152,7 +172,7 @@ def _print_plan(console: Console, plan: Sequence[Removal], decimals: int) -> Non
 
 def _print_refunds(console: Console, refunds: Sequence[Refund], decimals: int) -> None:
     for earlier, title in (
-        (True, "Refunds from before this run (check which you have already paid)"),
+        (True, "Other refunds (check which have already been paid)"),
         (False, "New refunds"),
     ):
         if entries := [each for each in refunds if each.earlier == earlier]:

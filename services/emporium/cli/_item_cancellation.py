@@ -34,7 +34,7 @@ class Removal(NamedTuple):
 
 
 class Refund(NamedTuple):
-    """What a paid order has lost. `earlier` means before this run."""
+    """What a paid order has lost. `earlier` is false only if this run is known to be the cause."""
 
     order: int
     customer: str
@@ -53,8 +53,7 @@ class ItemCancellation:
         self._store, self._items, self._progress = store, items, progress
         self._holds_only = holds_only
         self._orders = self._list()
-        self._earlier = {each.number for each in self._orders if each.state == CANCELLED}
-        self.removed: list[Removal] = []
+        self.removed: list[Removal] = []  # by this run's own writes
         self.spared: list[int] = []  # holds that were paid during a run for holds only
         self.remaining: dict[int, str] = {}  # why an order still has the items
 
@@ -79,14 +78,14 @@ class ItemCancellation:
 
     def refunds(self) -> list[Refund]:
         """Every refund of the items, whoever caused it, oldest first."""
-        found = []
+        found, own = [], {each.order for each in self.removed}
         for order, amount in self._reductions():
             response = self._store.get(f"/v1/orders/{order.number}/history")
             if "history" not in response:
                 raise StoreError(f"order {order.number}: {response.get('detail')}")
             times = {each["state"]: each["at"] for each in response["history"]}
             if CONFIRMED in times:
-                details = times[CANCELLED], _successor(order), order.number in self._earlier
+                details = times[CANCELLED], _successor(order), order.number not in own
                 found.append(Refund(order.number, order.customer, amount, *details))
         return sorted(found, key=lambda each: (not each.earlier, each.cancelled_at, each.order))
 
@@ -147,7 +146,7 @@ class ItemCancellation:
                 case Refused() if outcome.reason != "order_state":
                     self.remaining[order.number] = outcome.detail
                     return
-                case Order() if outcome.number != order.number or not _successor(outcome):
+                case Order() if outcome.number != order.number or not outcome.repeated:
                     self.removed.append(self._removal(order))
                     return
             order = self._read(order.number)

@@ -31,8 +31,9 @@ Cart = Mapping[str, int] | Iterable[Line | tuple[str, int] | Mapping[str, Any]]
 class Order:
     """An order as read. With several lines, `item` is empty and `quantity` is the sum.
     `request_id` and `customer` are empty if the caller may not see them. Times are RFC 3339.
-    `repeated` is true if `place_order` found the order under its key. Only the orders of events
-    have `used`: the units that their lines took through `uses`."""
+    `repeated` is true if `place_order` found the order under its key, or `cancel` found it
+    cancelled. Only the orders of events have `used`: the units that their lines took through
+    `uses`."""
 
     number: int
     request_id: str

@@ -9,7 +9,7 @@ from http import HTTPStatus
 from typing import Any
 
 from emporium.client import responses
-from emporium.client.orders import CONFIRMED, Order, order_from
+from emporium.client.orders import CANCELLED, CONFIRMED, Order, order_from
 from emporium.client.responses import HttpAnswer
 
 MALFORMED = "malformed"
@@ -84,7 +84,10 @@ def of_transition(number: int, state: str, answer: HttpAnswer, key: str) -> Orde
     if not responses.is_about(answer, f"/v1/orders/{number}"):
         return None
     if answer.status == HTTPStatus.OK:
-        return order_from(answer.body) if answer.body.get("state") == state else None
+        if answer.body.get("state") != state:
+            return None
+        repeated = state == CANCELLED and answer.headers.get("Emporium-Changed") == "false"
+        return order_from(answer.body, repeated=repeated)
     if key and answer.body.get("request_id", key) != key:
         return None
     if responses.problem_of(answer) == "not-found":

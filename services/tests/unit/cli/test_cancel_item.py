@@ -126,13 +126,31 @@ def test_every_run_lists_all_refunds(shop, run, writes):
         assert sum(each["earlier"] for each in report["refunds"]) == earlier
 
 
-def test_two_runs_at_once_change_each_order_once(shop, run):
-    """Both list the same refunds."""
+@pytest.mark.parametrize("writes", [0, 2, 3])
+def test_two_runs_at_once_change_each_order_once(shop, run, writes):
+    """Both list all refunds, but each change is claimed by one run."""
     sell(shop)
-    other = []
-    shop.before = [lambda: other.append(run("cancel-item show --yes --json"))]
-    assert refunds(run("cancel-item show --yes --json")) == refunds(*other) == {1: 3000, 2: 6000}
+    reports = []
+
+    def cancel():
+        reports.append(run("cancel-item show --yes --json"))
+
+    shop.before = [cancel] + [lambda: None] * writes
+    cancel()
+    assert list(map(refunds, reports)) == [{1: 3000, 2: 6000}] * 2
+    assert sorted(x["order"] for each in reports for x in each["orders"]) == [1, 2, 3, 4]
+    new = [x["order"] for each in reports for x in each["refunds"] if not x["earlier"]]
+    assert sorted(new) == [1, 2]
     assert len(shop.orders()) == 7
+
+
+def test_a_cancellation_during_the_question_is_no_new_refund(shop, run, monkeypatch):
+    """Whoever made it may have paid the refund. The answer is read as in other commands."""
+    sell(shop)
+    monkeypatch.setattr("sys.stdin", stdin := io.StringIO())
+    stdin.isatty, stdin.readline = lambda: True, lambda: shop.cancel(1) and "Yes\n"
+    listed = run("cancel-item show --json")["refunds"]
+    assert [(each["order"], each["earlier"]) for each in listed] == [(1, True), (2, False)]
 
 
 def test_a_transfer_or_an_even_swap_is_no_refund(shop, run):
@@ -180,15 +198,39 @@ def test_a_late_payment_during_the_run_is_not_reported_as_done(shop, run):
 
 
 def test_a_used_item_names_its_users(shop, run):
-    """A hall is an error. A part loses its own lines, and its bundles stay."""
+    """A hall is an error. On request, a part loses its own lines, and its bundles stay."""
     shop.create_item("pack", price=100, stock=5, uses={"cap": 1})
     shop.place_order({"show": 1, "cap": 1, "pack": 1})
     assert "show" in run("cancel-item hall --yes", 1)
     assert "show" in run("orders --item hall")
     assert "nope" in run("cancel-item show nope --yes", 1)
-    assert "pack" in run("cancel-item cap --yes")
+    assert run("cancel-item cap --yes --direct-only --json")["used_by"] == ["pack"]
     assert shop.live() == [("confirmed", {"show": 1, "pack": 1})]
     assert shop.lookup("hall").on_sale
+
+
+@pytest.mark.parametrize("had_own_order", sampled([True, False], 1))
+@pytest.mark.parametrize("user", ["open", "paid", "held"])
+def test_an_active_user_stops_the_command(shop, run, user, had_own_order):
+    """The hall's own orders make no difference. Only holds matter to --holds-only."""
+    if had_own_order:
+        shop.cancel(shop.place_order({"hall": 1}, hold_seconds=9).number)
+    if user != "open":
+        shop.place_order({"show": 1}, hold_seconds=60 if user == "held" else None)
+        shop.change("show", on_sale=False)
+    before = shop.wired.shop.feed()
+    assert "show" in run("cancel-item hall --yes", 1)
+    run("cancel-item hall --yes --holds-only", int(user == "held"))
+    assert shop.wired.shop.feed() == before
+    run("cancel-item hall show --yes")
+    assert shop.live() == []
+
+
+def test_a_closed_user_without_live_orders_is_ignored(shop, run):
+    """Nobody has a seat through it, or can buy one."""
+    shop.cancel(shop.place_order({"show": 1}).number)
+    shop.change("show", on_sale=False)
+    assert run("cancel-item hall --yes --json")["off_sale"] == ["hall"]
 
 
 def test_orders_are_listed_by_item_and_state(shop, run):
