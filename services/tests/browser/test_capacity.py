@@ -72,7 +72,6 @@ def test_a_room_is_created_resized_and_converted(browser: Browser, store: Runnin
     assert seats(store, "club") == (None, None, 4)
 
 
-@pytest.mark.acceptance
 def test_a_swap_of_rooms_does_what_its_preview_says(browser: Browser, store: RunningStore) -> None:
     """Both rooms start without a capacity, so the first stays occupied until it gets one."""
     for room, size, ticket, sold in (("small", 40, "rock", 40), ("big", 100, "jazz", 10)):
@@ -88,6 +87,7 @@ def test_a_swap_of_rooms_does_what_its_preview_says(browser: Browser, store: Run
         assert (seats(store, "big"), seats(store, "small")) == ((100, 50, 50), (None, None, 0))
         move(page, store, "jazz", "small")
         says(page, "dialog", "40 of 100")
+        enter(page, **{"size-small": 40})
         says(page, "dialog", "10 of 40")
         agree(page)
         assert (seats(store, "big"), seats(store, "small")) == ((100, 40, 60), (40, 10, 30))
@@ -95,6 +95,28 @@ def test_a_swap_of_rooms_does_what_its_preview_says(browser: Browser, store: Run
         says(page, '.capacity[data-item="small"] li.sold', "10")
         move(page, store, "rock", "small")
         says(page, "dialog .warning", "50 of 40")
+
+
+@pytest.mark.acceptance
+def test_a_size_that_frees_seats_must_be_typed(browser: Browser, store: RunningStore) -> None:
+    """The barn has 40 seats. Staff restocked it after a move, so its units add up to 80."""
+    create(store, "barn", "field", stock=40, **ROOM)
+    create(store, "folk", stock=500, uses={"barn": 1})
+    create(store, "soul", stock=500)
+    order(store, "folk", 40)
+    store.write("PATCH", "v1/items/folk", {"uses": {"field": 1}})
+    store.write("PATCH", "v1/items/barn", {"restock": 40})
+    with signed_in(browser, store, "view=item&id=barn") as page:
+        press(page, "Set capacity")
+        assert page.wait_for_selector('dialog [name="capacity"]').input_value() == ""
+        move(page, store, "soul", "barn")
+        size = page.wait_for_selector('dialog [name="size-barn"]:invalid')
+        page.locator('[name="room-barn"]').uncheck()
+        assert page.locator("dialog :invalid").count() == 0
+        page.locator('[name="room-barn"]').check()
+        size.type("40")
+        agree(page)
+    assert seats(store, "barn") == (40, 0, 40)
 
 
 def test_the_parts_of_a_bundle_keep_their_stock(browser: Browser, store: RunningStore) -> None:

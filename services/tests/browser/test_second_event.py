@@ -46,12 +46,12 @@ def downloaded(page: Any) -> tuple[Path, list[dict[str, str]]]:
         return path, list(csv.DictReader(file))
 
 
-@pytest.mark.acceptance
 def test_the_new_event_and_its_hall_come_first(browser: Browser, store: RunningStore) -> None:
     """The overfull hall needs six of the nine held seats, if they return."""
     with signed_in(browser, store, "view=sale", "read") as page:
         rows_are(page, "gala", *OLD[:10])
         says(page, "#problems a", "hall")
+        assert page.locator("#problems a").count() == 1
         says(page, ".capacity", "46 of 40")
         reaches(page, "#verdict", "degraded")
         says(page, "#verdict", "3 held")
@@ -91,3 +91,15 @@ def test_the_items_page_downloads_the_editable_export(
         assert path.read_bytes() == (tmp_path / "items.csv").read_bytes()
         reaches(page, ".badge", "overfull")
         inspect(page, "items-export")
+
+
+def test_a_partial_list_of_problems_says_so(browser: Browser, store: RunningStore) -> None:
+    """The store selects only some of thirty overfull rooms."""
+    create(store, *(rooms := [f"room-{number}" for number in range(30)]))
+    for room in rooms:
+        order(store, room)
+    edits = [{"item": room, "capacity": 0, "on_sale": False} for room in rooms]
+    store.write("PATCH", "v1/items", {"items": edits})
+    with signed_in(browser, store, "view=sale", "read") as page:
+        page.wait_for_selector("#problems a")
+        assert page.locator('#problems a[href*="view=items"]').count() == 1

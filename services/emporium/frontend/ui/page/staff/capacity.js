@@ -17,6 +17,14 @@ export const excessOf = ({ stock, uncounted_units: units = 0 }) => Math.max(0, u
 export const unitsIn = (uses, id) => (Object.hasOwn(uses ?? {}, id) ? uses[id] : 0);
 export const seatless = (units) => `${plural(units, "sold or held unit takes", "sold or held units take")} no seat`;
 
+export const REAL_SIZE = "The number of seats that really exist, including sold and held ones.";
+
+/** Null if it would free the seats of orders that moved out, because staff may have restocked those. */
+export function suggestedCapacity(entry) {
+  const { stock, uncounted_units: uncounted = 0 } = entry.item;
+  return capacityOf(entry) - entry.occupied > stock - uncounted ? null : capacityOf(entry);
+}
+
 /** What is wrong with an item's seats, and what to do about it. */
 export function shortfall(room) {
   const { uncounted_units: units, stock, title, capacity, occupied } = room;

@@ -2,7 +2,7 @@
 
 import { count, dateTime, make, plural, set } from "../dom.js";
 import { money } from "../money.js";
-import { capacityOf, hasCapacity, isChecked, seatless, shortfall } from "./capacity.js";
+import { REAL_SIZE, capacityOf, hasCapacity, isChecked, seatless, shortfall, suggestedCapacity } from "./capacity.js";
 import { submit } from "./changes.js";
 import { decide } from "./dialog.js";
 import { MAX_STOCK, makeFields } from "./item-fields.js";
@@ -137,7 +137,7 @@ export function setCapacity(original) {
   const plan = ([entry]) => {
     const { item } = entry;
     const setting = (capacity, done) => editing([editOf(entry, { capacity })], `Changing the capacity of ${name}`, done);
-    set(size, "value", capacityOf(entry)); // has no effect once the user has typed
+    set(size, "value", suggestedCapacity(entry)); // has no effect once the user has typed
     size.disabled = remove.checked;
     if (remove.checked) {
       const content = [warning(`${name} will have a stock of ${count(item.stock)}, and seats will no longer follow a change of Uses.`)];
@@ -146,14 +146,14 @@ export function setCapacity(original) {
     if (!size.validity.valid) return { content: [paragraph(size.validationMessage)] };
     const capacity = Number(size.value);
     const content = [
-      !hasCapacity(item) && paragraph(`Its first stock and all restocks add up to ${count(capacityOf(entry))}. Correct that if anyone has adjusted the stock to make up for earlier sales or a move.`),
+      !hasCapacity(item) && paragraph(`Its first stock and all restocks add up to ${count(capacityOf(entry))}. That is not its size if anyone has adjusted the stock to make up for earlier sales or a move.`),
       capacity !== item.capacity && facts([changeRow(makeFields(false).capacity, item.capacity, capacity)]),
       outlook(item.title, capacity, entry.occupied),
       !hasCapacity(item) && paragraph("Orders of items that no longer use it give their units back, so keep a stock for goods."),
     ];
     return { content, change: setting(capacity, `${name} now has a capacity of ${count(capacity)}.`) };
   };
-  const inputs = [field("Capacity", size, "The number of seats that really exist, including sold and held ones.")];
+  const inputs = [field("Capacity", size, REAL_SIZE)];
   const options = resizes && !original.uncounted_units ? [field("Remove the capacity, and keep a stock", remove)] : [];
   const [question, yes] = resizes ? [`Resize ${name}`, "Resize"] : [`Set the capacity of ${name}`, "Set capacity"];
   return decide({ question, yes, subject: subjectOf([original]), inputs, options, plan });

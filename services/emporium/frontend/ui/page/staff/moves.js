@@ -1,10 +1,9 @@
 // What a change of Uses does to the rooms, and the edits that keep their seats from being sold twice.
 
-import { count, make, plural, write } from "../dom.js";
-import { UNCHECKED, capacityOf, hasCapacity, isChecked, seatless, unitsIn } from "./capacity.js";
-import { field, paragraph, warning } from "./parts.js";
-
-const REAL_SIZE = "For seats, not for goods. If that is not its real size, set the capacity on its own page first.";
+import { count, make, plural, set, write } from "../dom.js";
+import { REAL_SIZE, UNCHECKED, hasCapacity, isChecked, seatless, suggestedCapacity, unitsIn } from "./capacity.js";
+import { MAX_STOCK } from "./item-fields.js";
+import { field, integerInput, paragraph, warning } from "./parts.js";
 
 /** What a room with this capacity and occupancy can sell. */
 export function outlook(title, capacity, occupied) {
@@ -19,7 +18,9 @@ function seatsIn({ item, sold = 0, taken }, uses, id) {
   return { before, after, taken: taken ? unitsIn(taken, id) : before };
 }
 
-const withCapacity = (room, { before, after }) => [outlook(room.item.title, capacityOf(room), room.occupied + after - before)];
+function withCapacity({ title, capacity }, occupied, { before, after }) {
+  return [capacity === null ? paragraph(`Enter the size of “${title}” below.`) : outlook(title, capacity, occupied + after - before)];
+}
 
 function withStock({ title, stock, uncounted_units: uncounted = 0, deduct_earlier_sales: deducts }, { before, after, taken }) {
   const lacking = uncounted + Math.max(0, after - taken) - Math.max(0, before - taken);
@@ -38,42 +39,60 @@ function remedyFor(room, grows, { after, taken }) {
   const { item } = room;
   if (hasCapacity(item) || !isChecked(room)) return null;
   if ("occupied" in room) {
-    const capacity = capacityOf(room);
+    const capacity = suggestedCapacity(room);
     // Freeing units is never the default, because goods may have been shipped.
     const isAdvised = grows && (after > taken || !item.on_sale);
-    return { values: { capacity }, label: `Give “${item.title}” a capacity of ${count(capacity)}`, hint: REAL_SIZE, isAdvised };
+    return { values: { capacity }, label: `Give “${item.title}” a capacity`, hint: "For seats, not for goods.", isAdvised };
   }
   if (!grows || item.deduct_earlier_sales) return null;
   return { values: { deduct_earlier_sales: true }, label: `Deduct earlier sales from “${item.title}”`, isAdvised: true };
 }
 
-/** For a dialog that sets `uses`. `options` holds a checkbox for each remedy. `plan` takes the entries
+/** A room's controls. `show` takes its remedy, if any, and returns the values if it is chosen. */
+function makeOffer(id) {
+  const size = integerInput({ name: `size-${id}`, required: "", min: 0, max: MAX_STOCK });
+  const [choice, sizing] = [field("", make("input", { type: "checkbox", name: `room-${id}` })), field("", size, REAL_SIZE)];
+  const [text, box, note] = choice.children;
+  const root = make("div", { class: "stack" }, choice, sizing);
+  const show = (title, remedy) => {
+    const { values, label = "", hint = "", isAdvised } = remedy ?? {};
+    write(text, label);
+    write(note, hint);
+    write(sizing.firstChild, `Size of “${title}”`);
+    box.defaultChecked = isAdvised; // defaults have no effect once the user has chosen
+    set(size, "value", values?.capacity);
+    root.hidden = !remedy;
+    sizing.hidden = size.disabled = !box.checked || values?.capacity === undefined;
+    if (size.disabled) return box.checked && values;
+    return { capacity: size.validity.valid ? Number(size.value) : null };
+  };
+  return { root, show };
+}
+
+/** For a dialog that sets `uses`. `options` holds the controls of each remedy. `plan` takes the entries
  * of the ticket and its rooms, and returns the `content` and the chosen `remedies` as [room, values]. */
 export function movePreview(uses) {
   const options = make("div", { class: "stack", hidden: "" });
   const offers = new Map();
-  const isChosen = (id, { label, hint, isAdvised }) => {
-    if (!offers.has(id)) offers.set(id, options.appendChild(field("", make("input", { type: "checkbox", name: `room-${id}` }), hint)));
-    const [text, box] = offers.get(id).children;
-    write(text, label);
-    options.hidden = offers.get(id).hidden = false;
-    box.defaultChecked = isAdvised; // has no effect once the user has chosen
-    return box.checked;
-  };
   const plan = ([ticket, ...rooms]) => {
     const [content, remedies] = [[], []];
-    for (const each of [options, ...offers.values()]) each.hidden = true;
+    const absent = new Map(offers);
     for (const room of rooms) {
-      const id = room.item.item;
+      const { item: id, title } = room.item;
       const growth = unitsIn(uses, id) - unitsIn(ticket.item.uses, id);
       if (!growth) continue;
+      if (!absent.delete(id)) {
+        offers.set(id, makeOffer(id));
+        options.append(offers.get(id).root);
+      }
       const seats = seatsIn(ticket, uses, id);
-      const remedy = remedyFor(room, growth > 0, seats);
-      const values = remedy && isChosen(id, remedy) && remedy.values;
+      const values = offers.get(id).show(title, remedyFor(room, growth > 0, seats));
       const next = { ...room.item, ...values };
       if (values) remedies.push([room, values]);
-      content.push(...(hasCapacity(next) ? withCapacity(room, seats) : withStock(next, seats)));
+      content.push(...("capacity" in next ? withCapacity(next, room.occupied, seats) : withStock(next, seats)));
     }
+    for (const offer of absent.values()) offer.show("", null);
+    options.hidden = [...options.children].every(({ hidden }) => hidden);
     if (!uses && rooms.some(({ item }) => hasCapacity(item))) content.push(warning("Its orders will take no seat in any room, so their seats can be sold again."));
     if (uses && !isChecked(ticket)) content.push(paragraph(`${UNCHECKED} If this item has orders, keep the room's tickets off sale until then.`));
     return { content, remedies };

@@ -14,6 +14,7 @@ import { analysed, clusterNow, isAfter, isBefore, isOpen, itemLink, meter, orDas
 
 const PERIODS = [["", "Whole sale"], ["3600", "Hour"], ["86400", "Day"], ["2592000", "30 days"]];
 const MEASURES = [["revenue", "Revenue"], ["units", "Units"]];
+const MAX_PROBLEMS = 10; // that `select=current` selects
 const TICK_MS = 250;
 const BRIEFLY = { archive_lag: "the archive is late", clock_offset: "a clock offset moves its sale windows" };
 
@@ -74,6 +75,12 @@ function tiles({ totals }) {
 }
 
 const problem = ({ item }) => make("p", { class: "warning" }, `${shortfall(item)} `, linkTo("item", { id: item.item }, `Go to “${item.title}”`));
+
+function problemsOf(rooms, isWhole) {
+  const listed = rooms.filter(({ item }) => item.uncounted_units).map(problem);
+  if (isWhole || listed.length < MAX_PROBLEMS) return listed;
+  return [paragraph(`More rooms than these ${listed.length} may lack seats. `, linkTo("items", {}, "Check all items")), ...listed];
+}
 
 function capacity(entry) {
   const { item, split, users } = entry;
@@ -167,7 +174,7 @@ export function salePage(state, signal) {
     sales = await readSales({ select: capacitiesEnabled() ? "current" : "", last: state.last, utc_offset: -new Date().getTimezoneOffset() });
     const entries = tick();
     const { current, rooms, others } = grouped(entries);
-    patch(problems, ...rooms.filter(({ item }) => item.uncounted_units).map(problem));
+    patch(problems, ...problemsOf(rooms, sales.all_items));
     patch(open, ...(entries.length ? listing("Current sales", current) : [firstSteps()]));
     write(more, omitted(sales));
     patch(figures, ...(entries.length ? tiles(sales) : []));
