@@ -60,9 +60,8 @@ class Predecessor:
 
     def freed(self, item: Item) -> int:
         """The units of an item that its release frees."""
-        return (self.returned if item.attributes.capacity is None else self._occupied).get(
-            item.item, 0
-        )
+        units = self.returned if item.attributes.capacity is None else self._occupied
+        return units.get(item.item, 0)
 
     def keeps_claim(self, item: Item) -> bool:
         """Whether the successor may have the freed units beyond the item's capacity and limit."""
@@ -168,9 +167,8 @@ class SaleRule:
         items = map(inventory.get, basket.needed)
         limited = [item.item for item in items if item is not None and item.limit_per_customer]
         owned = self._book.customer_units(basket.customer, limited)
-        if rooms := [
-            name for name in limited if name in inventory.moved and self._has_capacity(name)
-        ]:
+        rooms = [name for name in limited if name in inventory.moved and self._has_capacity(name)]
+        if rooms:
             lines = self._book.live_lines(basket.customer, shop_limits.MAX_RECOUNTED_LINES)
             if lines is not None:
                 occupied = inventory.occupied_by(lines)

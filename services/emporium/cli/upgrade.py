@@ -40,6 +40,9 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
     frontends = _frontends(arguments)
     if arguments.action == "finalize":
         status = frontends.finalize(arguments.wait, Console(sys.stderr).line)
+        Console(sys.stderr).line(
+            "If you sell seats, give each room its size: `emporium edit-item ROOM --capacity N`."
+        )
     else:
         status = frontends.status()
     console.line(json.dumps(status) if arguments.json else upgrade.summary(status))
