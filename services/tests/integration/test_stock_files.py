@@ -69,6 +69,14 @@ def shop(root, capsys):
         ("SKU,Count,Cost\nmug~,7,4.10", "", {"mug": (1000, 7)}),
         ("SKU,Name,Qty,Cost (€)\nmug~,Mug,7,4\nn~,N,1,2", "", {"mug": (1000, 7), "n": (200, 1)}),
         ("SKU,Count,Unit price\nmug~,7,4.10", "", {"mug": (1000, 7)}),
+        ("sku,on hand,unit price,total value\nmug~,7,4.10,28.70", "", {"mug": (1000, 7)}),
+        ("sku,qty,price,Stock value (€)\nmug~,7,4,28", "", {"mug": (1000, 7)}),
+        ("sku,stock,counted,price\nmug~,7,7,4", "", {"mug": (1000, 7)}),
+        ("sku,qty,retail price,value\nmug~,7,12,84", "", {"mug": (1200, 7)}),
+        ("sku,qty,price,cost,value\nmug~,7,12,4,28", "", {"mug": (1200, 7)}),
+        ("sku,restock\nmug~,7", "--column stock=restock", {"mug": (1000, 7)}),
+        ("sku,stock,cost\nlamp~,7,4", "", {"lamp": (400, 7)}),
+        ("sku,stock,cost\nMUG~,7,4\ntea~,3,4", "--skip-invalid", {"tea": (1000, 3)}),
         ("SKU,Count,Cost\nmug~,7,4.10", "--column price=Cost", {"mug": (410, 7)}),
         ("sku,price,stock\nmug~,12,7\ncap~,3,4", "", {"mug": (1200, 7), "cap": (300, 4)}),
         ("sku,qty\nmug~,-2\ntea~,(1)", "", {"mug": (1000, 0), "tea": (1000, 0)}),
@@ -90,7 +98,16 @@ def test_a_count_sets_only_the_stock(shop, text, options, changed):
         ("sku,qty\ntea~,+12\nmug~,3", "--set-stock --skip-invalid", "--add-stock"),
         ("sku,price,stock\nMUG~,12,8\ntea_~,1,1", "--set-stock", "mug~ tea~"),
         ("name,price,stock\nRed mug~,12,8", "--set-stock", "file:2"),
-        ("sku,qty,cost\nmugg~,7,4", "--set-stock", "mugg~"),
+        ("sku,qty,cost\nRed mug~,7,4\nTEA~,1,4", "--set-stock", "file:2 file:3"),
+        ("sku,price,stock,counted\nmug~,4,9,7", "--set-stock", "counted"),
+        ("sku,received\nmug~,7", "--set-stock", "--add-stock"),
+        ("sku,capacity\ntea~,+10", "", "+10"),
+        ("sku,stock,capacity\ntea~,,+10", "--set-stock", "+10"),
+        ("sku,on hand,incoming\ntea~,36,5", "--add-stock", "incoming stock=NAME"),
+        ("sku,stock,delivery\ntea~,36,", "--add-stock", "delivery stock=NAME"),
+        ("sku,Bestand,Zugang\ntea~,36,+5", "--add-stock", "Zugang stock=NAME"),
+        ("sku,qty,received\ntea~,36,", "--add-stock", "received stock=NAME"),
+        ("sku,qty,received\ntea~,36,5", "--add-stock", "received stock=NAME"),
         ("sku,Inventory Shop,Inventory Attic\nmug~,3,0\ntea~,-1,0", "--set-stock", "Shop Attic"),
         ("sku,On hand,Counted\nmug~,9,7", "--set-stock", "Counted"),
         ("sku,qty\ntea~,4\ntea~,26", "--set-stock --skip-invalid", "tea~"),
@@ -109,9 +126,42 @@ def test_a_doubtful_stock_file_writes_nothing(shop, text, options, named):
     assert shop.items() == UNCHANGED
 
 
+@pytest.mark.parametrize(
+    ("header", "price"),
+    [("name,stock,cost", 400), ("name,stock count,price", 400), ("shelf,count,cost", 1000)],
+)
+def test_a_plain_import_updates_prices_unless_it_has_a_count_s_header(shop, header, price):
+    """Some catalogs call their price a cost."""
+    shop.load(f"sku,{header}\nmug~,A,7,4")
+    assert shop.items()["mug"] == (price, 10)
+
+
+@pytest.mark.parametrize("column", ["shelf", "cost", "price"])
+@pytest.mark.parametrize("other", ["", "mug~,7,1"])
+def test_skipping_repeated_rows_is_advised_only_if_it_works(shop, column, other):
+    """Neither row has the item's whole stock."""
+    text = f"sku,qty,{column}\ntea~,4,1\ntea~,26,2\n{other}"
+    is_advised = "--skip-invalid" in shop.load(text, "--set-stock", code=1)
+    shop.load(text, "--set-stock --skip-invalid", code=0 if is_advised else 1)
+    assert shop.items()["tea"][1] == 40
+
+
+@pytest.mark.parametrize(
+    ("text", "options"),
+    [
+        ("sku,on hand,incoming\ntea~,36,5", "--column stock=incoming"),
+        ("Line,sku,qty,received,unit price,total\n1,tea~,5,5,4,20.00", ""),
+    ],
+)
+def test_a_delivery_adds_its_chosen_or_only_quantity(shop, text, options):
+    """Line numbers, amounts and equal columns need no choice."""
+    shop.load(text, f"--add-stock {options}")
+    assert shop.items() == UNCHANGED | {"tea": (1000, 45)}
+
+
 def test_a_delivery_is_added_once(shop):
     """An identical delivery needs a name of its own."""
-    text = "sku,name,price,qty,received\ntea~,T,n/a,9,+5\nmug~,M,2,9,1\ntea~,T,2,9,7"
+    text = "sku,name,price,EAN,received\ntea~,T,n/a,9,+5\nmug~,M,2,8,1\ntea~,T,2,9,7"
     shop.load(text, "--add-stock --dry-run")
     shop.load(text, "--add-stock")
     shop.run("buy tea~:12")

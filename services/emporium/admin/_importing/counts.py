@@ -10,7 +10,7 @@ from emporium.admin._importing.converted_ids import ConvertedIds
 from emporium.client.catalog import ReadItem
 from emporium.contracts.text import in_a_line
 from emporium.editions.item_files import _invalid_rows
-from emporium.editions.item_files._quantities import DuplicateError
+from emporium.editions.item_files._quantities import repeated_lines
 from emporium.editions.item_files.drafts import CellError, FileCell, ItemFile
 from emporium.local.errors import LocalError
 
@@ -26,21 +26,21 @@ def reviewed(
 ) -> tuple[ItemFile, list[str]]:
     """The file and the `ids` of its rows, without the rows and values that must not be imported.
     Its invalid rows and the `warnings` name those. Raises LocalError."""
-    split = {each.first_line for each in file.invalid.values() if isinstance(each, DuplicateError)}
+    split = repeated_lines(file)
     unknown, column = UnknownIds(ids, stored), file.columns.get("price", "")
     choice = f"if customers pay {column}, pass --column price={shlex.quote(column)}"
-    is_count = set_stock and file.may_be_valuation and bool(stored)
+    is_count = set_stock and file.may_be_valuation
     items, sources, causes = {}, [], {}
     for name, item, source in zip(ids, file.items, file.sources, strict=True):
         line, given = source.line, list(source.given)
         if name not in stored:
-            is_namesake = unknown.namesake(item.title) and (is_count or "id" not in file.columns)
-            if "price" not in given:
+            is_namesake = set_stock and "id" not in file.columns and unknown.namesake(item.title)
+            if (
+                "price" not in given
+                or is_namesake
+                or (is_count and unknown.meant(name, item.title))
+            ):
                 causes[line] = unknown.cause(name, item.title, "a new item needs a selling price")
-            elif (set_stock and is_namesake) or (is_count and "title" not in file.columns):
-                causes[line] = unknown.cause(
-                    name, item.title, f"a new item needs a title, or, {choice}"
-                )
             elif file.may_be_valuation:
                 warnings[f"the new item is sold at its {column}"].append(line)
         else:
@@ -86,9 +86,13 @@ class UnknownIds:
         """The id of an item with this title that the file does not list, or an empty string."""
         return self._by_title.get(title.casefold(), "")
 
+    def meant(self, name: str, title: str) -> str:
+        """The id of the item that the row would duplicate, or an empty string."""
+        return self._converted.original(name, "") or self.namesake(title)
+
     def cause(self, name: str, title: str, advice: str) -> str:
         """The error for the row. It has the `advice` only if the item seems to be new."""
-        if meant := self._converted.original(name, "") or self.namesake(title):
+        if meant := self.meant(name, title):
             advice = (
                 f"if the row means {meant}, give it that id; otherwise, use `emporium add-item`"
             )

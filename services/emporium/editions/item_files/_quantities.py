@@ -21,6 +21,18 @@ class DuplicateError(CellError):
         self.first_line = first_line
 
 
+def repeated_lines(file: ItemFile) -> set[int]:
+    """The first line of each id that has several rows."""
+    return {each.first_line for each in file.invalid.values() if isinstance(each, DuplicateError)}
+
+
+def capacity_of(cell: FileCell, mark: str) -> int:
+    """The capacity. Raises CellError."""
+    if cell.text.lstrip().startswith("+"):
+        raise CellError(cell, f"{cell.text[:40]!r} is a change; enter the whole capacity")
+    return amounts.stock_of(cell, mark)
+
+
 def with_one_quantity(draft: Draft) -> Draft:
     """The draft with either its capacity or its stock."""
     for each, cell in draft.attributes:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -20,6 +20,14 @@ _COUNTED: Final = re.compile(
 )
 _DELIVERED: Final = re.compile(
     rf"({_UNITS} )?(received|delivered|shipped|added|restock|geliefert|liefermenge)( {_UNITS})?"
+)
+_MAY_BE_DELIVERED: Final = re.compile(rf"{_DELIVERED.pattern}|delivery|incoming")
+_VALUE: Final = re.compile(
+    r"((total|stock|inventory|line|extended) )*(value|valuation|total)( [a-z]{3})?"
+    r"|(total|extended) (price|cost)|(gesamt|lager)?wert"
+)
+_LABEL: Final = re.compile(
+    r"(.+ )?(id|no|nr|number|code|barcode|ean|upc|gtin|isbn|line|pos|position|date|year|percent)"
 )
 NO_NUMBER: Final = frozenset({"", "-", "n/a"})
 _OUR_COLUMNS: Final = frozenset("title topic price stock on_sale limit_per_customer".split())
@@ -44,11 +52,29 @@ class StockColumns:
         if options.stock_use == "add":
             return self._of_delivery(synonyms)
         if options.stock_use == "set" and "stock" not in chosen:
-            self._choose_location(synonyms)
+            self._choose_count(synonyms)
         found = self._with_capacity(synonyms)
         if "stock" in found and "capacity" not in found:
             self._check_stock(found)
         return found
+
+    def may_be_valuation(self, found: dict[str, int]) -> bool:
+        """Whether a table with these fields may be a count that states what its units are worth.
+        In the bookstore's tables, which have a title and a topic, the cost is the price."""
+        keys = [*map(key_of, self._header)]
+        if not {"price", "stock"} <= found.keys() or {"title", "topic"} <= {*keys}:
+            return False
+        is_set = self._options.stock_use == "set"
+        for at in [found["stock"], *self._quantities(_COUNTED) * is_set]:
+            is_catalog = "title" in found and keys[at] in {"count", "stockcount"}
+            if _COUNTED.fullmatch(words_of(self._header[at])) and not is_catalog:
+                return True
+        role = price_role(self._header[found["price"]])
+        if is_set and (role == "unit" or keys[found["price"]] == "price"):
+            totals = {*self._quantities(_VALUE)}
+            costs = {*self._named(lambda name: price_role(name) == "cost")} - totals
+            return bool(totals) and not costs  # beside a cost, the price is what customers pay
+        return is_set and role == "cost"
 
     def _positions(self, synonyms: Synonyms, hidden: Sequence[int] = ()) -> dict[str, int]:
         header = ["" if at in hidden else name for at, name in enumerate(self._header)]
@@ -70,7 +96,10 @@ class StockColumns:
 
     def _quantities(self, *patterns: re.Pattern[str]) -> list[int]:
         named = self._named(lambda name: any(each.fullmatch(words_of(name)) for each in patterns))
-        return [at for at in named if any(readings(x.lstrip("'-")) for x in self._values(at))]
+        return list(filter(self._has_numbers, named))
+
+    def _has_numbers(self, column: int) -> bool:
+        return any(readings(text.lstrip("'-")) for text in self._values(column))
 
     def _choose(self, candidates: list[int]) -> None:
         if len(set(map(self._values, candidates))) > 1:
@@ -80,27 +109,29 @@ class StockColumns:
 
     def _ambiguity(self, candidates: list[int]) -> str:
         names = " or ".join(repr(self._header[at]) for at in candidates)
-        return f"stock is ambiguous: it could be {names}; choose one with --column stock=NAME"
+        field = "the delivered quantity" if self._options.stock_use == "add" else "stock"
+        return f"{field} is ambiguous: it could be {names}; choose one with --column stock=NAME"
 
-    def _choose_location(self, synonyms: Synonyms) -> None:
+    def _choose_count(self, synonyms: Synonyms) -> None:
         """An invalid or negative count does not rule out a location's column."""
         keys = " ".join(synonyms["stock"]).split()
         if self._options.stock is None and not self._named(lambda name: key_of(name) in keys):
             self._choose(self._quantities(LOCAL_STOCK))
+            if not self._chosen.keys() & {"stock", "capacity"} and not self._quantities(_COUNTED):
+                for at in self._quantities(_DELIVERED):
+                    advice = "pass --add-stock instead of --set-stock"
+                    raise ValueError(f"{self._header[at]!r} is a delivery; {advice}")
 
     def _check_stock(self, found: dict[str, int]) -> None:
-        stock, is_set = found["stock"], self._options.stock_use == "set"
-        name = self._header[stock]
-        if is_set and _DELIVERED.fullmatch(words_of(name)):
-            raise ValueError(f"{name!r} is a delivery; pass --add-stock instead of --set-stock")
         if "stock" in self._options.columns or self._options.stock is not None:
             return
+        stock, is_set = found["stock"], self._options.stock_use == "set"
         patterns = [_COUNTED, _DELIVERED] * is_set
-        patterns += [LOCAL_STOCK] * bool(LOCAL_STOCK.fullmatch(words_of(name)))
+        patterns += [LOCAL_STOCK] * bool(LOCAL_STOCK.fullmatch(words_of(self._header[stock])))
         numbers = self._values(stock)
         if rivals := [at for at in self._quantities(*patterns) if self._values(at) != numbers]:
             has_prices = "price" in found and price_role(self._header[found["price"]]) != "cost"
-            if is_set and not has_prices:
+            if is_set and (not has_prices or {*rivals} & {*self._quantities(_COUNTED)}):
                 raise ValueError(self._ambiguity([stock, *rivals]))
             self.warnings.append(self._ambiguity([stock, *rivals]))
 
@@ -109,7 +140,17 @@ class StockColumns:
             self._choose(self._quantities(_DELIVERED))
         hidden = self._named(lambda name: price_role(name) or key_of(name) == "capacity")
         found = self._positions(synonyms, hidden)
+        if "stock" in found and "stock" not in self._options.columns:
+            others = sorted({*self._named(bool)} - {*hidden, *found.values()})
+            self._choose([found["stock"], *filter(self._may_be_delivered, others)])
         return {field: at for field, at in found.items() if field in {"id", "title", "stock"}}
+
+    def _may_be_delivered(self, column: int) -> bool:
+        """No list of names is complete, so any numbers qualify unless their name rules them out."""
+        words = words_of(self._header[column])
+        if _VALUE.fullmatch(words) or _LABEL.fullmatch(words):
+            return False
+        return bool(_MAY_BE_DELIVERED.fullmatch(words)) or self._has_numbers(column)
 
     def _with_capacity(self, synonyms: Synonyms) -> dict[str, int]:
         if "capacity" in self._chosen:
@@ -150,16 +191,6 @@ class StockColumns:
 def _is_total(texts: Sequence[str], row: int) -> bool:
     *above, last = (max(readings(text).values(), default=0) for text in texts[: row + 1])
     return 0 < last == sum(above)
-
-
-def may_be_valuation(header: Sequence[str], columns: Mapping[str, str]) -> bool:
-    """Whether a table with these columns, by field, may be a count that states what its units are
-    worth. In the bookstore's tables, which have a title and a topic, the cost is the price."""
-    if not {"price", "stock"} <= columns.keys() or {"title", "topic"} <= {*map(key_of, header)}:
-        return False
-    stock = words_of(columns["stock"])
-    is_count = _COUNTED.fullmatch(stock) and not (stock == "count" and "title" in columns)
-    return bool(is_count) or price_role(columns["price"]) == "cost"
 
 
 def is_ours(header: Sequence[str]) -> bool:

@@ -50,6 +50,7 @@ class Unused:
             for at, name in enumerate(sheet.header)
             if at not in sheet.used and any(map(str.strip, sheet.distinct(at)))
         }
+        sheet.report.unread_capacity = left.get(sheet.keys.get("capacity", -1), "")
         names = [
             f"{name[:_MAX_NAME] or f'column {at + 1}'!r}{_hint(sheet, at)}"
             for at, name in left.items()

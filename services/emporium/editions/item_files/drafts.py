@@ -51,6 +51,7 @@ class ItemFile:
     invalid: dict[int, CellError] = field(default_factory=dict)  # by line
     exported: dict[int, ExportCells] = field(default_factory=dict)  # by line
     may_be_valuation: bool = False  # the prices may be the values of a count, such as costs
+    unread_capacity: str = ""  # the name of a column `Capacity` whose values were not used
 
     def summary(self) -> list[str]:
         """The report for the user."""

@@ -33,7 +33,12 @@ from emporium.editions.item_files import (
     shopify,
     woocommerce,
 )
-from emporium.editions.item_files._quantities import DuplicateError, Stocks
+from emporium.editions.item_files._quantities import (
+    DuplicateError,
+    Stocks,
+    capacity_of,
+    repeated_lines,
+)
 from emporium.editions.item_files._unused import Unused
 from emporium.editions.item_files.columns import fields_in
 from emporium.editions.item_files.drafts import (
@@ -105,7 +110,7 @@ def _parse(text: str, name: str, options: ReadOptions, unused: Unused) -> ItemFi
     if currency := _currency.warning(drafts, options.price_decimals):
         report.warnings[currency] = []
     if report.invalid and not (options.skip_invalid and (report.items or report.inactive)):
-        raise FileError("\n".join(filter(None, (_rejection(report), currency))))
+        raise FileError("\n".join(filter(None, (_rejection(report, options), currency))))
     if not report.items and not (options.is_import and report.inactive):
         causes = f" (skipped: {', '.join(report.skipped)})" if report.skipped else ""
         raise FileError(f"{name}: no items found{causes}")
@@ -118,9 +123,13 @@ def _parse(text: str, name: str, options: ReadOptions, unused: Unused) -> ItemFi
     return report
 
 
-def _rejection(report: ItemFile) -> str:
+def _rejection(report: ItemFile, options: ReadOptions) -> str:
     count, valid = len(report.invalid), len(report.items)
     total = f"{count:,} invalid row{'s' * (count > 1)}"
+    if options.stock_use == "set" and (repeated := repeated_lines(report)):
+        total += "; put each item's total in one row"
+        if "price" not in report.columns or report.may_be_valuation:
+            valid -= len(repeated - report.invalid.keys())  # they have nothing else to import
     if valid:
         total += f"; --skip-invalid loads the {valid:,} valid item{'s' * (valid > 1)}"
     lines = [*_invalid_rows.messages(report.name, report.invalid), total]
@@ -285,7 +294,7 @@ def _attributes(draft: Draft, mark: str) -> ItemAttributes | None:
     values: dict[str, Any] = {}
     for each, cell in draft.attributes:
         if each.name == "capacity" and cell.text.strip():
-            values[each.name] = amounts.stock_of(cell, mark)
+            values[each.name] = capacity_of(cell, mark)
             continue
         try:
             if (text := cell.text.strip()) and (value := each.kind.parse(text)) != each.default:

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES
 from emporium.editions.item_files._column_names import is_nonzero, unknown_words
 from emporium.editions.item_files._foreign_columns import foreign_columns
-from emporium.editions.item_files._stock_columns import StockColumns, may_be_valuation
+from emporium.editions.item_files._stock_columns import StockColumns
 from emporium.editions.item_files._workbook_script import MAX_ROWS
 from emporium.editions.item_files.amounts import could_be_one_number, readings
 from emporium.editions.item_files.columns import (
@@ -133,7 +133,8 @@ class Sheet:
         ):
             self.used.add(held)
         if "price" not in self.options.columns:
-            self.report.may_be_valuation = may_be_valuation(self.header, self.report.columns)
+            stated = {field: self.fields[field] for field in self.report.columns}
+            self.report.may_be_valuation = columns.may_be_valuation(stated)
             if doubt := self._doubt_about_price():
                 self.report.warnings[doubt] = []
 
