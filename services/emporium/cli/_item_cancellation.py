@@ -90,19 +90,19 @@ class ItemCancellation:
         return sorted(found, key=lambda each: (not each.earlier, each.cancelled_at, each.order))
 
     def _reductions(self) -> Iterator[tuple[Order, int]]:
-        """The orders that have lost units of the items, and by how much their totals fell."""
+        """The orders whose amount for the items fell, and by how much their totals fell."""
         known = {each.number: each for each in self._orders}
         cancelled = [each for each in self._orders if each.state == CANCELLED]
         for done, order in enumerate(cancelled):
             self._progress(f"Listing the refunds: {done:,} of {len(cancelled):,} orders")
-            units, amount = self._removal(order).units, order.total
+            lost, amount = self._removal(order).amount, order.total
             if number := _successor(order):
                 if number not in known:
                     page = scan(self._store, {"after": number - 1, "limit": _SUCCESSORS})
                     known |= {n["number"]: order_from(n) for n in islice(page, _SUCCESSORS)}
-                units -= self._removal(known[number]).units
+                lost -= self._removal(known[number]).amount
                 amount -= known[number].total
-            if units > 0 and amount > 0:
+            if lost > 0 and amount > 0:
                 yield order, amount
 
     def _list(self, after: int = 0) -> list[Order]:

@@ -142,7 +142,12 @@ def _report(
     if isinstance(outcome, Refused):
         if outcome.price is not None:  # the store's message is in cents
             price = format_price(outcome.price, decimals)
-            raise LocalError(f"item {outcome.item}: the price is now {price}")
+            rule = (
+                "an existing line keeps its price, and cannot grow after a price change;"
+                " buy more units in a separate order"
+            )
+            hint = rule if vars(arguments).get("replaces") else ""
+            raise LocalError(f"item {outcome.item}: the price is now {price}", hint)
         hint = "pass --customer ID" if outcome.reason == "customer_required" else ""
         raise LocalError(outcome.detail, hint or token_hint(outcome.detail, arguments))
     print_order(console, outcome, as_json=arguments.json, decimals=decimals)

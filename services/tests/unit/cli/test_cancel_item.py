@@ -162,6 +162,20 @@ def test_a_transfer_or_an_even_swap_is_no_refund(shop, run):
     assert refunds(run("cancel-item show --yes --json")) == {1: 3000, 3: 6000}
 
 
+def test_an_exchange_for_a_cheaper_named_item_is_a_refund(shop, run):
+    """The number of units stays the same."""
+    shop.place_order({"cap": 2}, replaces=shop.place_order({"show": 2}).number)
+    assert refunds(run("cancel-item show cap --yes --json")) == {1: 5000, 2: 1000}
+
+
+def test_a_line_that_cannot_grow_gets_advice(shop, run):
+    """The new price alone would explain nothing, because the buyer has offered it."""
+    shop.place_order({"show": 2})
+    shop.change("show", price=3500)
+    assert "separate order" in run("buy show:3@35.00 --replaces 1", 1)
+    assert "separate order" not in run("buy show:3@30.00", 1)
+
+
 @pytest.mark.acceptance
 @pytest.mark.parametrize("mode", ["", "--holds-only"])
 @pytest.mark.parametrize("lines", [{"show": 2}, BOTH])
