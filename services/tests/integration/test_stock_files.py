@@ -74,6 +74,7 @@ def shop(root, capsys):
         ("sku,stock,counted,price\nmug~,7,7,4", "", {"mug": (1000, 7)}),
         ("sku,qty,retail price,value\nmug~,7,12,84", "", {"mug": (1200, 7)}),
         ("sku,qty,price,cost,value\nmug~,7,12,4,28", "", {"mug": (1200, 7)}),
+        ("sku,Counted\nmug~,7", "", {"mug": (1000, 7)}),
         ("sku,restock\nmug~,7", "--column stock=restock", {"mug": (1000, 7)}),
         ("sku,stock,cost\nlamp~,7,4", "", {"lamp": (400, 7)}),
         ("sku,stock,cost\nMUG~,7,4\ntea~,3,4", "--skip-invalid", {"tea": (1000, 3)}),
@@ -112,7 +113,7 @@ def test_a_count_sets_only_the_stock(shop, text, options, changed):
         ("sku,On hand,Counted\nmug~,9,7", "--set-stock", "Counted"),
         ("sku,qty\ntea~,4\ntea~,26", "--set-stock --skip-invalid", "tea~"),
         ("sku,qty\nmug~,7\nlamp~,2\nrug~,1", "--set-stock", "lamp~ rug~"),
-        ("sku,counted\nmug~,7", "--set-stock", "stock=NAME"),
+        ("sku,left\nmug~,7", "--set-stock", "stock=NAME"),
         ("sku,qty,price\nmug~,7,1\nlamp~,2,1", "--add-stock", "lamp~"),
         ("sku,qty\nmug~,7\ntea~,-2", "--add-stock", "file:3"),
         ("sku,qty\nmug~,7\ntea~,2000000\nroom,1", "--add-stock", "file:3 file:4"),
@@ -171,6 +172,16 @@ def test_a_delivery_is_added_once(shop):
     assert shop.items() == {"mug": (1000, 12), "tea": (1000, 52)}
 
 
+def test_an_edited_delivery_adds_no_item_twice(shop):
+    """It could also be a new delivery in the same file, so the skipped items are an error."""
+    shop.load("sku,qty\nmug~,10", "--add-stock")
+    assert "mug~" in shop.load("sku,qty\nmug~,10\ntea~,5", "--add-stock", code=1)
+    error = shop.load("sku,qty\nmug~,10\ntea~,6", "--add-stock", code=1)
+    assert "tea~" in error
+    assert "Wrote" not in error
+    assert shop.items() == {"mug": (1000, 20), "tea": (1000, 45)}
+
+
 def test_an_interrupted_delivery_adds_only_the_rest(shop, monkeypatch):
     """The response to its first write is lost."""
     text, change = "sku,qty\nmug~,1\ntea~,12", Client.change_items
@@ -181,8 +192,8 @@ def test_an_interrupted_delivery_adds_only_the_rest(shop, monkeypatch):
 
     with monkeypatch.context() as patch:
         patch.setattr(Client, "change_items", interrupted)
-        shop.load(text, "--add-stock", code=130)
-    assert '"updated": 1' in shop.load(text, "--add-stock --json")
+        shop.load(text, "--add-stock --delivery 9", code=130)
+    assert '"updated": 1' in shop.load(text, "--add-stock --delivery 9 --json")
     assert shop.items() == {"mug": (1000, 11), "tea": (1000, 52)}
 
 

@@ -13,18 +13,20 @@ from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
 from http import HTTPStatus
+from pathlib import Path
 
 from emporium.admin._importing.counts import UnknownIds, reject
 from emporium.admin._importing.import_plan import ImportPlan, ItemWrite
 from emporium.client.http_client import Client, ReadItem, RejectedError
 from emporium.contracts.catalog_requests import MOST_STOCK
 from emporium.contracts.limits import QUANTITY_LIMIT
-from emporium.editions.item_files.drafts import MAX_LINES_SHOWN, ItemFile
+from emporium.editions.item_files.drafts import ItemFile
 from emporium.local.errors import LocalError
 
 
 class Delivery:
-    """Like `ItemImport`. Without a `name`, the delivery is named after its ids and quantities."""
+    """Like `ItemImport`. Without a `name`, the delivery is named after its file, because a
+    correction can change any of its content."""
 
     def __init__(
         self, client: Client, file: ItemFile, name: str = "", *, skip_invalid: bool = False
@@ -33,7 +35,7 @@ class Delivery:
         self._units: Counter[str] = Counter()
         for each in file.items:
             self._units[each.item] += each.stock
-        self.name = name or _digest(sorted((+self._units).items()))[:12]
+        self.name, self._is_named = name or Path(file.name).stem, bool(name)
         self.written: list[ItemWrite] = []
 
     def plan(self) -> ImportPlan:
@@ -67,38 +69,40 @@ class Delivery:
         return {each.item: each for each in self._client.items()}
 
     def apply(self, plan: ImportPlan, progress: Callable[[int, int], None]) -> None:
-        """Add what is missing. Raises StoreError, and LocalError if nothing was missing or an item
-        got another quantity under this name."""
-        conflicts = []
-        for done, write in enumerate(plan.writes, 1):
+        """Add what is missing. Raises StoreError, and LocalError if the other items may belong to
+        a new delivery that reuses the name."""
+        repeated, conflicts = [], []
+        for write in plan.writes:
             try:
-                self._add(write)
+                if self._add(write):
+                    progress(len(self.written), len(plan.writes))
+                else:
+                    repeated.append(write.item)
             except RejectedError as error:
                 if error.status != HTTPStatus.UNPROCESSABLE_ENTITY:
                     raise
                 conflicts.append(write.item)
-            progress(done, len(plan.writes))
-        if conflicts:
-            more = " and others" if conflicts[MAX_LINES_SHOWN:] else ""
+        if conflicts or (repeated and not (self._is_named and self.written)):
+            lines = [f"delivery {self.name!r} has already added these items, so they are unchanged"]
+            for kind, items in (("the same", repeated), ("another", conflicts)):
+                if items:
+                    lines.append(f"with {kind} quantity: {', '.join(items)}")
             raise LocalError(
-                f"delivery {self.name} has already added other quantities of"
-                f" {', '.join(conflicts[:MAX_LINES_SHOWN])}{more}, so they are unchanged",
-                "check the stock of the file's items, and correct it with `emporium restock`",
-            )
-        if plan.writes and not self.written:
-            raise LocalError(
-                f"delivery {self.name} has already been added; nothing was written",
-                "if the same goods have arrived again, pass a new name with --delivery NAME",
+                "\n  ".join(lines),
+                "if they have arrived again, import only their rows with a new --delivery NAME; to"
+                " correct a quantity, pass the difference to `emporium restock`",
             )
 
-    def _add(self, write: ItemWrite) -> None:
+    def _add(self, write: ItemWrite) -> bool:
+        """Returns False if an earlier run has added the item."""
         key = f"delivery-{_digest([self.name, write.item])}"
         [result] = self._client.change_items([write.request()], key)
         # A repeated write has its original index, which can be higher than today's after a restore.
         index, planned = result.commit_index, write.before.commit_index if write.before else 0
-        if planned < index <= self._client.lookup(write.item).commit_index:
+        if is_new := planned < index <= self._client.lookup(write.item).commit_index:
             before = replace(result, stock=result.stock - self._units[write.item])
             self.written.append(ItemWrite(write.item, {"stock": result.stock}, before))
+        return is_new
 
 
 def _digest(value: object) -> str:

@@ -116,8 +116,8 @@ class StockColumns:
         """An invalid or negative count does not rule out a location's column."""
         keys = " ".join(synonyms["stock"]).split()
         if self._options.stock is None and not self._named(lambda name: key_of(name) in keys):
-            self._choose(self._quantities(LOCAL_STOCK))
-            if not self._chosen.keys() & {"stock", "capacity"} and not self._quantities(_COUNTED):
+            self._choose(self._quantities(LOCAL_STOCK, _COUNTED))
+            if not self._chosen.keys() & {"stock", "capacity"}:
                 for at in self._quantities(_DELIVERED):
                     advice = "pass --add-stock instead of --set-stock"
                     raise ValueError(f"{self._header[at]!r} is a delivery; {advice}")
