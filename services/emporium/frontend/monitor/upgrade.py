@@ -24,8 +24,9 @@ class Upgrade:
     supported: Callable[[], Mapping[str, int]]
 
     def level(self) -> int | None:
-        """The store's feature level, or None if no catalog replica is reachable."""
-        return max(self._applied_levels("catalog"), default=None)
+        """The store's feature level, or None if no reachable catalog replica knows it yet."""
+        started = (each for each in self.cluster.heartbeats("catalog") if each.commit)
+        return max(map(levels.of_heartbeat, started), default=None)
 
     def blockers(self) -> LevelChecked:
         """The processes that prevent raising the level. Raises ServiceError."""
