@@ -15,6 +15,7 @@ from emporium.admin._importing.earlier_sales import (
     overfull,
     sales_of,
 )
+from emporium.admin._importing.rule_changes import retitled
 from emporium.cli.console import Console
 from emporium.client.catalog import ReadItem, item_from
 from emporium.client.http_client import Client, RejectedError, StoreError
@@ -38,10 +39,7 @@ def edit(store: Client, name: str, fields: Mapping[str, Any], *, deduct: bool) -
     flags = {each: {"item": each, DEDUCT: True} for each in uses if deduct}
     notices = [effect.notice(room | flags.get(each, {})) for each, room in rooms.items()]
     if fields["title"] is not None and _may_retitle_orders(store, name, fields["title"]):
-        notices.append(
-            f"any existing orders of {name} now show the new title; if this is a new event, change"
-            " the title back, and give the event a new ID with `emporium add-item`"
-        )
+        notices.append(retitled(name))
     if deduct:
         given = {field: value for field, value in fields.items() if value is not None}
         item = store.change_items([given | {"item": name}, *flags.values()])[0]

@@ -1,34 +1,36 @@
-"""The question before an import that may put sold units back on sale."""
+"""The question before an import that may put sold units back on sale, or set wrong prices."""
 
 from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
-from contextlib import suppress
 
-from emporium.admin._importing.earlier_sales import sales_of
-from emporium.admin._importing.import_plan import ItemWrite
+from emporium.admin._importing.writes import ImportPlan
 from emporium.cli._confirmation import require_yes
 from emporium.cli.console import Console
-from emporium.client.http_client import Client, StoreError
+from emporium.contracts.prices import format_price
 from emporium.editions.item_files.drafts import MAX_LINES_SHOWN
 
 
-def confirm(store: Client, writes: Sequence[ItemWrite], status: Console) -> None:
-    """Show the writes and ask, if on a terminal. Raises CommandLineError without a `yes`."""
-    streams = (sys.stdin, sys.stdout, status.stream)
-    if not writes or not all(each and each.isatty() for each in streams):
-        return
-    shown, sold = writes[:MAX_LINES_SHOWN], {}
-    with suppress(StoreError):
-        for entry in sales_of(store, [each.item for each in shown]):
-            sold[entry["item"]["item"]] = str(entry["sold"])
-    rows = [
-        (item, sold.get(item, "unknown"), str(before.stock), str(values["stock"]))
-        for item, values, before in shown
+def review(plan: ImportPlan, status: Console, decimals: int, *, asks: bool) -> None:
+    """Show the risky changes. Raises CommandLineError if staff on a terminal decline them."""
+    units = [["-" if cell is None else str(cell) for cell in each] for each in plan.returning]
+    prices = [
+        [item, format_price(before.price, decimals), format_price(values["price"], decimals)]
+        for item, values, before in plan.repriced
         if before
     ]
-    status.table(("item", "sold", "stock now", "new stock"), rows)
-    if more := len(writes) - len(shown):
+    _show(status, ("item", "sold or held", "stock now", "new stock", "new total"), units)
+    _show(status, ("item", "price now", "new price"), prices)
+    risks = ["A total above the units that really exist will oversell."] if units else []
+    risks += ["Customers will pay the new prices."] if prices else []
+    streams = (sys.stdin, sys.stdout, status.stream)
+    if risks and asks and all(each and each.isatty() for each in streams):
+        require_yes(status, "import", " ".join(risks))
+
+
+def _show(status: Console, head: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
+    if rows:
+        status.table(head, rows[:MAX_LINES_SHOWN])
+    if (more := len(rows) - MAX_LINES_SHOWN) > 0:
         status.line(f"  and {more:,} more; --dry-run --json lists all changes")
-    require_yes(status, "import", "If the file predates these sales, their units will sell twice.")

@@ -12,10 +12,10 @@ from typing import Any
 
 from emporium.admin._importing.delivery import Delivery
 from emporium.admin._importing.earlier_sales import DEDUCT
-from emporium.admin._importing.import_plan import ImportPlan, ItemWrite
+from emporium.admin._importing.import_plan import ImportPlan, ItemWrite, stock_is_capacity
 from emporium.admin._importing.item_import import ItemImport
 from emporium.cli._amounts import decimals_of
-from emporium.cli._returning_units import confirm
+from emporium.cli._returning_units import review
 from emporium.cli.console import Console
 from emporium.cli.item_files import add_item_options, read_item_file
 from emporium.cli.options import Commands, add_json
@@ -28,6 +28,8 @@ from emporium.local.errors import CommandLineError, LocalError
 
 RETRY_S = 60.0
 MAX_SHOWN = 20
+_STOCK_OPTIONS = "see --set-stock for a count, or --add-stock for a delivery"
+_FINALIZE = "to set capacities, run `emporium upgrade finalize` and import the file again"
 
 
 def register(commands: Commands) -> None:
@@ -60,10 +62,12 @@ def register(commands: Commands) -> None:
         type=nonempty_text,
         metavar="NAME",
         help="unique name of the delivery for --add-stock, such as its supplier and note number"
-        " (default: derived from its ids and quantities)",
+        " (default: the file's name without its extension)",
     )
     parser.add_argument(
-        "--yes", action="store_true", help="do not ask on a terminal before sold units may return"
+        "--yes",
+        action="store_true",
+        help="do not ask on a terminal before risky stock or price changes",
     )
     parser.add_argument(
         "--deduct",
@@ -102,10 +106,18 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
             _check_level(plan, level)
         finally:
             status.progress("")
+        lacks_capacities = not capacities and stock_is_capacity(file)
+        if lacks_capacities and plan.returning and "stock" not in dict(arguments.column):
+            raise LocalError(
+                f"at feature level {level}, a capacity is read as the stock, so the sold units of"
+                f" {plan.returning[0].item} would be sold again; nothing was written",
+                f"{_FINALIZE}; if the column counts only unsold units, pass --column"
+                f" stock={shlex.quote(file.columns['stock'])}",
+            )
         file.warnings.update(plan.warnings)
         status.line("\n".join(file.summary()))
-        if not (arguments.dry_run or vars(arguments).get("yes")):
-            confirm(store, plan.returning, status)
+        asks = not (arguments.dry_run or vars(arguments).get("yes"))
+        review(plan, status, decimals, asks=asks)
         writes = plan.writes if arguments.dry_run else _apply(job, plan, status)
     created = sum(each.before is None for each in writes)
     unlisted = {each.item for each in writes if [*each.values] == [DEDUCT]}
@@ -130,7 +142,8 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
         warnings = [{"text": text, "lines": lines} for text, lines in file.warnings.items()]
         console.line(json.dumps(summary | {"warnings": warnings, "changes": changes}))
     else:
-        _print_summary(console, summary, writes, decimals)
+        advice = _FINALIZE if lacks_capacities else _STOCK_OPTIONS
+        _print_summary(console, summary, writes, decimals, advice)
     return 0
 
 
@@ -208,7 +221,11 @@ def _progress(status: Console) -> Callable[[int, int], None]:
 
 
 def _print_summary(
-    console: Console, summary: dict[str, Any], writes: Sequence[ItemWrite], decimals: int
+    console: Console,
+    summary: dict[str, Any],
+    writes: Sequence[ItemWrite],
+    decimals: int,
+    stock_advice: str,
 ) -> None:
     if summary["dry_run"]:
         shown = writes[:MAX_SHOWN]
@@ -223,15 +240,9 @@ def _print_summary(
     if fields := Counter(name for each in writes if each.before for name in each.values):
         console.line(f"  updates: {', '.join(f'{name} ({n:,})' for name, n in fields.items())}")
     if count := summary["stock_kept"]:
-        options = "see --set-stock for a count, or --add-stock for a delivery"
-        console.line(f"  stock differs from the file and is kept: {count:,} ({options})")
-    if name := summary.get("delivery"):
-        if summary["dry_run"]:
-            console.line(f"  not checked: whether delivery {name} has already been added")
-        else:
-            console.line(
-                f"  to add forgotten rows to this file, pass --delivery {shlex.quote(name)}"
-            )
+        console.line(f"  stock differs from the file and is kept: {count:,} ({stock_advice})")
+    if summary["dry_run"] and (name := summary.get("delivery")):
+        console.line(f"  not checked: whether delivery {name} has already been added")
     if count := summary.get("added_earlier"):
         console.line(f"  already added by an earlier run of this delivery: {count:,}")
     if count := summary["not_in_file"]:

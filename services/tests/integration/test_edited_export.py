@@ -19,7 +19,6 @@ from emporium.local.launcher import Launcher
 from tests.support.up_process import Up, config_text
 
 TOPICS = (f"t{number}" for number in count())
-GARBLED = ({"title": "?? 5"}, {"title": "05/03/26"})
 
 
 @pytest.fixture(scope="module")
@@ -101,16 +100,15 @@ def test_only_edited_cells_are_applied(shop, without):
 
 def test_all_conflicts_are_listed(shop):
     """The same edit in both places is no conflict."""
-    same, priced, sold, held, corrupt, moved, erased, scaled, converted = map(shop.add, "abcdefghi")
+    same, priced, sold, held, corrupt, moved, erased = map(shop.add, "abcdefg")
     rows = shop.export()
     shop.client.change_items([{"item": same, "price": 700}, {"item": priced, "price": 600}])
     shop.client.buy(sold, 1)
     for row in rows.values():
         row["price"] = "7"
-    rows[sold]["stock"], rows[held]["held"], rows[scaled]["price"] = "20", "2", "500"
+    rows[sold]["stock"], rows[held]["held"] = "20", "2"
     rows[corrupt]["exported"] = rows[corrupt]["exported"].replace("-10-", "-11-", 1)
     rows[moved]["exported"], rows[erased]["exported"] = rows[same]["exported"], ""
-    rows[converted]["id"] = "03:00:00 PM"
     with pytest.raises(LocalError) as error:
         shop.job().plan()
     assert [each for each in rows if each not in str(error.value)] == [same]
@@ -142,12 +140,10 @@ def test_a_copied_row_creates_an_item_once(shop, without):
     assert shop.load() == {}
 
 
-@pytest.mark.parametrize(
-    "cells", [{"stock": "11"}, {"stock": ""}, {"title": ""}, {"on_sale": ""}, *GARBLED]
-)
+@pytest.mark.parametrize("cells", [{"stock": "11"}, {"stock": ""}, {"title": ""}, {"on_sale": ""}])
 def test_an_edit_without_effect_has_a_warning(shop, cells):
-    """A spreadsheet can lose the letters of a title, or read it as a date."""
-    mug = shop.add("mug", title="日本 5")
+    """An empty cell keeps the value, and a stock needs the option."""
+    mug = shop.add("mug")
     rows = shop.export()
     assert not shop.job(set_stock=False).plan().warnings
     rows[mug] |= cells
@@ -184,7 +180,7 @@ def test_a_number_has_one_meaning_after_a_deduction(shop):
 
 
 def test_only_a_capacity_cell_resizes_a_room(shop):
-    """It needs no option, and only an export's emptied cell removes the capacity."""
+    """It needs no option, and an empty cell keeps the capacity."""
     seat = shop.add("seat", stock=100)
     shop.client.buy(seat, 15)
     assert any("overfull" in each for each in shop.job(f"sku,capacity\n{seat},9").plan().warnings)
@@ -198,8 +194,6 @@ def test_only_a_capacity_cell_resizes_a_room(shop):
     shop.export()[seat]["id"] = f"{seat}2"
     shop.load()
     assert (shop.load(), shop.stock(f"{seat}2")) == ({}, 80)
-    shop.export()[seat]["capacity"] = ""
-    assert (shop.load(), shop.load()) == ({seat: {"capacity": None}}, {})
 
 
 def test_rooms_are_swapped_in_one_step(shop, monkeypatch):

@@ -13,6 +13,7 @@ from typing import Final
 from emporium.client.catalog import ReadItem
 from emporium.contracts._spreadsheet import MONTHS, is_converted
 from emporium.editions.item_files.ids import ids_of
+from emporium.ledger._item_export import by_hash, parse_record
 
 _NUMBER: Final = re.compile(r"\d+(?:\.\d*)?(?:e-?\d{1,2})?", re.IGNORECASE)
 _MONTHS: Final = "jan feb mar apr may jun jul aug sep oct nov dec".split()
@@ -25,6 +26,7 @@ _SAVED_DATE: Final = re.compile(
     re.IGNORECASE,
 )
 _INSIGNIFICANT: Final = re.compile(r"^0+(?=\d+$)|(?<!\d)[._-]|[._-](?!\d)")
+_ID_OF_A_VALUE: Final = re.compile(r"\d+[.-][\d.-]*(?:[ap]m-)?(?:[0-9a-f]{10})?|TRUE|FALSE")
 _DIGITS: Final = 15  # that a spreadsheet keeps of a number
 
 
@@ -35,16 +37,23 @@ class ConvertedIds:
         self._numbers: dict[str, str] = {}
         self._dates: dict[tuple[int, ...], list[ReadItem]] = defaultdict(list)
         self._spellings: dict[str, str] = {}
+        self._unprotected: dict[str, str] = {}  # exported without an apostrophe
         for each in unlisted:
             self._spellings[_spelling(each.item)] = each.item
             if is_converted(each.item):
                 self._numbers |= dict.fromkeys(_saved_forms(each.item), each.item)
                 self._dates[_date_parts(each.item)].append(each)
+            elif not each.item.isdigit():
+                self._unprotected |= by_hash([each.item])
 
-    def original(self, new_id: str, title: str) -> str:
+    def original(self, new_id: str, title: str, record: str | None = None) -> str:
         """The id that a new id was converted from, or an empty string. `title` is empty if the file
-        has none. A date matches by its parts, which says so little that titles must not differ."""
+        has none. A date matches by its parts, which says so little that titles must not differ.
+        An export's `record` reveals the conversions that depend on the language, as of 3pm."""
         if found := self._numbers.get(new_id) or self._spellings.get(_spelling(new_id)):
+            return found
+        row = _ID_OF_A_VALUE.fullmatch(new_id) and parse_record(record or "")
+        if row and (found := row.owner(self._unprotected)):
             return found
         if not (date := _SAVED_DATE.fullmatch(new_id)):
             return ""

@@ -1,4 +1,4 @@
-"""Keeps a count of the stock from changing prices or duplicating items."""
+"""Keeps a file from duplicating items, and a count of the stock from changing prices."""
 
 from __future__ import annotations
 
@@ -27,19 +27,21 @@ def reviewed(
     """The file and the `ids` of its rows, without the rows and values that must not be imported.
     Its invalid rows and the `warnings` name those. Raises LocalError."""
     split = repeated_lines(file)
-    unknown, column = UnknownIds(ids, stored), file.columns.get("price", "")
+    unknown, column = UnknownIds([*ids, *file.inactive], stored), file.columns.get("price", "")
     choice = f"if customers pay {column}, pass --column price={shlex.quote(column)}"
     is_count = set_stock and file.may_be_valuation
     items, sources, causes = {}, [], {}
     for name, item, source in zip(ids, file.items, file.sources, strict=True):
         line, given = source.line, list(source.given)
         if name not in stored:
-            is_namesake = set_stock and "id" not in file.columns and unknown.namesake(item.title)
-            if (
-                "price" not in given
-                or is_namesake
-                or (is_count and unknown.meant(name, item.title))
-            ):
+            title = item.title if "title" in given and not is_count else ""
+            record = file.exported[line].record if file.exported else None
+            meant = unknown.converted.original(name, title, record)
+            if is_count or (set_stock and "id" not in file.columns):
+                meant = meant or unknown.namesake(item.title)
+            if meant:
+                causes[line] = _duplicates(name, meant)
+            elif "price" not in given:
                 causes[line] = unknown.cause(name, item.title, "a new item needs a selling price")
             elif file.may_be_valuation:
                 warnings[f"the new item is sold at its {column}"].append(line)
@@ -79,21 +81,22 @@ class UnknownIds:
     def __init__(self, ids: Sequence[str], stored: Mapping[str, ReadItem]) -> None:
         has_unknown = any(name not in stored for name in ids)
         unlisted = [stored[name] for name in sorted(stored.keys() - ids)] if has_unknown else []
-        self._converted = ConvertedIds(unlisted)
+        self.converted = ConvertedIds(unlisted)
         self._by_title = {each.title.casefold(): each.item for each in unlisted}
 
     def namesake(self, title: str) -> str:
         """The id of an item with this title that the file does not list, or an empty string."""
         return self._by_title.get(title.casefold(), "")
 
-    def meant(self, name: str, title: str) -> str:
-        """The id of the item that the row would duplicate, or an empty string."""
-        return self._converted.original(name, "") or self.namesake(title)
-
     def cause(self, name: str, title: str, advice: str) -> str:
         """The error for the row. It has the `advice` only if the item seems to be new."""
-        if meant := self.meant(name, title):
-            advice = (
-                f"if the row means {meant}, give it that id; otherwise, use `emporium add-item`"
-            )
+        if meant := self.converted.original(name, "") or self.namesake(title):
+            return _duplicates(name, meant)
         return f"the store has no item {name}; {advice}"
+
+
+def _duplicates(name: str, meant: str) -> str:
+    return (
+        f"the store has no item {name}; if the row means {meant}, give it that id, formatted as"
+        " text; otherwise, use `emporium add-item`"
+    )

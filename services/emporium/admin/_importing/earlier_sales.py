@@ -23,6 +23,7 @@ class Forecast:
     moved: Counter[str] = field(default_factory=Counter)  # the change in what they need
     added: Counter[str] = field(default_factory=Counter)  # the change in what they lack
     kept: Counter[str] = field(default_factory=Counter)  # taken, and no longer needed
+    ordered: dict[str, int] = field(default_factory=dict)  # of each changed item that has orders
 
     @property
     def rooms(self) -> list[str]:
@@ -62,7 +63,8 @@ def forecast(client: Client, uses: Mapping[str, Mapping[str, int]]) -> Forecast:
     result = Forecast(level_of(client))
     for entry in sales_of(client, list(uses)):
         item = entry["item"]
-        ordered = entry["sold"] + item["held"]
+        if ordered := entry["sold"] + item["held"]:
+            result.ordered[item["item"]] = ordered
         before, after = (
             Counter({used: units * ordered for used, units in each.items()})
             for each in (item.get("uses", {}), uses[item["item"]])
@@ -96,6 +98,11 @@ def overfull(item: Mapping[str, Any]) -> str:
         f"{item['item']} is overfull by {occupied - capacity:,} (capacity {capacity:,}, occupied"
         f" {occupied:,}); it sells nothing until enough orders are cancelled or moved"
     )
+
+
+def is_room(item: ReadItem | None) -> bool:
+    """Whether the item exists and has a capacity."""
+    return getattr(item, "capacity", None) is not None
 
 
 def deducted(item: ReadItem) -> int:

@@ -8,28 +8,31 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from emporium.admin._importing.converted_ids import ConvertedIds
-from emporium.admin._importing.earlier_sales import deducted
+from emporium.admin._importing.earlier_sales import deducted, is_room
 from emporium.client.catalog import ReadItem
 from emporium.contracts._attribute_kinds import json_values
 from emporium.contracts._attributes import ITEM_ATTRIBUTES
 from emporium.contracts._spreadsheet import is_converted
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.limits import ITEM_ID
+from emporium.editions.item_files._draft import ExportCells
 from emporium.editions.item_files.amounts import readings
 from emporium.editions.item_files.drafts import ItemFile, ItemSource
 from emporium.ledger._item_export import (
     DEFAULTS,
     RECORD_COLUMN,
     RowRecord,
-    by_hash,
     fields_of,
     parse_record,
     supply_of,
 )
 
 _KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES}
+_TEXTS: Final = ("title", "topic")
 _NUMERIC: Final = re.compile(r"\W*\d[\W\d]*(?:[ap]m)?", re.IGNORECASE)
-_ID_OF_A_VALUE: Final = re.compile(r"[\d.-]+(?:[ap]m-)?(?:[0-9a-f]{10})?|TRUE|FALSE")
+_NOT_EDITED: Final = (
+    "{} is as exported, so the store keeps its later change; to undo that, edit a new export"
+)
 
 
 class Version(NamedTuple):
@@ -42,6 +45,8 @@ class Version(NamedTuple):
 
 
 Versions = Callable[[list[str]], Mapping[str, Version]]
+Supply = Callable[[ReadItem], int | None]
+"""An item's `supply_of`, if it is known. Unlike `Versions`, it is cheap for a whole catalog."""
 
 
 def version_of(item: ReadItem, ordered: int, revision: str = "", occupied: int = 0) -> Version:
@@ -63,26 +68,30 @@ class Edits:
         self._file, self._set_stock = file, set_stock
         self.values: dict[str, dict[str, Any]] = {}
         self.versions: Mapping[str, Version] = {}
+        self.rescaled: set[str] = set()  # their prices may have lost the decimal mark
         self.conflicts: list[tuple[int, str]] = []
         self.warnings: dict[str, list[int]] = defaultdict(list)
 
-    def compare(self, stored: Mapping[str, ReadItem], versions: Versions) -> None:
+    def compare(self, stored: Mapping[str, ReadItem], versions: Versions, supply: Supply) -> None:
         """Fill the attributes."""
         if not self._file.exported:
             return
         rows = {}
-        unlisted = by_hash(stored.keys() - {each.item for each in self._file.items})
         for item, source in zip(self._file.items, self._file.sources, strict=True):
             cells, before = self._file.exported[source.line], stored.get(item.item)
             record = parse_record(cells.record or "")
-            if record and _is_converted_id(original := record.owner(unlisted), item.item):
-                cause = "a spreadsheet seems to have converted the id; enter it again, as text"
-                self.conflicts.append((source.line, f"{original}: {cause}"))
-            elif not _names_agree(cells.name, item.item):
-                cause = f"the name is {cells.name!r}; make id and name equal, or empty the name"
-                self.conflicts.append((source.line, f"{item.item}: {cause}"))
+            if not _names_agree(cells.name, item.item):
+                cause = f"the name is {cells.name!r}; for a new item, put its id in both columns"
+                self.conflicts.append(
+                    (source.line, f"{item.item}: {cause}, or restore the old one")
+                )
             elif before and cells.record is not None:
-                rows[item.item] = self._row(item, source, record, before)
+                row = rows[item.item] = self._row(item, source, record, before)
+                if cells.stock and _is_restocked(row, before, supply):
+                    self.warnings[_NOT_EDITED.format("stock")].append(source.line)
+            elif not before and _has_two_sizes(item, cells, record):
+                cause = "stock and capacity differ; enter the size in one, and empty the other"
+                self.conflicts.append((source.line, f"{item.item}: {cause}"))
         self.versions = versions([name for name, row in rows.items() if row.edited])
         for name, row in rows.items():
             values = self.values[name] = {}
@@ -107,12 +116,7 @@ class Edits:
                     self.warnings[f"{name} is empty, so it is kept"].append(line)
             elif record.had(name, given[name]):
                 if not record.had(name, now[name]):
-                    self.warnings[
-                        f"{name} was not edited, so the store keeps its other value"
-                    ].append(line)
-            elif _is_garbled(now[name], given[name]):
-                cause = f"a spreadsheet seems to have converted the {name}, so it is kept"
-                self.warnings[f"{cause}; change it with `emporium edit-item`"].append(line)
+                    self.warnings[_NOT_EDITED.format(name)].append(line)
             else:
                 edited[name] = given[name]
         if item.stock != record.stock if "stock" in given else _differs(cells.stock, record.stock):
@@ -137,15 +141,21 @@ class Edits:
                 )
             return
         different.pop("stock", None)
-        if different.get("capacity", 0) is None and getattr(version.item, "uncounted_units", None):
-            yield "the capacity cannot be removed while the item is overfull"
         for name, new in different.items():
             if not row.record.had(name, now[name]):
                 yield f"{name} was edited, but has also changed in the store"
-            elif name == "price" and new in {100 * now[name], 1000 * now[name]}:
-                yield "the price seems to have lost its decimal mark; if not, use `emporium price`"
+            elif name == "capacity" and new is None:
+                command = f'emporium edit-item {version.item.item} --capacity ""'
+                yield f"an import never removes a capacity; restore the cell, or run `{command}`"
+            elif name in _TEXTS and _has_lost_letters(now[name], new):
+                yield f"the {name} has ? in place of letters; restore them, and save as UTF-8"
             else:
                 values[name] = _KINDS[name].to_json(new) if name in _KINDS else new
+                if name in _TEXTS and (is_converted(new) or _NUMERIC.fullmatch(new)):
+                    cause = f"the new {name} looks like a number or date; check that you typed it"
+                    self.warnings[cause].append(row.line)
+        if values.get("price") in {100 * now["price"], 1000 * now["price"]}:
+            self.rescaled.add(version.item.item)
         if "stock" in row.edited and (cause := self._merge_stock(row, row.record, version, values)):
             yield cause
 
@@ -157,7 +167,7 @@ class Edits:
         added, unsold = new - record.stock, item.stock + item.held
         if row.edited.get("capacity") is not None:
             self.warnings["the edited capacity overrides the edited stock"].append(row.line)
-        elif _fields(item)["capacity"] is not None or not record.had("capacity", None):
+        elif is_room(item) or not record.had("capacity", None):
             return "stock was edited, but the capacity determines it; edit the capacity instead"
         elif version.supply == record.supply + added or unsold == new + record.held:
             return ""  # it has been imported already
@@ -171,7 +181,9 @@ class Edits:
         elif item.stock != new:
             return (
                 f"stock was edited from {record.stock:,} to {new:,}, but the item has had sales or"
-                f" restocks since, and has {item.stock:,} now"
+                f" restocks since, and has {item.stock:,} now; {new:,} may include sold units, so"
+                f" count again, or run `emporium restock {item.item} {added}` if you meant a change"
+                f" of {added:+,} that has not been entered yet"
             )
         return ""
 
@@ -189,27 +201,24 @@ def _differs(cell: str, number: int) -> bool:
     return cell not in {"", str(number)} and number not in readings(cell).values()
 
 
-def _is_protected(text: str) -> bool:
-    """Whether the export has an apostrophe before the text, or it is a plain integer."""
-    return is_converted(text) or text.isdigit()
-
-
-def _is_converted_id(old: str, new: str) -> bool:
-    """What else a spreadsheet converts, such as 3pm, depends on its language."""
-    return bool(old and not _is_protected(old) and _ID_OF_A_VALUE.fullmatch(new))
-
-
-def _is_garbled(old: object, new: object) -> bool:
-    """Whether a text has been saved in an encoding that lacks its letters, or as a number."""
-    if not (isinstance(old, str) and isinstance(new, str)) or old == new:
+def _is_restocked(row: _Row, item: ReadItem, supply: Supply) -> bool:
+    """Whether an unedited stock hides a restock, such as a typo imported from the same file."""
+    if not row.record or "stock" in row.edited or is_room(item):
         return False
-    if _is_protected(old):
-        return False
-    if is_converted(new):  # such as TRUE for WAHR, or a date for "3. Mai"
-        return old.isalpha() if new.isalpha() else any(map(str.isdigit, old))
-    if _NUMERIC.fullmatch(old) and _NUMERIC.fullmatch(new):
-        digits, saved = (re.sub(r"\D", "", each).strip("0") for each in (old, new))
-        return digits == saved
+    if (units := supply(item)) is None:
+        return item.stock + item.held != row.record.stock + row.record.held
+    return units != row.record.supply
+
+
+def _has_two_sizes(item: InitialItem, cells: ExportCells, record: RowRecord | None) -> bool:
+    """Whether a new row has a capacity, and another stock that was not merely copied."""
+    capacity = fields_of(item)["capacity"]
+    is_copied = record and not _differs(cells.stock, record.stock)
+    return capacity is not None and _differs(cells.stock, capacity) and not is_copied
+
+
+def _has_lost_letters(old: str, new: str) -> bool:
+    """Whether a text has been saved in an encoding that lacks its letters."""
     if "?" not in new or old.isascii():
         return False
     kept, saved = (re.sub(r"[^ ->@-~]+", "?", each) for each in (old, new))

@@ -61,12 +61,16 @@ class ItemImport:
         """Compare the file with the store. Raises StoreError and LocalError."""
         supplied = cache(self._supplied)
 
-        def has_sales(item: ReadItem) -> bool:
+        def supply(item: ReadItem) -> int | None:
             units = supplied().get(item.item)
-            return units is None or item.stock + item.held < units + deducted(item)
+            return None if units is None else units + deducted(item)
+
+        def has_sales(item: ReadItem) -> bool:
+            units = supply(item)
+            return units is None or item.stock + item.held < units
 
         shortfall = partial(forecast, self._client)
-        plan = self._plan(self._stored(), has_sales=has_sales, shortfall=shortfall)
+        plan = self._plan(self._stored(), has_sales=has_sales, shortfall=shortfall, supply=supply)
         steps_of(plan.writes, plan.rooms)  # a dry run fails too
         return plan
 
@@ -74,11 +78,11 @@ class ItemImport:
         return {each.item: each for each in self._client.items()}
 
     def _supplied(self) -> dict[str, int]:
-        """Each item's first stock plus its restocks, as far as the store's audit responds."""
+        """The units that each item has received, as far as the store's audit responds."""
         units: dict[str, int] = {}
         with suppress(StoreError):
             for each in self._audited():
-                units[each["item"]] = each["first"] + each["restocked"]
+                units[each["item"]] = each["first"] + each["restocked"] + each.get("sold", 0)
         return units
 
     def _audited(self) -> Iterator[dict[str, Any]]:

@@ -1,4 +1,4 @@
-"""The warnings of an import about the sale rules that it changes."""
+"""The warnings of an import about the titles and sale rules that it changes."""
 
 from __future__ import annotations
 
@@ -14,10 +14,21 @@ CLOSES: Final = "the import closes a running sale"
 _OPENS: Final = "the import opens a sale"
 
 
+def retitled(name: str) -> str:
+    """The warning for a new title of an item that may have orders."""
+    return (
+        f"any existing orders of {name} show the new title too; if this is a new event, change the"
+        " title back, and give the event a new ID with `emporium add-item`"
+    )
+
+
 def rule_changes(
     before: ReadItem, values: Mapping[str, Any], has_sales: Callable[[ReadItem], bool]
 ) -> Iterator[str]:
-    """Warn if the sale opens or closes, a rule is dropped, or one changes after orders."""
+    """Warn if the sale opens or closes, a rule is dropped, or a rule or the title changes after
+    orders."""
+    if "title" in values and (before.held or has_sales(before)):
+        yield retitled("the item")
     changed = [each.name for each in ITEM_ATTRIBUTES if each.name in values]
     if not changed:
         return

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 
-from emporium.admin._importing.import_plan import ItemWrite
+from emporium.admin._importing.writes import ItemWrite
 from emporium.contracts.shop_limits import MAX_EDITED_ITEMS
 from emporium.local.errors import LocalError
 
@@ -17,8 +17,6 @@ def steps_of(writes: Sequence[ItemWrite], rooms: Collection[str]) -> list[Step]:
     """`rooms` are the items that have or get a capacity. Their changes come first, after the new
     items that they need, so that no sale opens before its room is right. Raises LocalError."""
     moves = list(_moves([each for each in writes if each.before], rooms))
-    # The plan cannot tell whether the store will reject the removal of a capacity.
-    moves.sort(key=lambda step: all(each.values.get("capacity", 0) is not None for each in step))
     moved = {each.item for step in moves for each in step}
     needed = {used for step in moves for each in step for used in each.values.get("uses") or ()}
     rest = sorted((each for each in writes if each.item not in moved), key=_rank)

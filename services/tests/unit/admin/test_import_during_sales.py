@@ -68,7 +68,7 @@ def test_warnings_precede_the_first_write(
     assert main(["import", str(path), "--set-stock", "--json", *dry_run]) == 0
     out, rest = capsys.readouterr()
     warnings = [each for each in json.loads(out)["warnings"] if each["lines"]]
-    assert [each["lines"] for each in warnings] == [raised, [4]]
+    assert sorted(each["lines"] for each in warnings) == [raised, [4]]
     assert all(each["text"] in (rest if dry_run else errors[0]) for each in warnings)
 
 

@@ -1,0 +1,52 @@
+"""What an import will write, and what staff must see first."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from emporium.client.catalog import ReadItem
+from emporium.contracts.limits import QUANTITY_LIMIT
+
+
+class ItemWrite(NamedTuple):
+    """The new values of an item. `before` is None for a new item."""
+
+    item: str
+    values: dict[str, Any]
+    before: ReadItem | None = None
+
+    def request(self) -> dict[str, Any]:
+        """The item in a batch request. Stock is sent as a difference where the API allows it, so
+        that units sold since the comparison do not return to the stock."""
+        fields = {"item": self.item, **self.values}
+        difference = fields["stock"] - self.before.stock if self.before and "stock" in fields else 0
+        if 0 < abs(difference) <= QUANTITY_LIMIT:
+            del fields["stock"]
+            fields["restock"] = difference
+        return fields
+
+
+class Returning(NamedTuple):
+    """An item whose sold units may be sold again. Unknown numbers are None."""
+
+    item: str
+    ordered: int | None  # sold or held before the import
+    stock: int
+    new_stock: int
+    new_total: int | None  # including the ordered units
+
+
+@dataclass(slots=True)
+class ImportPlan:
+    """The result of the comparison. `warnings` maps causes to lines of the file."""
+
+    writes: list[ItemWrite] = field(default_factory=list)
+    stock_kept: int = 0
+    not_in_file: int = 0
+    warnings: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
+    returning: list[Returning] = field(default_factory=list)
+    repriced: list[ItemWrite] = field(default_factory=list)  # possibly by accident
+    revisions: dict[str, str] = field(default_factory=dict)  # of the edited items of an export
+    rooms: set[str] = field(default_factory=set)  # the items that have or get a capacity
