@@ -14,7 +14,8 @@ from emporium.editions.item_files.drafts import MAX_LINES_SHOWN
 
 def review(plan: ImportPlan, status: Console, decimals: int, *, asks: bool) -> None:
     """Show the risky changes. Raises CommandLineError if staff on a terminal decline them."""
-    units = [["-" if cell is None else str(cell) for cell in each] for each in plan.returning]
+    numbers = ((x.item, x.ordered, x.stock, x.new_stock, x.new_total) for x in plan.returning)
+    units = [["-" if cell is None else str(cell) for cell in each] for each in numbers]
     prices = [
         [item, format_price(before.price, decimals), format_price(values["price"], decimals)]
         for item, values, before in plan.repriced
