@@ -172,6 +172,14 @@ def test_a_delivery_is_added_once(shop):
     assert shop.items() == {"mug": (1000, 12), "tea": (1000, 52)}
 
 
+def test_a_copy_of_a_delivery_needs_a_name(shop):
+    """Its file has another name than the first run, as after a second download."""
+    shop.load(text := "sku,qty\nmug~,10", "--add-stock --delivery original")
+    for _ in range(2):
+        assert "--delivery" in shop.load(text, "--add-stock", code=1)
+    assert shop.items()["mug"] == (1000, 20)
+
+
 def test_an_edited_delivery_adds_no_item_twice(shop):
     """It could also be a new delivery in the same file, so the skipped items are an error."""
     shop.load("sku,qty\nmug~,10", "--add-stock")
@@ -186,9 +194,11 @@ def test_an_interrupted_delivery_adds_only_the_rest(shop, monkeypatch):
     """The response to its first write is lost."""
     text, change = "sku,qty\nmug~,1\ntea~,12", Client.change_items
 
-    def interrupted(*arguments):
-        change(*arguments)
-        raise KeyboardInterrupt
+    def interrupted(client, items, key):
+        result = change(client, items, key)
+        if items[0]["restock"]:
+            raise KeyboardInterrupt
+        return result
 
     with monkeypatch.context() as patch:
         patch.setattr(Client, "change_items", interrupted)

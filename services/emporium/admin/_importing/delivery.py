@@ -71,6 +71,12 @@ class Delivery:
     def apply(self, plan: ImportPlan, progress: Callable[[int, int], None]) -> None:
         """Add what is missing. Raises StoreError, and LocalError if the other items may belong to
         a new delivery that reuses the name."""
+        if plan.writes and self._is_copy(plan) and not self._is_named:
+            raise LocalError(
+                "a delivery with another name had the same items and quantities; nothing was added",
+                "to complete that delivery, repeat its command; if the same goods have arrived"
+                " again, pass a new --delivery NAME",
+            )
         repeated, conflicts = [], []
         for write in plan.writes:
             try:
@@ -92,6 +98,17 @@ class Delivery:
                 "if they have arrived again, import only their rows with a new --delivery NAME; to"
                 " correct a quantity, pass the difference to `emporium restock`",
             )
+
+    def _is_copy(self, plan: ImportPlan) -> bool:
+        """Whether these quantities first came under another name. Two empty restocks record that:
+        the second is older than the first only if another name has used its key."""
+        rows = sorted((each.item, self._units[each.item]) for each in plan.writes)
+        nothing = [{"item": rows[0][0], "restock": 0}]
+        own, first = (
+            self._client.change_items(nothing, f"delivery-{_digest(each)}")[0].commit_index
+            for each in ([self.name, rows], [rows])
+        )
+        return first < own
 
     def _add(self, write: ItemWrite) -> bool:
         """Returns False if an earlier run has added the item."""
