@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 from http import HTTPStatus
+from itertools import combinations
 from typing import Final
 
 import yaml  # type: ignore[import-untyped]
@@ -349,9 +350,11 @@ def _schemas(sides: Sequence[str]) -> Document:
     found["CreatedItems"] |= {"type": "object", "properties": found["Item"]["properties"]}
     found["Problem"]["properties"]["type"]["enum"] = _problem_types()
     # Rules that a struct cannot express; the routes check them.
-    both = {name: {"type": "integer"} for name in ("stock", "restock")}
+    pairs = [_having(*pair) for pair in combinations(("stock", "restock", "capacity"), 2)]
     for name, count in (("ItemChange", 1), ("BatchedItemChange", 2)):
-        found[name] |= {"minProperties": count, "not": {"required": list(both), "properties": both}}
+        found[name] |= {"minProperties": count, "not": {"anyOf": pairs}}
+    neither = {"properties": {name: {"type": "null"} for name in ("stock", "capacity")}}
+    found["NewItem"]["not"] = {"anyOf": [neither, _having("stock", "capacity")]}
     # Outside `allOf`, openapi-typescript would read these options as "anything".
     present = [{"required": [name]} for name in CART_FIELDS if name != "lines"]
     found["SingleItemCart"]["allOf"] = [{"anyOf": present}]
@@ -366,6 +369,11 @@ def _schemas(sides: Sequence[str]) -> Document:
         _allow_nulls(found[name])
         _describe_defaults(found[name])
     return found
+
+
+def _having(*names: str) -> Document:
+    """Matches an object in which all these fields are integers."""
+    return {"required": list(names), "properties": {name: {"type": "integer"} for name in names}}
 
 
 def _problem_types() -> list[str]:

@@ -1,7 +1,12 @@
 """An item's capacity through the HTTP API."""
 
+from itertools import product
+
+import jsonschema
 import pytest
 
+from emporium.editions import find_edition
+from emporium.frontend.api import openapi
 from emporium.frontend.monitor.audit import ItemAudit
 from tests.support.frontend import TOKEN
 from tests.support.wired_frontend import WiredFrontend
@@ -81,3 +86,22 @@ def test_moved_holds_may_return_unless_the_room_stays_full_without_them(store):
 def test_the_audit_fails_a_full_room_that_has_stock(stock, good):
     """Its stock movements add up in both cases."""
     assert ItemAudit("hall", 3, stock, 3, 0, stock, capacity=3, occupied=3).good == good
+
+
+@pytest.mark.parametrize("schema", ["NewItem", "ItemChange"])
+def test_the_openapi_document_allows_the_same_quantities_as_the_route(store, schema):
+    """Each of the fields is absent, null or a number."""
+    schemas = openapi.document(find_edition("shop"))["components"]["schemas"]
+    validator = jsonschema.Draft202012Validator(
+        schemas[schema] | {"components": {"schemas": schemas}}
+    )
+    for number, values in enumerate(product(("absent", None, 1), repeat=2)):
+        fields = dict(zip(("stock", "capacity"), values, strict=True))
+        body = {"price": 1} | {name: value for name, value in fields.items() if value != "absent"}
+        route = "POST /v1/items"
+        if schema == "NewItem":
+            body["item"] = f"x{number}"
+        else:
+            send(store, route, item=f"x{number}", price=1, stock=1)
+            route = f"PATCH /v1/items/x{number}"
+        assert validator.is_valid(body) == ("status" not in send(store, route, **body))
