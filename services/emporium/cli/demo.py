@@ -32,7 +32,6 @@ OPTIONS = Options(
     during=100,
     healthy_s=30.0,
     takeover_s=15.0,
-    load_s=20.0,
     settle_s=15.0,
 )
 FAILBACK_S = 20.0

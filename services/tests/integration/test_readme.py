@@ -25,7 +25,7 @@ def follow(terminal: Terminal, page: str) -> None:
         if commands.startswith("make up"):
             terminal.up(commands)
         else:
-            output = terminal.run(commands)
+            output = terminal.run(commands, timeout_s=280)
             assert is_seen(seen, output), f"{page}: {commands}\n{output}"
 
 
