@@ -18,7 +18,7 @@ from msgspec.structs import replace
 
 from emporium.contracts._extended import LevelProbe
 from emporium.contracts._offers import ReadOffers
-from emporium.contracts._reports import ListNewest, ReadHistory, ReadSales
+from emporium.contracts._reports import ListNewest, ReadFigures, ReadHistory, ReadSales
 from emporium.contracts.cache_requests import CacheMiss, LookupCache, PutCache, SearchCache, Stored
 from emporium.contracts.catalog_requests import (
     AskDigest,
@@ -153,6 +153,7 @@ class FakeStore:
                 | ReadHistory()
                 | ListNewest()
                 | ReadOffers()
+                | ReadFigures()
             ):
                 return LevelTooLow(payload.min_level)
             case LookupCache() | SearchCache():

@@ -22,6 +22,7 @@ SHOWN: Final = frozenset(
         *(*_ITEM, *(each.name for each in ITEM_ATTRIBUTES), "if_revision"),
         *("price", "cost", "stock", "restock", "title", "topic"),
         *("lines", "quantity", "side", "type", "trade_type", "hold_seconds", "replaces"),
+        *("require_on_sale", "keep_deadline"),
         *("if_state", "id", "leader_id", "clients", "action", "target", "from", "to", "ms"),
         *("loss", "delay_ms", "duplicate", "cut", "disk_delay_ms"),
     )

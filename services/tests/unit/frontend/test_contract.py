@@ -33,6 +33,7 @@ from tests.support.frontend import OPERATOR, Frontend, make_frontend
 from tests.support.repository import package_modules
 from tests.support.sampling import sampled
 from tests.support.upgrading_frontend import finalized_frontend, upgrading_frontend
+from tests.support.wired_frontend import WiredFrontend
 
 KEY = "k" * 16
 PURCHASE = {"item": "1", "quantity": 1}
@@ -163,6 +164,7 @@ def of_carts_and_items(edition: str) -> None:
         ask(old.client, name, "customer=a")
     for item in ("1", "unknown"):
         shop.client.get(f"/v1/availability?items={item}")
+    ask(WiredFrontend(edition=edition).client, "exportItems")
     ask(shop.client, "showSales")
     ask(shop.client, "showSales", "items=unknown")
     shop.store.sales.append(CART)
