@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shutil
 import sys
 from collections.abc import Callable, Generator, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -19,8 +20,9 @@ import pytest
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
 from emporium_e2e import session as e2e
+from emporium_e2e._controllers.process import Fabric, fabric_of
 from emporium_e2e._s3 import Bucket, bucket_beside
-from emporium_e2e.cluster import CONTEXT, OWN, Cluster, build_release_images
+from emporium_e2e.cluster import CONTEXT, OUTPUT, OWN, Cluster, build_release_images
 from emporium_e2e.session import RunResult
 from emporium_e2e.settings import Settings, modes_of
 from emporium_e2e.steps import Steps, report
@@ -170,6 +172,17 @@ def bucket(cluster: Cluster, tmp_path: Path, request: pytest.FixtureRequest) -> 
     if cluster.kind != OWN or not available(kind):
         pytest.skip(f"requires the local cluster, and micromamba for {kind}")
     with bucket_beside(cluster, tmp_path / "s3", kind) as made:
+        yield made
+
+
+@pytest.fixture
+def fabric(cluster: Cluster, tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Fabric]:
+    """The place for real controllers. Their logs are kept in the run's output."""
+    if cluster.kind != OWN or not shutil.which("micromamba"):
+        pytest.skip("requires the local cluster, and micromamba for the controllers")
+    with fabric_of(
+        cluster, tmp_path / "fabric", OUTPUT / "controllers" / request.node.name
+    ) as made:
         yield made
 
 

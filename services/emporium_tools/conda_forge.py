@@ -1,7 +1,7 @@
 """Installs pinned binaries from conda-forge with micromamba, if the user has it.
 
-All of them are Go or Rust programs that need nothing else from their conda environment, so
-only the binaries are kept.
+Only the binaries are kept. Redis uses the system's OpenSSL 3, and the others are Go or Rust
+programs that need nothing else from their conda environment.
 """
 
 from __future__ import annotations
@@ -62,6 +62,10 @@ PACKAGES: Final = {
         Package("seaweedfs", "4.18", ("weed",)),
         Package("minio-server", "2025.01.20.14.49.07", ("minio",)),
         Package("garage", "2.2.0", ("garage",)),
+        Package("argocd-cli", "3.4.3", ("argocd",)),
+        Package("redis-server", "8.8.0", ("redis-server",)),
+        Package("traefik", "3.7.1", ("traefik",)),
+        Package("prometheus", "2.34.0", ("prometheus",)),
     )
     for binary in package.binaries
 }
