@@ -68,6 +68,7 @@ PROGRAMS = {
         Program("coredns", "github.com/coredns/coredns"),
         Program("local-path-provisioner", PROVISIONER, directory="controllers"),
         Program("network-policies", "./network-policies", directory="controllers"),
+        Program("cert-manager"),
         Program("helm", f"{HELM}/cmd/helm", HELM, f"{HELM}/internal/version.version"),
         Program("helm4", f"{HELM4}/cmd/helm", HELM4, f"{HELM4}/internal/version.version"),
         _tool("kubeconform", "github.com/yannh/kubeconform", "main.version"),
@@ -171,12 +172,17 @@ def _linked(binary: Path, name: str) -> Path:
 
 def _copy_openapi(folder: Path) -> None:
     """Copy Kubernetes' OpenAPI description (version 2) from the pinned module."""
-    command = [require_go(), "mod", "download", "-json", KUBERNETES]
-    listing = run(command, DOWNLOAD_S, cwd=PROGRAMS["kube"].folder).decode()
+    shutil.copy(module_directory("kube", KUBERNETES) / "api/openapi-spec/swagger.json", folder)
+
+
+def module_directory(program: str, module: str) -> Path:
+    """The files of a module that a program pins, downloaded at first use. Raises ToolError."""
+    command = [require_go(), "mod", "download", "-json", module]
+    listing = run(command, DOWNLOAD_S, cwd=PROGRAMS[program].folder).decode()
     found = re.search(r'"Dir": "([^"]+)"', listing)
     if found is None:
-        raise ToolError(f"`go mod download` did not report a directory for {KUBERNETES}")
-    shutil.copy(Path(found[1]) / "api/openapi-spec/swagger.json", folder)
+        raise ToolError(f"`go mod download` did not report a directory for {module}")
+    return Path(found[1])
 
 
 def require_go() -> str:
