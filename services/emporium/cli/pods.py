@@ -7,6 +7,8 @@ from pathlib import Path
 
 from emporium.admin._backup import pods
 from emporium.admin._backup.store_backup import check_target, read_store_backup
+from emporium.cli._selection import release
+from emporium.cli._selection.options import KUBERNETES, Use, declare
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, folder_of
 from emporium.local.errors import LocalError
@@ -46,24 +48,18 @@ def register(commands: Commands) -> None:
     )
     fetch.add_argument("file", metavar="FILE", type=Path, help="output file; it must not exist")
     fetch.set_defaults(run=run_fetch)
-    for parser in (pull, place):
-        parser.add_argument(
-            "--data", metavar="DIR", required=True, help="local data directory (required)"
-        )
     for parser in (pull, fetch, place):
-        parser.add_argument(
-            "-n", "--namespace", required=True, help="Kubernetes namespace of the store (required)"
-        )
-        parser.add_argument(
-            "--store",
-            metavar="NAME",
-            required=True,
-            help="prefix of the store's StatefulSet names, as in NAME-catalog (required)",
+        declare(
+            parser,
+            Use(writes=parser is place),
+            *(KUBERNETES if parser is fetch else ("data", *KUBERNETES)),
+            data={"required": True, "help": "local data directory (required)"},
+            namespace={"required": True, "help": "Kubernetes namespace of the store (required)"},
         )
 
 
 def _pods(arguments: argparse.Namespace, console: Console) -> pods.Pods:
-    return pods.Pods(arguments.namespace, arguments.store, progress=console.progress)
+    return release.find(arguments, console.progress)
 
 
 def run_pull(arguments: argparse.Namespace, console: Console) -> int:
@@ -98,16 +94,17 @@ def run_place(arguments: argparse.Namespace, console: Console) -> int:
     """Explain what would be stopped; with the confirmation, do it."""
     folder = folder_of(arguments)
     roles = pods.starting_states(folder)
+    store = _pods(arguments, console)
     if not arguments.accepted:
         console.line(
-            f"This would stop {' and '.join(roles)} in {arguments.namespace}/{arguments.store} and"
+            f"This would stop {' and '.join(roles)} in {store.namespace}/{store.store} and"
             f" restart from the data in {folder.root}. The old journals would be quarantined in"
             " their volumes."
         )
         console.line(f"Nothing was changed. To proceed, add {ACCEPT}.", "bold")
         return NOT_CONFIRMED
     try:
-        for line in pods.place(_pods(arguments, console), folder):
+        for line in pods.place(store, folder):
             console.progress("")
             console.line(f"  {line}")
     except LocalError as error:

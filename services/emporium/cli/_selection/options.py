@@ -1,0 +1,177 @@
+"""The options that choose a store."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import re
+import sys
+from dataclasses import dataclass
+from typing import Any, Final
+
+from emporium.admin._ca_option import VARIABLE as CA_VARIABLE
+from emporium.cli.console import Console
+from emporium.local.errors import CommandLineError, LocalError
+from emporium.local.folder import default_root
+from emporium.ops.config._store_variable import STORE_VARIABLE
+
+TITLE: Final = "store options"
+KUBERNETES: Final = ("namespace", "store")
+ROUTES: Final = ("data", "url", *KUBERNETES, "ca_file")
+ROLES: Final = ("read", "sell", "manage", "operator")
+"""The roles of tokens. Each includes the access of those before it."""
+TOKEN_VARIABLES: Final = tuple(f"EMPORIUM_{role.upper()}_TOKEN_FILE" for role in reversed(ROLES))
+
+
+@dataclass(frozen=True, slots=True)
+class Use:
+    """What a command does with its store."""
+
+    role: str = ""  # of the weakest sufficient token; empty if the command sends none
+    writes: bool = True
+    replaces_data: bool = False
+    unless: str = ""  # an option with which the command uses no store
+
+
+def declare(parser: argparse.ArgumentParser, use: Use, *names: str, **own: dict[str, Any]) -> None:
+    """Add the named options as one group. `own` overrides arguments of `add_argument` by name."""
+    group, table = parser.add_argument_group(TITLE), _table()
+    if use.replaces_data:
+        table["data"]["help"] = (
+            f"data directory of the store; required while ${STORE_VARIABLE} is set"
+            f" (default: {_default_directory()})"
+        )
+    for name in names:
+        details = table[name] | own.get(name, {})
+        group.add_argument(*details.pop("short", ()), flag(name), **details)
+    parser.set_defaults(store_use=use)
+
+
+def add_routes(parser: argparse.ArgumentParser, role: str, **own: dict[str, Any]) -> None:
+    """Add the options of a command that calls routes with a token of this role, or with none."""
+    names = (*ROUTES, "token_file") if role else ROUTES
+    declare(parser, Use(role, writes=role in ROLES[1:]), *names, **own)
+
+
+ONE_URL: Final = {
+    "action": "store",
+    "default": "",
+    "help": "URL of a frontend (default: the store in the data directory)",
+}
+"""For the commands in which the last `--url` counts."""
+
+
+def flag(name: str) -> str:
+    """The long option for a destination."""
+    return f"--{name.replace('_', '-')}"
+
+
+def _table() -> dict[str, dict[str, Any]]:
+    return {
+        "data": {
+            "metavar": "DIR",
+            "default": "",
+            "help": f"data directory of the store (default: ${STORE_VARIABLE}, or"
+            f" {_default_directory()})",
+        },
+        "url": {
+            "action": "append",
+            "help": "URL of a frontend; repeatable for failover (default: the store in the data"
+            " directory)",
+        },
+        "frontends": {
+            "type": _addresses,
+            "metavar": "HOST:PORT,…",
+            "help": "frontend addresses of a running store, instead of --url (default: none)",
+        },
+        "namespace": {
+            "short": ["-n"],
+            "help": "Kubernetes namespace of the store, reached with kubectl (default: none)",
+        },
+        "store": {
+            "metavar": "NAME",
+            "help": "prefix of the store's StatefulSet names, as in NAME-catalog (default: the"
+            " only store in the namespace)",
+        },
+        "context": {
+            "metavar": "NAME",
+            "help": "kubeconfig context for --namespace (default: the current context)",
+        },
+        "ca_file": {
+            "metavar": "FILE",
+            "help": "PEM file with the CA that verifies the store; with it, only HTTPS is used"
+            f" (default: with --namespace, the store's CA; otherwise ${CA_VARIABLE}, or the public"
+            " CAs)",
+        },
+        "token_file": {
+            "metavar": "FILE",
+            "help": "file with the token to send (default: the data directory's operator token;"
+            " with --namespace, the weakest sufficient token in the store's Secret; with --url,"
+            f" the first of ${', $'.join(TOKEN_VARIABLES)})",
+        },
+    }
+
+
+def _default_directory() -> str:
+    try:
+        return str(default_root()).replace("%", "%%")
+    except LocalError:
+        return "none, because the home directory is unknown"
+
+
+def _addresses(text: str) -> list[str]:
+    """Checked, but as given: the scheme of HOST:PORT depends on `--ca-file`."""
+    from emporium.client.addresses import frontends  # noqa: PLC0415 (slow to import)
+
+    frontends(text)
+    return text.split(",")
+
+
+def use_of(arguments: argparse.Namespace) -> Use:
+    """What the command has declared. A program's own arguments may lack it."""
+    use: Use = vars(arguments).get("store_use", Use("manage"))
+    return use
+
+
+def given_urls(arguments: argparse.Namespace) -> list[str]:
+    """The values of `--url` or `--frontends`."""
+    urls = vars(arguments).get("url") or vars(arguments).get("frontends") or []
+    return [urls] if isinstance(urls, str) else urls
+
+
+def is_remote(arguments: argparse.Namespace) -> bool:
+    """Whether the store is at a URL or in a namespace. Raises CommandLineError for a conflict."""
+    given = vars(arguments)
+    for name in KUBERNETES:
+        if (value := given.get(name)) is None:
+            continue
+        if not value:  # an unset shell variable must not select another store
+            raise CommandLineError(f"{flag(name)} must not be empty")
+        if name != "context" and not re.fullmatch(r"[a-z0-9][a-z0-9.-]*", value):
+            raise CommandLineError(f"{flag(name)} {value!r} must be a name of a-z 0-9 . -")
+        if not given.get("namespace"):
+            raise CommandLineError(f"{flag(name)} needs --namespace")
+    remote = [flag(name) for name in ("url", "frontends", "namespace") if given.get(name)]
+    # --frontends overrides --data, and `pods` copies between a namespace and a directory.
+    local = given.get("data") and not given.get("frontends") and given.get("command") != "pods"
+    if len(chosen := [*remote, *(["--data"] if local else [])]) > 1:
+        raise CommandLineError(f"{' and '.join(chosen)} cannot be combined")
+    if given.get("ca_file") and not remote:
+        raise CommandLineError("--ca-file needs --url or --namespace")
+    return bool(remote)
+
+
+def apply_variable(arguments: argparse.Namespace) -> None:
+    """Take `--data` from the environment if no option chooses a store. Raises CommandLineError."""
+    given, use, directory = vars(arguments), use_of(arguments), os.environ.get(STORE_VARIABLE)
+    chosen = is_remote(arguments) or given.get("data") != "" or given.get(use.unless) is not None
+    if chosen or not directory:
+        return
+    if use.replaces_data:
+        raise CommandLineError(
+            f"this command replaces data, so it does not use {STORE_VARIABLE}={directory}",
+            "nothing was changed; name the store with --data DIR",
+        )
+    if use.writes:
+        Console(sys.stderr).line(f"Using {directory} from {STORE_VARIABLE}.", "dim")
+    arguments.data = directory
