@@ -9,12 +9,14 @@ from collections.abc import Iterator
 
 from emporium.admin._archive import program
 from emporium.admin._archive.bases import Retention
+from emporium.admin._archive.presence import has_lost_store
 from emporium.admin._archive.restore import occasionally, read_archive
 from emporium.admin._archive.source import CatalogLeader
 from emporium.admin._archive.verify import verify_archive
 from emporium.admin._backup.object_store import open_target
 from emporium.admin._backup.scratch import remove_abandoned, scratch_in
 from emporium.admin._backup.store_backup import Progress, StoreBackup, portable_settings
+from emporium.admin._backup.unfinished import mark_if_empty
 from emporium.admin._inspect.findings import Finding
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
@@ -77,6 +79,19 @@ def while_up(launcher: Launcher, like: str, console: Console) -> Iterator[None]:
         for key in frontends:
             processes.signal_leader(key, signal.SIGTERM)
         processes.wait_gone(frontends, KILL_WAIT_S)
+
+
+def needs_restore(arguments: argparse.Namespace, folder: StoreFolder, console: Console) -> bool:
+    """The decision of `restore --if-exists`. Raises LocalError."""
+    with open_target(arguments.file, patient=True) as objects:
+        if not mark_if_empty(folder):
+            console.line(f"Not restoring: {folder.root} already has a store.")
+            return False
+        if has_lost_store(objects, console.line) or arguments.until or arguments.history:
+            return True
+    folder.restoring_file.unlink()
+    console.line(f"Not restoring: {objects.url} has nothing to restore.")
+    return False
 
 
 @contextlib.contextmanager

@@ -85,6 +85,12 @@ def register(commands: Commands) -> None:
         help="file written by `emporium backup`, or an archive's s3:// URL or directory",
     )
     add_options(restore)
+    restore.add_argument(
+        "--if-exists",
+        action="store_true",
+        help="do nothing if the data directory has a store or the archive is new, and fail if a"
+        " store still writes to the archive (default: always restore)",
+    )
     add_mode(restore, "the mode in the backup")
     restore.add_argument(
         "--yes",
@@ -258,6 +264,13 @@ def restore_store(arguments: argparse.Namespace, console: Console) -> int:
     """Put a backup in place; `up` starts the store from it."""
     folder = folder_of(arguments)
     source = str(arguments.file)
+    if getattr(arguments, "if_exists", False):
+        if os.path.isfile(source):  # noqa: PTH113 - it never raises
+            raise CommandLineError(
+                f"--if-exists needs an archive's s3:// URL or directory, not {source}"
+            )
+        if not _archive.needs_restore(arguments, folder, console):
+            return 0
     store_backup.check_stopped(folder)
     if is_url(source) or (source and os.path.isdir(source)):  # noqa: PTH112 - it never raises
         with restoring(folder), _archive.backup_from(arguments, folder, console) as backup:

@@ -2,11 +2,15 @@
 
 Each replica restores for itself. The group forms only if all of them have the same state (PROTOCOL
 1.8), and the order group then copies its ledger. Once the group exists, this program does nothing.
+
+Nothing is archived before the group forms, which needs every replica. With `--if-exists`, a late
+replica of a first installation therefore finds the same empty archive as the others.
 """
 
 from __future__ import annotations
 
 import argparse
+import os
 import shutil
 import sys
 from collections.abc import Sequence
@@ -17,25 +21,34 @@ from typing import Final
 
 from emporium.admin._archive.choice import Survey
 from emporium.admin._archive.layout import Header
+from emporium.admin._archive.presence import has_lost_store
 from emporium.admin._archive.restore import Restored, add_options, occasionally, read_archive
-from emporium.admin._backup.object_store import open_target
+from emporium.admin._backup.object_store import Objects, StorageError, open_target
 from emporium.admin._backup.scratch import remove_abandoned, scratch_in
+from emporium.admin._inspect.quarantine import SET_ASIDE, outline
 from emporium.admin._inspect.replay import read_log
 from emporium.admin._inspect.rules import broken_rules
 from emporium.local.errors import LocalError
 from emporium.ops.config.arguments import of_kind
 from emporium.ops.config.setting_kinds import ADDRESSES
 from emporium.ops.errors import FatalError
-from emporium.ops.files import JOURNAL, REJOIN
+from emporium.ops.files import JOURNAL, REJOIN, RESTORE
 from emporium.ops.telemetry.scrape import read_status
 from emporium.storage._decimals_file import record_decimals
-from emporium.storage.data_folder import DataFolder, locked, set_aside
+from emporium.storage.data_folder import RESTORED, DataFolder, locked, set_aside
 from emporium.storage.journal import RESTORED_ROWS
 from emporium.storage.restore import has_old, place, placed_backup
+from emporium.storage.sqlite_access import connect_read_only
 
 _OWN: Final = "init-container"
 """The group name in a state that this program has placed, as opposed to `emporium pods place`."""
+_PENDING: Final = "init-pending"
+"""A file in a volume that this program found empty, and has not seen in a group since."""
 _REJOINS: Final = "Not restoring: the store is running, and this replica recovers from its peers."
+_UNREACHABLE: Final = (
+    "The archive may have orders, so keep the restore values. Check that the bucket exists, and"
+    " that the catalog's pods may list and read it. The restore is retried."
+)
 
 
 def _rejoins(given: argparse.Namespace) -> bool:
@@ -46,13 +59,21 @@ def _rejoins(given: argparse.Namespace) -> bool:
 
 
 def _is_in_use(data: Path) -> bool:
-    """An own restore that has not formed a group yet is repeated: its options may have changed."""
+    """Until the replica has a group, each new pod decides again: the options may have changed, or
+    the peers that it waits for may have lost their volumes too."""
     if placed := placed_backup(data, "catalog"):
-        if placed.group != _OWN or not (data / JOURNAL).exists():
-            return placed.group != _OWN
-        report = read_log("catalog", data).report
-        return bool(report.group or report.problems)
+        return placed.group != _OWN or ((data / JOURNAL).exists() and _may_have_joined(data))
+    names = [each.name for each in data.iterdir()]
+    if _PENDING in names and RESTORED not in names and not any(map(SET_ASIDE.fullmatch, names)):
+        return has_old(data) and _may_have_joined(data)
     return has_old(data) or DataFolder(data).had_journal
+
+
+def _may_have_joined(data: Path) -> bool:
+    if outline(data, connect_read_only).group:  # without reading a large journal
+        return True
+    report = read_log("catalog", data).report
+    return bool(report.group or report.problems)
 
 
 def _check_headers(given: argparse.Namespace, chosen: Header, tips: dict[str, Header]) -> None:
@@ -94,12 +115,31 @@ def _check_state(given: argparse.Namespace, found: Restored) -> None:
         )
 
 
+def _read(given: argparse.Namespace, objects: Objects, scratch: Path) -> Restored | None:
+    """None for a new store. Raises LocalError."""
+    if given.if_exists and not has_lost_store(objects, print):
+        has_seen_store = any((given.data / name).exists() for name in (REJOIN, RESTORE))
+        if not (has_seen_store or given.until or given.history):
+            return None
+    return read_archive(
+        objects,
+        scratch,
+        print,
+        occasionally(print),
+        until=given.until,
+        history=given.history,
+        check=partial(_check_headers, given),
+    )
+
+
 def _restore(given: argparse.Namespace) -> str:
     data: Path = given.data
     data.mkdir(parents=True, exist_ok=True)
     remove_abandoned(data)
     if _is_in_use(data):
+        (data / _PENDING).unlink(missing_ok=True)
         return "Not restoring: this volume already has a store."
+    (data / _PENDING).touch()
     if _rejoins(given):
         return _REJOINS
     with (
@@ -109,21 +149,15 @@ def _restore(given: argparse.Namespace) -> str:
     ):
         # Ask the peers again afterwards: their NetworkPolicies admit a new pod only after a moment.
         try:
-            found = read_archive(
-                objects,
-                scratch,
-                print,
-                occasionally(print),
-                until=given.until,
-                history=given.history,
-                check=partial(_check_headers, given),
-            )
+            found = _read(given, objects, scratch)
         except LocalError:
             if _rejoins(given):
                 return _REJOINS
             raise
         if _rejoins(given):
             return _REJOINS
+        if found is None:
+            return f"Not restoring: {objects.url} has nothing to restore, so this is a new store."
         _check_state(given, found)
         if has_old(data):  # a journal that never joined a group
             shutil.rmtree(set_aside(data))
@@ -142,11 +176,17 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--edition", required=True)
     parser.add_argument("--price-decimals", type=int, required=True)
     parser.add_argument("--archive", default="", help="where the restored store will archive")
+    # The chart sets the variable, because a pinned older image would reject the option.
+    parser.add_argument(
+        "--if-exists", action="store_true", default=os.environ.get("RESTORE_IF_EXISTS") == "true"
+    )
     add_options(parser)
     try:
         print(_restore(parser.parse_args(arguments)))
     except (LocalError, FatalError, OSError) as error:
         print(f"NOT RESTORED: {error}\n{getattr(error, 'hint', '')}".strip(), file=sys.stderr)
+        if isinstance(error, StorageError):
+            print(_UNREACHABLE, file=sys.stderr)
         return 1
     return 0
 

@@ -4,10 +4,25 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterator
+from typing import Final
 
 from emporium.admin._backup.object_store import StorageError
 from emporium.local.errors import LocalError
-from emporium.local.folder import StoreFolder, read_store, write_json
+from emporium.local.folder import StoreFolder, read_json, read_store, write_json
+
+_IF_EXISTS: Final = "if_exists"
+
+
+def mark_if_empty(folder: StoreFolder) -> bool:
+    """Mark a directory without a store for `restore --if-exists`; False if it has a store. No
+    failure undoes that. Raises LocalError, also if another restore is unfinished."""
+    folder.check()
+    if _IF_EXISTS not in (read_json(folder.restoring_file) or {}):
+        if read_store(folder) is not None:
+            return False
+        folder.make()
+        write_json(folder.restoring_file, {_IF_EXISTS: True})
+    return True
 
 
 @contextlib.contextmanager

@@ -1,0 +1,48 @@
+"""Tells a store's first start from a loss of its data, for `--if-exists`."""
+
+from __future__ import annotations
+
+import shlex
+from time import sleep
+from typing import Final
+
+from emporium.admin._archive.archiver import IDLE_MARK_MS
+from emporium.admin._archive.choice import Survey
+from emporium.admin._archive.layout import Say
+from emporium.admin._backup.object_store import Objects
+from emporium.local.errors import LocalError
+from emporium.ops.config._archive_target import is_url
+
+MOUNTED: Final = ".emporium-archive"
+"""A file that tells a new archive's directory from the mount point of a missing volume."""
+_WATCH_S: Final = 2 * IDLE_MARK_MS // 1000
+_POLL_S: Final = 5
+
+
+def has_lost_store(objects: Objects, say: Say) -> bool:
+    """False only if the target certainly has no change of any store. Raises LocalError if it is
+    unreachable, or if a store still writes to it."""
+    survey = Survey(objects)
+    if survey.tips:
+        say(f"Watching {objects.url} for {_WATCH_S} s, in case its store is still running.")
+        _expect_no_writer(survey)
+    elif not (survey.doubts or is_url(objects.url)) and objects.get(MOUNTED) is None:
+        raise LocalError(
+            f"{objects.url} has no archive, but its volume may not be mounted",
+            "mount it; only if this store has never run, create the directory and run"
+            f" `touch {shlex.quote(f'{objects.url}/{MOUNTED}')}`",
+        )
+    return bool(survey.doubts) or any(tip.is_used for tip in survey.tips.values())
+
+
+def _expect_no_writer(survey: Survey) -> None:
+    """Even an idle store renews its marker. The marker's age would depend on that store's clock."""
+    for _ in range(_WATCH_S // _POLL_S):
+        sleep(_POLL_S)
+        for name, tip in Survey(survey.objects).tips.items():
+            if tip != survey.tips.get(name):
+                raise LocalError(
+                    f"a running store still writes history {name} to {survey.objects.url}",
+                    "give this store an archive of its own, or stop that store if this store is"
+                    " to replace it",
+                )
