@@ -82,6 +82,12 @@ class Pods:
     store: str
     kubectl: str = "kubectl"
     progress: Progress = lambda _: None
+    context: str = ""  # empty for the current context
+
+    def command(self, *words: str) -> list[str]:
+        """The command line of kubectl for this namespace."""
+        context = [f"--context={self.context}"] if self.context else []
+        return [self.kubectl, "--namespace", self.namespace, *context, *words]
 
     def statefulset(self, role: str) -> dict[str, Any]:
         """The StatefulSet of a group. Raises LocalError."""
@@ -188,7 +194,7 @@ class Pods:
                 text.write(given.encode())
                 text.seek(0)
                 with subprocess.Popen(
-                    [self.kubectl, "--namespace", self.namespace, *words],
+                    self.command(*words),
                     stdin=source or text,
                     stdout=out or subprocess.PIPE,
                     stderr=subprocess.PIPE,
