@@ -300,7 +300,9 @@ def test_the_waiting_pod_has_the_rights_of_a_replica_and_runs_no_role() -> None:
     )
     sidecar = {"name": "logs", "image": "registry.example/logs:1"}
     statefulset["spec"]["template"]["spec"]["containers"].append(sidecar)
+    statefulset["spec"]["template"]["spec"]["initContainers"] = [{"name": "restore"}]
     pod: dict[str, Any] = waiting_pod(statefulset, 2)
+    assert "initContainers" not in pod["spec"]
     assert len(pod["spec"]["containers"]) == 1
     container = pod["spec"]["containers"][0]
     own = statefulset["spec"]["template"]["spec"]["containers"][0]

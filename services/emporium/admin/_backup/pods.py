@@ -291,7 +291,8 @@ def waiting_pod(statefulset: dict[str, Any], number: int) -> dict[str, Any]:
 def _waiting(template: dict[str, Any], name: str) -> dict[str, Any]:
     """A pod with the rights and volumes of a template, whose first container waits."""
     spec: dict[str, Any] = json.loads(json.dumps(template["spec"]))
-    for field in ("affinity", "topologySpreadConstraints"):
+    # The restore's init container would write to the volume, or wait for an unusable archive.
+    for field in ("affinity", "topologySpreadConstraints", "initContainers"):
         spec.pop(field, None)
     spec["automountServiceAccountToken"] = False
     container = spec["containers"][0]  # the others are the user's, and may write
