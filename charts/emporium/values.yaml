@@ -15,7 +15,7 @@
 #   networkPolicy.dnsPorts, secrets.sellTokenGeneration, secrets.readTokenGeneration,
 #   secrets.tokenRotation, secrets.manageTokenGeneration, order.needsToken, priceDecimals,
 #   tls.mode, tls.plainHttp, tls.httpsBackend, ports.httpsOffset, client.syncJobs,
-#   archive, restore, httpRoute.paths, httpRoute.filters, httpRoute.timeouts,
+#   archive, restore, httpRoute.paths, httpRoute.filters, httpRoute.timeouts, ingress.serversTransport,
 #   monitoring.prometheusRule.fullMemory, monitoring.prometheusRule.certificateDays]
 # properties:
 #   global: {type: object, description: Set by Helm for subcharts; unused}
@@ -277,6 +277,14 @@ tls:
       # -- `Issuer`, `ClusterIssuer` or an external issuer kind
       kind: Issuer
       group: cert-manager.io
+    # @schema {enum: [auto, always, never]}
+    # -- Whether to certify `localhost` and the Services' short names: `always`, `never`, or `auto` if the
+    # release has its own CA or the installed certificates have them
+    shortNames: auto
+    # @schema {additionalProperties: true}
+    # -- Fields merged into each role's Certificate, such as `commonName`, `duration` and `privateKey`.
+    # Names and usages cannot be changed
+    extraSpec: {}
   # -- Additional DNS names in the certificate that cert-manager issues for the frontends
   dnsNames: []
   # -- ConfigMap whose `ca.crt` has the trusted CAs; empty uses `ca.crt` of the certificates' Secrets
@@ -726,6 +734,8 @@ ingress:
   # @schema {$ref: '#/definitions/certificates'}
   # -- Ingress TLS configuration
   tls: []
+  # -- Create the ServersTransport that Traefik (3.4 or newer) needs for `tls.httpsBackend`
+  serversTransport: false
 
 httpRoute:
   # -- Create a Gateway API HTTPRoute

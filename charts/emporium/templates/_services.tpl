@@ -42,7 +42,13 @@ metadata:
   namespace: {{ .root.Release.Namespace | quote }}
   labels:
     {{- include "emporium.labels" . | nindent 4 }}
-  {{- with $own.service.annotations }}
+  {{- $annotations := dict }}
+  {{- if and (eq .role "frontend") .root.Values.ingress.serversTransport .root.Values.tls.httpsBackend }}
+  {{- /* Traefik collapses repeated hyphens in its names. */}}
+  {{- $transport := regexReplaceAll "-+" (printf "%s-%s@kubernetescrd" .root.Release.Namespace (include "emporium.roleName" .)) "-" }}
+  {{- $_ := set $annotations "traefik.ingress.kubernetes.io/service.serverstransport" $transport }}
+  {{- end }}
+  {{- with mergeOverwrite $annotations ($own.service.annotations | default dict) }}
   annotations:
     {{- include "emporium.strings" . | nindent 4 }}
   {{- end }}

@@ -111,6 +111,36 @@ show an unfinished rollout. They are read only for a release that has or gets TL
 {{- toJson $pods -}}
 {{- end }}
 
+{{/* The fields of a role's Certificate that a user may choose. The others are the role's identity. */}}
+{{- define "emporium.certificateOptions" -}}
+{{- $allowed := list "commonName" "subject" "literalSubject" "duration" "renewBefore" "renewBeforePercentage" "renewal" "privateKey" "signatureAlgorithm" "secretTemplate" "revisionHistoryLimit" -}}
+{{- $options := dict "privateKey" (dict "algorithm" "ECDSA" "rotationPolicy" "Always") -}}
+{{- range $key, $value := .root.Values.tls.certManager.extraSpec -}}
+{{- if not (kindIs "invalid" $value) -}}
+{{- $given := printf "tls.certManager.extraSpec.%s is %s" $key (toJson $value) -}}
+{{- if not (has $key $allowed) -}}
+{{- fail (printf "%s, but only these fields can be set: %s. Add DNS names with tls.dnsNames" $given (join ", " $allowed)) -}}
+{{- else if and (eq $key "privateKey") (not (kindIs "map" $value)) -}}
+{{- fail (printf "%s: it must be a map, such as {algorithm: RSA}" $given) -}}
+{{- else if has (toString $value) (list $.authority (print "CN=" $.authority)) -}}
+{{- fail (printf "%s: it must differ from the CA's name, or the certificates appear self-signed" $given) -}}
+{{- end -}}
+{{- $_ := mergeOverwrite $options (dict $key $value) -}}
+{{- end -}}
+{{- end -}}
+{{- toYaml $options -}}
+{{- end }}
+
+{{/* A ClusterIssuer is not read, because a forbidden lookup would fail a namespace administrator's install. */}}
+{{- define "emporium.checkIssuer" -}}
+{{- $issuer := .Values.tls.certManager.issuer -}}
+{{- if and (eq $issuer.kind "Issuer") (eq $issuer.group "cert-manager.io") -}}
+{{- if lookup "cert-manager.io/v1" "Issuer" .Release.Namespace $issuer.name | dig "spec" "acme" "" -}}
+{{- fail (printf "tls.certManager.issuer.name is %q, an ACME issuer, which cannot certify the store's roles. Name a private CA or leave it empty, and put a public certificate into ingress.tls" $issuer.name) -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
 {{- define "emporium.checkTlsValues" -}}
 {{- $v := .Values -}}
 {{- $step := include "emporium.tlsStep" . -}}

@@ -3,6 +3,17 @@
 {{- $root := . }}
 {{- $issuer := .Values.tls.certManager.issuer }}
 {{- $authority := printf "%s-authority" (include "emporium.fullname" .) }}
+{{- $installed := dict }}
+{{- if and $issuer.name (.Capabilities.APIVersions.Has "cert-manager.io/v1") }}
+{{- $installed = lookup "cert-manager.io/v1" "Certificate" .Release.Namespace (include "emporium.roleName" (dict "root" . "role" "catalog")) }}
+{{- if ne $issuer.name (dig "spec" "issuerRef" "name" "" $installed) }}{{ include "emporium.checkIssuer" . }}{{ end }}
+{{- end }}
+{{- /* A company's issuer may reject names outside the cluster's domain, so it is asked only for those
+that clients may already use. localhost is for port-forwards. */}}
+{{- $shortNames := eq .Values.tls.certManager.shortNames "always" }}
+{{- if eq .Values.tls.certManager.shortNames "auto" }}
+{{- $shortNames = or (not $issuer.name) (has "localhost" (dig "spec" "dnsNames" list $installed)) }}
+{{- end }}
 {{- if not $issuer.name }}
 {{- $issuer = dict "name" $authority "kind" "Issuer" "group" "cert-manager.io" }}
 # An authority of this release alone: it signs itself, then the roles.
@@ -67,17 +78,14 @@ spec:
   {{- $namespace := $root.Release.Namespace }}
   {{- $domain := printf "%s.svc.%s" $namespace $root.Values.clusterDomain }}
   {{- $names := list (printf "*.%s-headless.%s" $service $domain) (printf "%s.%s" $service $domain) }}
-  {{- /* A company's issuer may reject names outside the cluster's domain. localhost is for port-forwards. */}}
-  {{- if not $root.Values.tls.certManager.issuer.name }}
+  {{- if $shortNames }}
   {{- $names = concat $names (list (printf "%s.%s.svc" $service $namespace) (printf "%s.%s" $service $namespace) $service "localhost") }}
   {{- end }}
   {{- if eq . "frontend" }}{{ $names = concat $names $root.Values.tls.dnsNames }}{{ end }}
   dnsNames:
     {{- include "emporium.list" (uniq $names) | nindent 4 }}
   usages: [digital signature, server auth, client auth]
-  privateKey:
-    algorithm: ECDSA
-    rotationPolicy: Always
+  {{- include "emporium.certificateOptions" (dict "root" $root "authority" $authority) | nindent 2 }}
   issuerRef:
     {{- include "emporium.strings" $issuer | nindent 4 }}
 {{- end }}

@@ -143,6 +143,53 @@ def test_the_frontends_certificate_names_its_service_and_the_extra_names():
     assert "shop.example" not in names[f"{STORE}-cache"]
 
 
+def test_the_extra_spec_is_merged_into_each_role_but_not_the_ca():
+    """A new key or subject would replace the CA."""
+    extra = {
+        "commonName": "1e3",
+        "duration": None,
+        "privateKey": {"algorithm": "RSA", "size": 4096},
+    }
+    ca, *roles = of_kind(render(ISSUED), "Certificate")
+    for each in roles:
+        each["spec"]["commonName"] = "1e3"
+        each["spec"]["privateKey"] |= extra["privateKey"]
+    documents = render(ISSUED, values={"tls": {"certManager": {"extraSpec": extra}}})
+    assert of_kind(documents, "Certificate") == [ca, *roles]
+
+
+@pytest.mark.parametrize(
+    "given",
+    [
+        *("uris={emporium:catalog}", "dnsNames={a}", "usages={any}", "isCA=true", "secretName=a"),
+        *("durration=24h", "privateKey=RSA", f"commonName={STORE}-authority"),
+    ],
+)
+def test_the_extra_spec_cannot_change_an_identity(given):
+    """Misspelled fields are rejected too."""
+    with pytest.raises(ValueError, match=rf"extraSpec\.{given.partition('=')[0]} is "):
+        render(ISSUED, f"--set=tls.certManager.extraSpec.{given}")
+
+
+@pytest.mark.parametrize(
+    ("given", "ca", "used"),
+    [
+        ("tls.mode=accept", {"secret": "mine"}, False),
+        ("tls.httpsBackend=true", {"secret": "mine"}, True),
+        ("tls.httpsBackend=true,tls.caConfigMap=trust", {"configMap": "trust"}, True),
+    ],
+)
+def test_traefik_gets_the_ca_before_it_uses_https(given, ca, used):
+    """A reference to a missing ServersTransport would fail requests."""
+    documents = render(OWN, PROXIES, f"--set=ingress.serversTransport=true,{given}")
+    (transport,) = of_kind(documents, "ServersTransport")
+    assert transport["spec"] == {"serverName": FIRST_FRONTEND, "rootCAs": [ca]}
+    reference = f"{NAMESPACE}-{transport['metadata']['name']}@kubernetescrd"
+    services = [each["metadata"] for each in of_kind(documents, "Service")]
+    users = [each["name"] for each in services if reference in each.get("annotations", {}).values()]
+    assert users == [FRONTEND] * used
+
+
 @pytest.mark.parametrize(
     "given",
     [
