@@ -671,8 +671,11 @@ archive:
     limits: {memory: 256Mi, ephemeral-storage: 256Mi}
 
 restore:
-  # -- Restore a new store from the archive at `s3://BUCKET[/PREFIX]`, which may equal
-  # `archive.url`. It has no effect on an existing store
+  # -- Restore a store with empty volumes from `archive.url`, or start a new store if nothing is
+  # archived there. The catalog's pods need read access to the archive
+  ifExists: false
+  # -- Restore a new store from the archive at `s3://BUCKET[/PREFIX]`, which must exist unless it is
+  # `archive.url` and `ifExists` is set. It has no effect on an existing store
   from: ""
   # -- Restore the state at this time, such as `2026-03-01T12:00:00Z`; empty restores everything.
   # Required if the archive is still being written

@@ -156,7 +156,7 @@ is allowed. A schema's patterns say neither; so it has types and choices, and th
 {{/* Containers and objects of the user's own. */}}
 {{- define "emporium.checkExtras" -}}
 {{- $names := list "frontend" "cache" "catalog" "order" -}}
-{{- if .Values.restore.from }}{{ $names = append $names "restore" }}{{ end -}}
+{{- if include "emporium.restoreSource" . }}{{ $names = append $names "restore" }}{{ end -}}
 {{- range .Values.extraContainers -}}
 {{- $name := .name | default "" | toString -}}
 {{- if not (regexMatch "^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$" $name) -}}

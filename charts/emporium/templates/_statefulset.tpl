@@ -56,7 +56,7 @@ spec:
       terminationGracePeriodSeconds: {{ int $v.terminationGracePeriodSeconds }}
       {{- include "emporium.podSpec" . | nindent 6 }}
       {{- include "emporium.spread" . | nindent 6 }}
-      {{- if and (eq .role "catalog") $v.restore.from }}
+      {{- if and (eq .role "catalog") (include "emporium.restoreSource" .root) }}
       initContainers:
         {{- include "emporium.restoreContainer" .root | nindent 8 }}
       {{- end }}

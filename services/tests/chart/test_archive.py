@@ -146,6 +146,23 @@ def test_the_restore_writes_into_the_volume_of_its_replica():
     assert init["resources"] == replica["resources"]
 
 
+@pytest.mark.parametrize(
+    ("source", "optional"), [("", True), (f"{URL}/", True), ("s3://other", False)]
+)
+def test_only_the_stores_own_archive_may_be_absent(source, optional):
+    """Nothing else differs from a plain restore, so an older client image still starts."""
+    usual = f"--set=archive.url={URL},upgrade.finalize=true,restore.history={'0' * 16}-1"
+    documents = render(usual, f"--set=restore.ifExists=true,restore.from={source}")
+    plain = render(usual, f"--set=restore.from={source or URL}")
+    pods = chart.pods(documents)
+    if optional:
+        pods[CATALOG]["initContainers"][0]["env"].remove(
+            {"name": "RESTORE_IF_EXISTS", "value": "true"}
+        )
+    assert pods == chart.pods(plain)
+    assert connections(documents, "catalog") == connections(plain, "catalog")
+
+
 def test_the_bucket_settings_reach_the_archiver_and_the_restore():
     """The replica's own container gets no keys."""
     values = {
@@ -227,6 +244,7 @@ def test_finalizing_waits_for_a_restore():
         *("restore.until=2026-03-01T12:00:00", "restore.until=2026-02-30T12:00:00Z"),
         *("restore.history=--help", "restore.until=2026-03-01T12:00:00Z,restore.from="),
         "extraContainers[0].name=restore",
+        "restore.ifExists=true,archive.url=,restore.from=",
     ],
     ids=lambda given: given[:50],
 )

@@ -36,6 +36,7 @@ def outcome(replica):
 
 
 def pod(url, data, *words):
+    """The init container."""
     usual = [f"--data={data}", "--catalog=127.0.0.1:1", "--edition=shop", "--price-decimals=2"]
     return STOPPED if restore_replica.main([url, *usual, "--if-exists", *words]) else outcome(data)
 
@@ -165,7 +166,8 @@ def test_a_pod_rejoins_until_its_peers_are_lost_too(archive, tmp_path, monkeypat
 )
 def test_a_pod_decides_again_only_if_it_never_had_a_group(archive, tmp_path, event, expected):
     """A damaged journal may have orders that the archive lacks."""
-    assert pod(archive.url, data := tmp_path / "data") == NEW
+    data = tmp_path / "data"
+    assert pod(archive.url, data) == NEW
     open_journal(data)
     event(data)
     Shop().sell_and_archive(archive)

@@ -13,16 +13,25 @@ resources:
   {{- include "emporium.resources" . | nindent 2 }}
 {{- end }}
 
+{{/* The archive that empty volumes are restored from, if any. */}}
+{{- define "emporium.restoreSource" -}}
+{{- .Values.restore.from | default (ternary .Values.archive.url "" .Values.restore.ifExists) -}}
+{{- end }}
+
 {{/* The catalog's init container. The order group needs none, because it copies the catalog's ledger. */}}
 {{- define "emporium.restoreContainer" -}}
 {{- $v := .Values -}}
 {{- $peers := include "emporium.addresses" (dict "root" . "role" "catalog" "offset" $v.ports.healthOffset) -}}
-{{- $command := list "python3" "-m" "emporium.admin._restore_replica" (include "emporium.literal" $v.restore.from) "--data" "/data" "--catalog" $peers "--edition" $v.edition "--price-decimals" (int $v.priceDecimals) -}}
+{{- $source := include "emporium.restoreSource" . -}}
+{{- /* Only the store's own archive may be absent. Older images ignore a variable, but reject an option. */ -}}
+{{- $optional := and $v.restore.ifExists (eq (trimSuffix "/" $source) (trimSuffix "/" $v.archive.url)) -}}
+{{- $env := ternary (list (dict "name" "RESTORE_IF_EXISTS" "value" "true")) list $optional -}}
+{{- $command := list "python3" "-m" "emporium.admin._restore_replica" (include "emporium.literal" $source) "--data" "/data" "--catalog" $peers "--edition" $v.edition "--price-decimals" (int $v.priceDecimals) -}}
 {{- with $v.archive.url }}{{ $command = concat $command (list "--archive" (include "emporium.literal" .)) }}{{ end -}}
 {{- with $v.restore.until }}{{ $command = concat $command (list "--until" .) }}{{ end -}}
 {{- with $v.restore.history }}{{ $command = concat $command (list "--history" .) }}{{ end -}}
 - name: restore
-  {{- include "emporium.archiveContainer" (dict "root" . "role" "catalog" "command" $command) | nindent 2 }}
+  {{- include "emporium.archiveContainer" (dict "root" . "role" "catalog" "command" $command "env" $env) | nindent 2 }}
   volumeMounts:
     - name: tmp
       mountPath: /tmp
@@ -74,8 +83,12 @@ resources:
 {{- fail (printf "restore.until is %q: must be an RFC 3339 time with an offset, such as 2026-03-01T12:00:00Z" $v.restore.until) -}}
 {{- end -}}
 {{- include "emporium.checkText" (dict "path" "restore.history" "text" $v.restore.history "form" "^[0-9a-f]{16}-[0-9]+$" "allowed" "must be a history ID from the restore's log, such as 0123456789abcdef-1") -}}
+{{- $source := include "emporium.restoreSource" . -}}
+{{- if and $v.restore.ifExists (not $source) -}}
+{{- fail "restore.ifExists is true, but archive.url is empty: set both or neither" -}}
+{{- end -}}
 {{- range $key, $text := pick $v.restore "until" "history" -}}
-{{- if and $text (not $v.restore.from) -}}
+{{- if and $text (not $source) -}}
 {{- fail (printf "restore.%s is %q, but restore.from is empty: set both or neither" $key $text) -}}
 {{- end -}}
 {{- end -}}

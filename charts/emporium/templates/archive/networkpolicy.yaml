@@ -42,7 +42,7 @@ spec:
       ports:
         {{- include "emporium.publicPorts" $catalog | nindent 8 }}
 {{- end }}
-{{- if and $v.networkPolicy.enabled $v.restore.from }}
+{{- if and $v.networkPolicy.enabled (include "emporium.restoreSource" .) }}
 {{- $health := add $v.catalog.port $v.ports.healthOffset }}
 ---
 apiVersion: networking.k8s.io/v1

@@ -1,7 +1,7 @@
 {{- include "emporium.applyDefaults" . -}}
 {{- if .Values.upgrade.finalize }}
 {{- $wait := int .Values.upgrade.waitSeconds }}
-{{- if and .Values.restore.from .Release.IsInstall }}
+{{- if and (include "emporium.restoreSource" .) .Release.IsInstall }}
 {{- /* Without --wait, this hook starts while the catalog is still being restored. */}}
 {{- $wait = add $wait 3600 }}
 {{- end }}
