@@ -1,4 +1,4 @@
-"""`token add`, `list` and `revoke`: a token for each person or program."""
+"""`token add`, `list`, `revoke` and `archive`: a token for each person or program."""
 
 from __future__ import annotations
 
@@ -26,6 +26,7 @@ from emporium.ops.config._named_tokens import (
     Holder,
     digests_in,
 )
+from emporium.ops.config._token_files import archive_token, read_tokens
 
 
 def register(commands: Commands) -> None:
@@ -56,6 +57,25 @@ def register(commands: Commands) -> None:
         )
         add_release(parser)
         parser.set_defaults(run=run)
+    archive = actions.add_parser(
+        "archive",
+        help="print the token for an archiver",
+        description="Derive the archive token, for `emporium archive --archive-token-file`.",
+    )
+    archive.add_argument("file", metavar="FILE", help="the store's operator token file")
+    archive.set_defaults(run=_archive)
+
+
+def _archive(arguments: argparse.Namespace, console: Console) -> int:
+    try:
+        tokens = read_tokens(arguments.file)
+    except (OSError, UnicodeError) as error:
+        raise LocalError(f"cannot read {arguments.file}: {error}") from None
+    if not tokens:
+        raise LocalError(f"{arguments.file} has no token")
+    for token in tokens:
+        console.line(archive_token(token))
+    return 0
 
 
 def _add(arguments: argparse.Namespace, console: Console) -> int:

@@ -1,20 +1,23 @@
-"""`pods pull`, `fetch` and `place`: the data of a store on Kubernetes."""
+"""`pods pull`, `fetch`, `place` and `delete`: the data of a store on Kubernetes."""
 
 from __future__ import annotations
 
 import argparse
+import re
 from pathlib import Path
 
 from emporium.admin._backup import pods
 from emporium.admin._backup.store_backup import check_target, read_store_backup
+from emporium.cli._confirmation import require_yes
 from emporium.cli._selection import release
 from emporium.cli._selection.options import KUBERNETES, Use, declare
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, folder_of
-from emporium.local.errors import LocalError
+from emporium.local.errors import CommandLineError, LocalError
 
 ACCEPT = "--i-accept-that-the-store-stops"
 NOT_CONFIRMED = 2
+_DELETABLE = "a backup from `pods fetch --list`, or a journal such as catalog-0/set-aside-1"
 
 
 def register(commands: Commands) -> None:
@@ -43,16 +46,32 @@ def register(commands: Commands) -> None:
     place.set_defaults(run=run_place)
     fetch = actions.add_parser(
         "fetch",
-        help="download the latest scheduled backup",
-        description="Download the latest backup from the CronJob's volume and verify it.",
+        help="download or list scheduled backups",
+        description="Download a backup from the CronJob's volume and verify it.",
     )
-    fetch.add_argument("file", metavar="FILE", type=Path, help="output file; it must not exist")
+    wanted = fetch.add_mutually_exclusive_group(required=True)
+    wanted.add_argument(
+        "file", metavar="FILE", nargs="?", type=Path, help="output file; it must not exist"
+    )
+    wanted.add_argument(
+        "--list", action="store_true", help="list the backups, oldest first (default: download)"
+    )
+    fetch.add_argument("--name", help="backup to download, from --list (default: the latest)")
     fetch.set_defaults(run=run_fetch)
-    for parser in (pull, fetch, place):
+    delete = actions.add_parser(
+        "delete",
+        help="delete a scheduled backup or a quarantined journal",
+        description="Delete a backup from the CronJob's volume, or a quarantined journal from a"
+        " running replica's volume.",
+    )
+    delete.add_argument("name", metavar="NAME", help=_DELETABLE)
+    delete.add_argument("--yes", action="store_true", help="delete without asking (default: ask)")
+    delete.set_defaults(run=_run_delete)
+    for parser in (pull, fetch, place, delete):
         declare(
             parser,
-            Use(writes=parser is place),
-            *(KUBERNETES if parser is fetch else ("data", *KUBERNETES)),
+            Use(writes=parser in (place, delete)),
+            *(KUBERNETES if parser in (fetch, delete) else ("data", *KUBERNETES)),
             data={"required": True, "help": "local data directory (required)"},
             namespace={"required": True, "help": "Kubernetes namespace of the store (required)"},
         )
@@ -75,18 +94,40 @@ def run_pull(arguments: argparse.Namespace, console: Console) -> int:
 
 
 def run_fetch(arguments: argparse.Namespace, console: Console) -> int:
-    """Copy the newest backup out of its volume, and check it."""
+    """Copy a backup out of its volume and check it, or list the backups."""
+    name = getattr(arguments, "name", None)
+    if getattr(arguments, "list", False):
+        if name is not None:
+            raise CommandLineError("--list and --name cannot be combined")
+        for line in _pods(arguments, console).backups():
+            console.progress("")
+            console.line(line)
+        return 0
     path: Path = arguments.file
     check_target(path)
     if path.exists():
         raise LocalError(f"{path} already exists", "choose another file name")
     try:
-        _pods(arguments, console).fetch(path)
+        _pods(arguments, console).fetch(path, name)
         found = read_store_backup(path, console.progress)
     except BaseException:
         path.unlink(missing_ok=True)
         raise
     console.line(f"{path}: backup of {found.made} with {found.orders('order')} orders.")
+    return 0
+
+
+def _run_delete(arguments: argparse.Namespace, console: Console) -> int:
+    if not re.fullmatch(r"[^/]+\.backup|(catalog|order)-[0-9]/set-aside-[0-9]+", arguments.name):
+        raise CommandLineError(f"{arguments.name!r} must be {_DELETABLE}")
+    store = _pods(arguments, console)
+    what = f"{arguments.name} of {store.namespace}/{store.store}"
+    if not arguments.yes:
+        require_yes(console, "deletion", f"{what} may have the only copy of some orders")
+    replica, _, name = arguments.name.rpartition("/")
+    store.delete(name, replica)
+    console.progress("")
+    console.line(f"Deleted {what}.")
     return 0
 
 

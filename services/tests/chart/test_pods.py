@@ -21,7 +21,7 @@ from emporium.cli import main as cli
 from emporium.local.folder import StoreFolder
 from emporium.ops.files import JOURNAL
 from emporium.storage._decimals_file import record_decimals, stored_decimals
-from emporium.storage.data_folder import FolderLock
+from emporium.storage.data_folder import FolderLock, set_aside
 from emporium.storage.restore import placed_backup
 from tests.support import chart, pod_security
 from tests.support.store_journals import logs_with, state_at_start, write_journal, write_store
@@ -337,6 +337,46 @@ def test_the_newest_backup_is_fetched_out_of_its_volume(
     assert pod_security.violations(pod["spec"]) == []
     assert pod["spec"]["containers"][0]["command"][-1] == "wait"
     assert "exit 1" in run("pods", "fetch", fetched, *where)
+
+
+def test_an_older_backup_is_listed_fetched_and_deleted(
+    root: Path, tmp_path: Path, run: Run
+) -> None:
+    """After a loss, the latest backup can be the wrong one."""
+    (cronjob,) = chart.of_kind(chart.example("toys"), "CronJob")
+    (root / "cronjob.json").write_text(json.dumps(cronjob), encoding="utf-8")
+    volume = root / "volumes" / "bookstore-emporium-backup"
+    volume.mkdir()
+    old, new, fetched = volume / "1.backup", volume / "2.backup", tmp_path / "fetched"
+    run("backup", old, "--data", tmp_path / "made")
+    new.write_text("of an empty store")
+    where = ["-n", "shop", "--store", "bookstore-emporium"]
+    assert re.findall(r"\d\.backup", run("pods", "fetch", "--list", *where)) == [old.name, new.name]
+    assert "exit 2" in run("pods", "fetch", "--list", "--name", old.name, *where)
+    for wrong in ("", "3.backup"):
+        assert "exit 1" in run("pods", "fetch", fetched, "--name", wrong, *where)
+    assert "exit 0" in run("pods", "fetch", fetched, "--name", old.name, *where)
+    assert fetched.read_bytes() == old.read_bytes()
+    assert "exit 2" in run("pods", "delete", old.name, *where)
+    assert "exit 1" in run("pods", "delete", "*.backup", "--yes", *where)
+    assert "exit 0" in run("pods", "delete", old.name, "--yes", *where)
+    assert list(volume.iterdir()) == [new]
+    documents = chart.render("--set=backup.enabled=true,backup.s3.bucket=books")
+    (root / "cronjob.json").write_text(json.dumps(*chart.of_kind(documents, "CronJob")))
+    assert "bucket" in run("pods", "fetch", "--list", *where)
+
+
+def test_only_a_quarantined_journal_with_a_successor_is_deleted(root: Path, run: Run) -> None:
+    """Until the replica has a group again, it may be the last copy."""
+    volume = root / "volumes" / "bookstore-emporium-catalog-0"
+    delete = ["pods", "delete", "--yes", "-n", "shop", "--store", "bookstore-emporium"]
+    old = set_aside(volume)
+    assert "exit 1" in run(*delete, f"catalog-0/{old.name}")
+    shutil.copytree(old, volume, dirs_exist_ok=True)
+    for wrong in ("catalog-0", "catalog-0/", f"catalog-0/{JOURNAL}", "catalog-0/set-aside-9"):
+        assert "exit 0" not in run(*delete, wrong)
+    assert "exit 0" in run(*delete, f"catalog-0/{old.name}")
+    assert (old.exists(), (volume / JOURNAL).exists()) == (False, True)
 
 
 class Transfer:

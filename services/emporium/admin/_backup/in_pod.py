@@ -5,6 +5,9 @@
     backup   the same, without the quarantined journals that the replica has overtaken
     place    take a backup from standard input as the replica's starting state; no process may run
     newest   write the newest backup in a folder of them to standard output
+    read     the same for the backup with a given name
+    list     print the names and sizes of the backups
+    delete   delete the backup or quarantined journal with a given name
     wait     hold the volume and do nothing until a signal ends it
 """
 
@@ -124,6 +127,29 @@ def _reader(path: Path) -> Iterator[None]:
         yield
 
 
+def _backups(folder: Path) -> list[Path]:
+    """Oldest first. Raises FileNotFoundError if there is none."""
+    if found := sorted(folder.glob(f"*{SUFFIX}")):
+        return found
+    raise FileNotFoundError("no backup exists yet")
+
+
+def _named(name: str, paths: list[Path]) -> Path:
+    found = {path.name: path for path in paths}
+    if name not in found:
+        raise FileNotFoundError(f"{name!r} not found; the volume has {', '.join(found) or 'none'}")
+    return found[name]
+
+
+def _delete(folder: Path, name: str) -> None:
+    if name.endswith(SUFFIX):
+        _named(name, _backups(folder)).unlink()
+    elif outline(folder, _connect).group:
+        shutil.rmtree(_named(name, sorted(folder.glob("set-aside-*"))))
+    else:
+        raise JournalError(f"the replica has not joined a group, so a recovery may need {name}")
+
+
 def main(arguments: list[str]) -> int:
     """Run one of the commands. Returns 1 after an error, which is printed to standard
     error."""
@@ -137,18 +163,22 @@ def main(arguments: list[str]) -> int:
                 print(*place_restore([folder], lines, keys_of_rows))
                 # The caller has compared the new state with the setting that the start will record.
                 (folder / _DECIMALS).unlink(missing_ok=True)
-            case ["newest"]:
-                found = max(folder.glob(f"*{SUFFIX}"), default=None)
-                if found is None:
-                    raise FileNotFoundError("no backup exists yet")
-                with found.open("rb") as file:
+            case ["newest" | "read", *names]:
+                found = _backups(folder)
+                with (_named(names[0], found) if names else found[-1]).open("rb") as file:
                     shutil.copyfileobj(file, sys.stdout.buffer)
+            case ["list"]:
+                for path in _backups(folder):
+                    print(f"{path.name}  {path.stat().st_size:>15,} bytes")
+            case ["delete", name]:
+                _delete(folder, name)
             case ["wait"]:
                 # The first process of a container receives only signals that it blocks or handles.
                 signal.pthread_sigmask(signal.SIG_BLOCK, ENDS)
                 signal.sigwait(ENDS)
             case _:
-                print("usage: copy | backup | place | newest | wait", file=sys.stderr)
+                usage = "copy | backup | place | newest | read NAME | list | delete NAME | wait"
+                print(f"usage: {usage}", file=sys.stderr)
                 return 2
     except (OSError, sqlite3.Error, DataFolderInUse, JournalError) as error:
         print(f"{type(error).__name__}: {error}", file=sys.stderr)

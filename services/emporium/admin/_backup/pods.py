@@ -144,13 +144,31 @@ class Pods:
         # The answer starts with the folder, which is the same in every pod.
         return f"{statefulset['metadata']['name']}-{number}:{done.strip().partition(':')[2]}"
 
-    def fetch(self, path: Path) -> None:
-        """Copy the newest backup of the release's CronJob out of its volume. Raises LocalError."""
+    def fetch(self, path: Path, name: str | None = None) -> None:
+        """Copy the named or the newest backup of the release's CronJob out of its volume. Raises
+        LocalError."""
+        with self._backup_volume() as pod, path.open("xb") as file:
+            self._run_in(pod, *(["newest"] if name is None else ["read", name]), out=file)
+
+    def backups(self) -> list[str]:
+        """A line for each backup in the CronJob's volume, oldest first. Raises LocalError."""
+        with self._backup_volume() as pod:
+            return self._run_in(pod, "list").splitlines()
+
+    def delete(self, name: str, replica: str) -> None:
+        """Delete a replica's quarantined journal or, without a replica, a backup. Raises
+        LocalError."""
+        running = contextlib.nullcontext(f"{self.store}-{replica}")
+        with running if replica else self._backup_volume() as pod:
+            self._run_in(pod, "delete", name)
+
+    def _backup_volume(self) -> contextlib.AbstractContextManager[str]:
         name = f"{self.store}-backup"
         cronjob = json.loads(self.run("get", "cronjob", name, "-o", "json"))
         template = cronjob["spec"]["jobTemplate"]["spec"]["template"]
-        with self._waiting(_waiting(template, f"{name}-volume")) as pod, path.open("xb") as file:
-            self._run_in(pod, "newest", out=file)
+        if not any("persistentVolumeClaim" in each for each in template["spec"]["volumes"]):
+            raise LocalError(f"{name} writes to a bucket", "use `aws s3 ls`, `cp` or `rm`")
+        return self._waiting(_waiting(template, f"{name}-volume"))
 
     @contextlib.contextmanager
     def _waiting(self, pod: dict[str, Any]) -> Iterator[str]:
@@ -168,15 +186,14 @@ class Pods:
     def _run_in(
         self,
         pod: str,
-        command: str,
-        *,
+        *command: str,
         source: IO[bytes] | None = None,
         out: IO[bytes] | None = None,
     ) -> str:
         """Run a command of `in_pod` in a pod, with `source` as its input. Returns its output; empty
         when it goes to `out`. Raises LocalError."""
         words = ["exec", *(["-i"] if source else []), pod]
-        words += ["--", "python3", "-c", in_pod_source(), command]
+        words += ["--", "python3", "-c", in_pod_source(), *command]
         return self.run(*words, source=source, out=out, about=pod)
 
     def run(
