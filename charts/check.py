@@ -151,9 +151,19 @@ def check_rendering() -> None:
             raise ToolError(f"{values.name}: Helm 3 and Helm 4 render different objects")
 
 
-def check_examples() -> None:
+def check_examples(markers: str = "not slow") -> None:
     """Run the Python tests that need rendered manifests."""
-    command = (sys.executable, "-m", "pytest", "-q", "-n", "2", "services/tests/chart")
+    command = (
+        sys.executable,
+        "-m",
+        "pytest",
+        "-q",
+        "-n",
+        "2",
+        "-m",
+        markers,
+        "services/tests/chart",
+    )
     environment = os.environ | {"TEST_HELM": str(tool("helm"))}
     output = programs.run(command, CHECK_S, cwd=ROOT, env=environment).decode()
     print(f"  {output.splitlines()[-1]}")
@@ -365,6 +375,7 @@ CHECKS: Final[dict[str, Callable[[], None]]] = {
 }
 FULL_CHECKS: Final = CHECKS | {
     "texts": check_texts,
+    "every value": lambda: check_examples("slow"),
     "kube-score": check_score,
     "workflow": check_workflow,
     "images of two clones": check_images,

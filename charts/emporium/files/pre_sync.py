@@ -45,6 +45,13 @@ def main() -> None:
             f"upgrade.finalize is true, but this sync replaces {old} with {new}. Finalizing cannot"
             " be undone, so sync with upgrade.finalize=false first, and check the store."
         )
+    prepared = os.environ.get("INSTALLED_PREPARED_GENERATIONS")
+    if prepared and prepared == os.environ.get("FINAL_GENERATIONS"):
+        sys.exit(
+            "secrets.tokenRotation goes from prepare to none, which would revoke the only token"
+            " that clients have. Sync with secrets.tokenRotation=switch first, and give them the"
+            " new token. To revoke a leaked token now, increase its generation again."
+        )
     sys.argv[1:] = filter(shrinks, sys.argv[1:])
     if sys.argv[1:]:
         if "NEEDS_CA" in os.environ and not TOKEN.with_name("https-ca.crt").exists():

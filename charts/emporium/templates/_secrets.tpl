@@ -1,16 +1,20 @@
-{{/* Who maintains the Secret: `user`, `helm` (secrets.yaml) or `job` (setup/secret.yaml).
+{{/* Not empty if the chart cannot read the cluster, as under `helm template` and Argo CD. Every lookup
+is then empty; with a cluster, even a list without items is not. */}}
+{{- define "emporium.offline" -}}
+{{- if not (or (lookup "v1" "Secret" .Release.Namespace (include "emporium.secretName" .)) (lookup "v1" "Secret" .Release.Namespace "")) -}}
+true
+{{- end -}}
+{{- end }}
 
-Helm can keep a generated Secret only if it can read the cluster. Without a cluster, as under
-`helm template` and Argo CD, every lookup is empty; with one, even a list without items is not. */}}
+{{/* Who maintains the Secret: `user`, `helm` (secrets.yaml) or `job` (setup/secret.yaml). Helm can keep
+a generated Secret only if it can read the cluster. */}}
 {{- define "emporium.secretOwner" -}}
 {{- if .Values.secrets.existing -}}
 user
-{{- else if lookup "v1" "Secret" .Release.Namespace (include "emporium.secretName" .) -}}
-helm
-{{- else if lookup "v1" "Secret" .Release.Namespace "" -}}
-helm
-{{- else -}}
+{{- else if include "emporium.offline" . -}}
 job
+{{- else -}}
+helm
 {{- end -}}
 {{- end }}
 

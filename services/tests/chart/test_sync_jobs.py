@@ -71,6 +71,26 @@ def test_new_images_are_not_finalized_in_the_same_sync():
         shrunk(render("--set=image.tags.order=old"), finalizing)
 
 
+def test_a_rotation_cannot_end_before_its_token_is_published():
+    """Two commits may arrive in one sync. Reverting and revoking stay possible."""
+    old, prepared, switched, ended, revoked = (
+        render(f"--set=secrets.sellTokenGeneration={generation},secrets.tokenRotation={step}")
+        for generation, step in [
+            (1, "none"),
+            (2, "prepare"),
+            (2, "switch"),
+            (2, "none"),
+            (3, "none"),
+        ]
+    )
+    with pytest.raises(SystemExit, match="tokenRotation=switch"):
+        shrunk(prepared, ended)
+    for wanted in (old, prepared, switched, revoked):
+        assert shrunk(prepared, wanted) is None
+    for installed in ([], old, switched, ended):
+        assert shrunk(installed, ended) is None
+
+
 def test_the_first_hook_starts_in_an_empty_namespace():
     """Secrets, certificates and the user's extra objects come later."""
     values = {

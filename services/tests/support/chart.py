@@ -36,12 +36,21 @@ def _rendered(name: str) -> str:
 
 def example(name: str) -> list[Document]:
     """The objects of a rendered example."""
-    text = _rendered(name)
+    return parse(_rendered(name))
+
+
+def parse(text: str) -> list[Document]:
+    """The objects of a YAML stream."""
     return [document for document in yaml.load_all(text, Loader=yaml.CSafeLoader) if document]
 
 
 def render(*options, source=CHART, values=None):
     """The rendered objects. Raises ValueError with Helm's message."""
+    return parse(render_text(*options, source=source, values=values))
+
+
+def render_text(*options, source=CHART, values=None):
+    """The output of `helm template`. Raises ValueError with Helm's message."""
     command = [os.environ[HELM_VARIABLE], "template", "bookstore", source, "-n", NAMESPACE]
     done = subprocess.run(
         [*command, "--values=-", *options],
@@ -52,7 +61,7 @@ def render(*options, source=CHART, values=None):
     )
     if done.returncode:
         raise ValueError(done.stderr)
-    return [each for each in yaml.load_all(done.stdout, Loader=yaml.CSafeLoader) if each]
+    return done.stdout
 
 
 def examples() -> list[str]:

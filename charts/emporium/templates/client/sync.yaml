@@ -28,30 +28,25 @@ spec:
   {{- $spec | nindent 2 }}
 {{- end }}
 
-{{- /* With cluster access, even a list without items is not empty. */}}
-{{- $online := or (lookup "v1" "Secret" .Release.Namespace (include "emporium.secretName" .)) (lookup "v1" "Secret" .Release.Namespace "") }}
-{{- if and .Values.client.syncJobs (not $online) }}
+{{- /* The PreSync Job compares these two with sync-record.yaml of the previous sync. */}}
+{{- define "emporium.syncImages" -}}
+{{- $images := list -}}
+{{- range list "frontend" "cache" "catalog" "order" -}}
+{{- $images = append $images (include "emporium.image" (dict "root" $ "role" .) | base) -}}
+{{- end -}}
+{{- join ", " $images -}}
+{{- end }}
+
+{{- define "emporium.syncGenerations" -}}
+{{- include "emporium.tokenKeys" . | fromYaml | values | sortAlpha | join ", " -}}
+{{- end }}
+
+{{- if and .Values.client.syncJobs (include "emporium.offline" .) }}
 {{- $name := printf "%s-sync" (include "emporium.fullname" .) }}
 {{- $groups := list }}
 {{- range $role := list "catalog" "order" }}
 {{- $groups = append $groups (include "emporium.wantedVoters" (dict "root" $ "role" $role)) }}
 {{- end }}
-{{- $images := list }}
-{{- range list "frontend" "cache" "catalog" "order" }}
-{{- $images = append $images (include "emporium.image" (dict "root" $ "role" .) | base) }}
-{{- end }}
-# The next sync's PreSync Job reads this record before it is replaced.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: {{ $name | quote }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "emporium.labels" (dict "root" . "role" "client") | nindent 4 }}
-data:
-  CATALOG: {{ int .Values.catalog.replicas | quote }}
-  ORDER: {{ int .Values.order.replicas | quote }}
-  IMAGES: {{ join ", " $images | quote }}
 
 {{- /* The PreSync pod must start without any object that this sync is about to create. */}}
 {{- $bare := dict "Release" .Release "Chart" .Chart "Values" (omit .Values "extraEnv" "extraVolumes" "extraVolumeMounts") }}
@@ -65,7 +60,10 @@ data:
 {{- $container := first $pod.containers }}
 {{- $_ := set $container "envFrom" (list (dict "prefix" "INSTALLED_" "configMapRef" (dict "name" $name "optional" true))) }}
 {{- if .Values.upgrade.finalize }}
-{{- $_ = set $container "env" (append $container.env (dict "name" "FINALIZED_IMAGES" "value" (join ", " $images))) }}
+{{- $_ = set $container "env" (append $container.env (dict "name" "FINALIZED_IMAGES" "value" (include "emporium.syncImages" .))) }}
+{{- end }}
+{{- if eq .Values.secrets.tokenRotation "none" }}
+{{- $_ = set $container "env" (append $container.env (dict "name" "FINAL_GENERATIONS" "value" (include "emporium.syncGenerations" .))) }}
 {{- end }}
 {{- if include "emporium.clientCa" (dict "root" . "beforeRollout" true) }}
 {{- $_ = set $container "env" (append $container.env (dict "name" "NEEDS_CA" "value" "true")) }}
