@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, Final
 
@@ -17,7 +17,7 @@ import yaml  # type: ignore[import-untyped]
 from emporium_e2e.checker import LONGEST_GAP_S
 from emporium_e2e.client import wait_until
 from emporium_e2e.steps import report
-from emporium_e2e.workload import CHART, START_S, Shop
+from emporium_e2e.workload import CHART, FRONTEND_PORT, START_S, STORE, Shop
 from emporium_tools.errors import ToolError
 
 NAME: Final = "customers"
@@ -34,7 +34,8 @@ def buying(shop: Shop, *words: str) -> Iterator[None]:
     """Customers buy from before the block until after it. Then each order is compared with what its
     customer remembers. Raises ToolError with their report unless every request was answered and
     every order is right."""
-    yield from _running(shop, _job(shop, words))
+    with _running(shop, _job(shop, words)):
+        yield
 
 
 @contextlib.contextmanager
@@ -42,12 +43,33 @@ def checked_load(shop: Shop, *helm_options: str) -> Iterator[None]:
     """Like `buying`, but with the scenarios' load and checks, including linearizability.
     `helm_options` override the release's values for this Job."""
     job = _job(shop, (), *helm_options)
-    source = Path(__file__).with_name("checked_load.py").read_text("utf-8")
+    with _running(shop, _with_script(job, "checked_load.py", str(LONGEST_GAP_S))):
+        yield
+
+
+@contextlib.contextmanager
+def backend(shop: Shop, item: str) -> Iterator[Callable[[str], None]]:
+    """Order an item through the Service with the sell token, without retries. Yields a function
+    that replaces the token. Raises ToolError after the block if any order has failed."""
+    url, file = f"http://{STORE}-frontend:{FRONTEND_PORT}", "/report/token"
+
+    def give_token(token: str) -> None:
+        replace = f'printf %s "$0" >{file}.new && mv {file}.new {file}'
+        shop.kubectl.execute(f"job/{NAME}", "sh", "-c", replace, token)
+
+    job = _with_script(_job(shop, ()), "_backend.py", url, item, file, shop.token("sell"))
+    with _running(shop, job):
+        yield give_token
+
+
+def _with_script(job: dict[str, Any], name: str, *arguments: str) -> dict[str, Any]:
+    source = Path(__file__).with_name(name).read_text("utf-8")
     (container,) = job["spec"]["template"]["spec"]["containers"]
-    container["command"] = ["python3", "-c", source, str(LONGEST_GAP_S)]
-    yield from _running(shop, job)
+    container["command"] = ["python3", "-c", source, *arguments]
+    return job
 
 
+@contextlib.contextmanager
 def _running(shop: Shop, job: dict[str, Any]) -> Iterator[None]:
     _delete(shop)
     shop.kubectl.apply(job)

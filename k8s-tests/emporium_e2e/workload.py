@@ -205,13 +205,16 @@ class Shop:
         with self.open_store() as store:
             return [in_full(each) for each in store.orders()]
 
+    def token(self, rank: str) -> str:
+        """The operator, manage, sell or read token that the Secret publishes."""
+        secret = self.kubectl.get("secret", f"{STORE}-secrets")
+        return base64.b64decode(secret["data"][f"{rank}-token"]).decode()
+
     @contextlib.contextmanager
     def open_store(self, rank: str = "operator") -> Iterator[Store]:
         """The store as the holder of this token reaches it from outside, through a port-forward."""
-        secret = self.kubectl.get("secret", f"{STORE}-secrets")
-        token = base64.b64decode(secret["data"][f"{rank}-token"]).decode()
         with self.kubectl.forward(f"service/{STORE}-frontend", FRONTEND_PORT) as url:
-            store = Store([url], token=token)
+            store = Store([url], token=self.token(rank))
             try:
                 yield store
             finally:

@@ -18,8 +18,8 @@ from emporium.client.addresses import direct_request
 from emporium.contracts.roles import ROLES
 from emporium.ops.config._token_files import archive_token
 from emporium.ops.telemetry.meanings import VERSION
-from emporium_e2e._argo import RenderedShop
 from emporium_e2e._capture import capturing
+from emporium_e2e._manifests import RenderedShop
 from emporium_e2e._s3 import Bucket
 from emporium_e2e.checked_load import HELD_ITEM
 from emporium_e2e.checker import LONGEST_GAP_S
@@ -254,7 +254,7 @@ def test_sync_jobs_resize_a_group_with_closed_plain_ports(site: Site) -> None:
     with shop.evidence_of_failure():
         for size in (3, 5, 3):
             with site.steps.step(f"sync with {size} order replicas"):
-                shop.sync(values, f"--set=order.replicas={size}")
+                shop.apply(values, f"--set=order.replicas={size}")
             with shop.kubectl.forward(f"pod/{STORE}-order-0", ORDER_HEALTH_PORT) as url:
                 status = direct_request("GET", f"{url}/status", timeout=ASK_S).json()
             assert [replica for replica, _ in status["voters"]] == list(range(size))
