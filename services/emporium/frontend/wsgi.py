@@ -15,6 +15,7 @@ from emporium.frontend.app import create_app
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.events.feed import EventFeed
 from emporium.frontend.events.source import FeedSource
+from emporium.frontend.monitor._readiness import Readiness, why_degraded
 from emporium.frontend.monitor.audit import Auditor
 from emporium.frontend.monitor.checks import Checks
 from emporium.frontend.monitor.controls import Controls
@@ -137,7 +138,9 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
     )
     app = create_app(dependencies)
     app.extensions[ON_LOOP_START] = lambda loop: gathering.gather_until(loop.call_soon)
-    _start(settings, metrics, status, Live(dependencies), connections)
+    readiness = Readiness(cluster, observer.peers)
+    connections.on_heartbeat(lambda _: readiness.observe())
+    _start(settings, metrics, status, readiness, Live(dependencies), connections)
     for ticker in (checks.ticker, divergence.ticker):
         ticker.start()
         PROCESS.on_stop(ticker.stop)
@@ -184,6 +187,7 @@ def _observer(
     )
     if streams is not None:
         streams.show = observer.part
+        streams.degraded = lambda: bool(why_degraded(cluster))
         streams.start()
         PROCESS.on_stop(streams.close)
     return observer
@@ -258,7 +262,7 @@ def _status(
             "role": settings.role,
             "replica": settings.replica,
             "up": True,
-            "serving": not _unready(cluster),
+            "serving": not why_degraded(cluster),
             "selling": health.selling,
             "health": asdict(health),
             "unsendable_messages": outgoing.PROCESS.unsendable,
@@ -277,23 +281,11 @@ def _status(
     return status
 
 
-def _unready(cluster: ClusterClient) -> str:
-    """Why this frontend isn't ready for requests; empty when it is.
-
-    A frontend that knows both leaders stays ready even if it cannot sell. A partition between the
-    groups or a ledger mismatch affects all frontends, and they can still serve reads and the UI."""
-    if PROCESS.shutting_down:
-        return "shutting down"
-    for role in GROUPS:
-        if cluster.leader(role) is None:
-            return f"the {role} group has no known leader"
-    return ""
-
-
 def _start(
     settings: FrontendSettings,
     metrics: FrontendMetrics,
     status: Status,
+    readiness: Readiness,
     live: Live,
     connections: ConnectionManager,
 ) -> None:
@@ -304,7 +296,7 @@ def _start(
         settings.host,
         settings.health_port,
         Health(
-            *(status, lambda: _unready(cluster)),
+            *(status, readiness.unready),
             lambda: max(cluster.ticker.age_ms(), live.ticker.age_ms()),
         ),
         metrics,

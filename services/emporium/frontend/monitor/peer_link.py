@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from msgspec.structs import astuple
+
 from emporium.contracts.frontend_reports import FrontendReport, HistoryPart, ShowHistory
+from emporium.frontend.monitor._readiness import DEGRADED_VERSION, DegradedReport
 from emporium.frontend.monitor.peers import FRONTEND, Peers
 from emporium.net.connection_manager import ConnectionManager
 from emporium.net.frames import Answered, Ask, Peer
@@ -21,6 +24,7 @@ class PeerStreams:
     ) -> None:
         """`listen` is the internal address of this frontend."""
         self.show: Callable[[int], HistoryPart] | None = None  # answers `ShowHistory`
+        self.degraded: Callable[[], bool] = lambda: False
         self._connections, self._peers = connections, peers
         self._server = InternalServer(
             *(own, listen, connections.credentials, connections.faults),
@@ -38,6 +42,11 @@ class PeerStreams:
 
     def send(self, replica: int, report: FrontendReport) -> None:
         """Send a report, if there is a stream."""
+        if self.degraded() and any(
+            each.peer == Peer(FRONTEND, replica) and each.version >= DEGRADED_VERSION
+            for each in self._connections.streams()
+        ):
+            report = DegradedReport(*astuple(report))
         self._connections.send(FRONTEND, replica, report)
 
     def fetch(self, replica: int, wanted: ShowHistory, timeout_ms: float) -> object:

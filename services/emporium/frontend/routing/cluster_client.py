@@ -289,6 +289,10 @@ class ClusterClient:
         """See `ClusterView.problems`."""
         return self._view.problems()
 
+    def leader_reports_outage(self) -> bool:
+        """See `Diagnosis.leader_reports_outage`."""
+        return self._view.leader_reports_outage()
+
     def why_not_selling(self) -> str:
         """See `ClusterView.why_not_selling`."""
         with self._changed:

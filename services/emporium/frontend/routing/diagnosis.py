@@ -66,6 +66,11 @@ class Diagnosis:
         report = self._reports.get((ORDER, order))
         return report is not None and report.other_group_ms < UNREACHABLE
 
+    def leader_reports_outage(self) -> bool:
+        """Whether a group's leader reports that the other group is unavailable."""
+        leaders = (each for each in self._reports.values() if each.leader == each.replica)
+        return any(each.other_group_ms >= UNREACHABLE for each in leaders)
+
     def obstacle(self, path: Sequence[Name], request_timeout_ms: float) -> str:
         """Why no order succeeds along `path`, from this frontend to the catalog's leader; empty if
         orders can. Only lasting problems count."""

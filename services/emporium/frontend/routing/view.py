@@ -244,6 +244,10 @@ class ClusterView:
         """The links and disks that are down or slow."""
         return self._diagnosis.problems
 
+    def leader_reports_outage(self) -> bool:
+        """See `Diagnosis.leader_reports_outage`."""
+        return self._diagnosis.leader_reports_outage()
+
     def why_not_selling(self) -> str:
         """Why no order can succeed through this frontend; empty if nothing prevents it."""
         order, catalog = self.leader("order"), self.leader("catalog")

@@ -1,0 +1,72 @@
+"""Whether a load balancer should send requests to this frontend.
+
+An outage of a group affects all frontends. If they all left, nothing would serve the web UI, the
+reads that still work, or the store's own errors. A frontend that lacks a leader therefore leaves
+only if the fault may be its own.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from emporium.contracts.frontend_reports import FrontendReport
+from emporium.contracts.roles import GROUPS
+from emporium.frontend.monitor.peers import Peers
+from emporium.frontend.routing.cluster_client import ClusterClient
+from emporium.ops.clock import SYSTEM
+from emporium.ops.lifecycle import PROCESS
+
+DEGRADED_VERSION: Final = 11
+"""The first message version that knows `DegradedReport`."""
+
+
+class DegradedReport(FrontendReport, frozen=True):
+    """Replaces FrontendReport while the sender lacks a leader or is shutting down."""
+
+
+def why_degraded(cluster: ClusterClient) -> str:
+    """Why this frontend cannot take over the others' requests; empty if it can."""
+    if PROCESS.shutting_down:
+        return "shutting down"
+    for role in GROUPS:
+        if cluster.leader(role) is None:
+            return f"the {role} group has no known leader"
+    return ""
+
+
+class Readiness:
+    """The verdict of `/readyz`."""
+
+    def __init__(self, cluster: ClusterClient, peers: Peers) -> None:
+        """The frontend starts unready."""
+        self._cluster, self._peers = cluster, peers
+        self._has_served = False
+
+    def observe(self) -> None:
+        """Remember that both leaders were known, which shows that the settings are right."""
+        if not self._has_served and not why_degraded(self._cluster):
+            self._has_served = True
+
+    def unready(self) -> str:
+        """Why this frontend should get no requests; empty if it should."""
+        reason = why_degraded(self._cluster)
+        if not reason or PROCESS.shutting_down:
+            return reason
+        suspicion = self._suspicion()
+        return f"{reason}, and {suspicion}" if suspicion else ""
+
+    def _suspicion(self) -> str:
+        cluster, peers = self._cluster, self._peers
+        reached = [bool(cluster.heartbeats(role)) for role in GROUPS]
+        if not any(reached):
+            return "no replica is reachable"
+        reports = peers.reports(SYSTEM.now_ms())
+        if not all(isinstance(each, DegradedReport) for each in reports.values()):
+            return "another frontend knows both leaders"
+        silent = any(each < peers.minimum and each not in reports for each in peers.others)
+        if silent and not any(map(cluster.leader, GROUPS)):
+            return "this frontend may be on the minority side of a partition"
+        # With a replica of each group, a new frontend can sell as soon as the outage ends.
+        if self._has_served or (all(reached) and cluster.leader_reports_outage()):
+            return ""
+        return "this frontend has never known both leaders"
