@@ -58,6 +58,14 @@ def volume(what: str) -> str:
     return f"kubelet_volume_stats_{what}_bytes{{{claim}}}"
 
 
+def shared_disk(free: int, journal: int) -> Series:
+    """The volume of catalog-1 is a directory on a node's disk of 250 GiB. Sizes are in bytes."""
+    own = {"disk_free_bytes": free, "disk_size_bytes": 250 * 2**30, "journal_bytes": journal}
+    found = {series(name, "catalog", 1): size for name, size in own.items()}
+    found |= {volume("available"): free, volume("capacity"): own["disk_size_bytes"]}
+    return {name: constant(size) for name, size in found.items()}
+
+
 def memory(metric: str, pod: str, container: str, mib: int) -> Series:
     """A series of a process or of cAdvisor."""
     labels = f'namespace="bookstore",pod="{pod}",container="{container}"'
@@ -230,6 +238,9 @@ FAULTS: Final[tuple[tuple[str, Series], ...]] = (
     ("", frontends("voter_without_address", ENDED, member="catalog-4")),
     ("VolumeFull", {volume("available"): constant(10)}),
     ("VolumeFull", {**LOW_SPACE, volume("available"): "_", volume("capacity"): "_"}),
+    ("", shared_disk(free=verdict.LOW_BYTES + 2**30, journal=2**20)),
+    ("VolumeFull", shared_disk(free=verdict.LOW_BYTES, journal=2**20)),
+    ("VolumeFull", shared_disk(free=67 * 2**30, journal=60 * 2**30)),
     ("ArchiveLags", {series("archive_lag_seconds", "catalog", 0): constant(31)}),
     ("", {series("archive_lag_seconds", "catalog", 0): constant(30)}),
     ("", {series("archive_lag_seconds", "catalog", 0): f"1x{MINUTES - 1} 45"}),  # only briefly

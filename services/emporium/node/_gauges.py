@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import shutil
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 from emporium.contracts._replica_gauges import (
@@ -24,6 +26,7 @@ from emporium.net.streams import Stream
 from emporium.node.row_copying import PATIENCE_MS
 from emporium.ops import _watched_files
 from emporium.ops.clock import SYSTEM
+from emporium.ops.files import JOURNAL
 
 
 def disk_space(directory: str) -> dict[str, int]:
@@ -35,7 +38,10 @@ def disk_space(directory: str) -> dict[str, int]:
         return {}
     if not 0 < usage.total < 2**62:  # some network file systems report no size, or "unlimited"
         return {}
-    return {"disk_free_bytes": min(usage.free, usage.total), "disk_size_bytes": usage.total}
+    found = {"disk_free_bytes": min(usage.free, usage.total), "disk_size_bytes": usage.total}
+    with contextlib.suppress(OSError):
+        found["journal_bytes"] = Path(directory, JOURNAL).stat().st_size
+    return found
 
 
 def report(status: Mapping[str, Any], streams: Sequence[Stream]) -> None:

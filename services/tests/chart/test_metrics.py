@@ -50,6 +50,23 @@ def scrape_until(cluster, name):
     )
 
 
+def routes_without_latency(found):
+    """The routes that every latency query omits. A long poll is slow on purpose."""
+    metric = "emporium_request_seconds_bucket"
+    queries = [
+        [each for each in matchers if each[0] == "route"]
+        for expression in promql.of_the_dashboard()
+        for name, matchers in promql.selectors(expression)
+        if name == metric
+    ]
+    return {
+        sample.labels["route"]
+        for sample in found
+        if sample.name == metric
+        and not any(all(promql.matches(sample.labels, each) for each in one) for one in queries)
+    }
+
+
 def test_every_query_matches_a_series_of_a_running_store(tmp_path):
     """One purchase and three lasting faults populate all alerts and panels."""
     counts, archive = {"catalog": 1, "order": 1, "frontend": 1}, ("ARCHIVE", str(tmp_path))
@@ -57,7 +74,9 @@ def test_every_query_matches_a_series_of_a_running_store(tmp_path):
         with closing(Store(cluster.frontends())) as store:
             store.lookup("4")
             store.buy("4")
+            requests.get(f"{cluster.frontends()[0]}/v1/events", timeout=10)
             found = scrape(cluster)
+            assert routes_without_latency(found) == {"/v1/events"}
             cluster.slow_disk("catalog-0", 200.0)
             for _ in range(3):
                 store.buy("4")

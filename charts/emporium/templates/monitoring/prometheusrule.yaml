@@ -29,6 +29,8 @@
 {{- $slowDisks := printf "max by (namespace, role, id) (label_replace(label_replace(max by (namespace, member) (emporium_slow_disk_seconds{%s,role=\"frontend\"}), \"role\", \"$1\", \"member\", \"(.+)-.+\"), \"id\", \"$1\", \"member\", \".+-(.+)\"))" $ns }}
 {{- /* The replicas' own figures, for volumes on which the kubelet reports nothing. */ -}}
 {{- $fullVolumes := printf "max by (namespace, persistentvolumeclaim) (label_replace(emporium_disk_free_bytes{%s,%s} / emporium_disk_size_bytes{%s,%s}, \"persistentvolumeclaim\", \"data-$1\", \"pod\", \"(.+)\")) < %v" $ns $groups $ns $groups $own.freeVolume }}
+{{- /* A local volume shares its node's disk, which other files may fill. */ -}}
+{{- $ampleVolumes := printf "label_replace(emporium_disk_free_bytes{%s,%s} > 10 * 2^30 + 10 * emporium_journal_bytes{%s,%s}, \"persistentvolumeclaim\", \"data-$1\", \"pod\", \"(.+)\")" $ns $groups $ns $groups }}
 {{- /* Neither figure includes the page cache. The worker's own works without cAdvisor.
 A catalog needs up to 60% more memory to start or to rebuild a peer, so its threshold is lower. */ -}}
 {{- $memory := list }}
@@ -110,7 +112,7 @@ A catalog needs up to 60% more memory to start or to rebuild a peer, so its thre
     "expr" (printf "increase(emporium_unsendable_messages_total{%s}[15m]) > 0" $ns)
     "summary" "{{ $labels.role }}-{{ $labels.id }} is dropping oversized or invalid messages")
   (dict "name" "EmporiumVolumeFull" "for" "5m" "severity" "warning"
-    "expr" (printf "kubelet_volume_stats_available_bytes{namespace=%q,persistentvolumeclaim=~\"data-%s-(catalog|order)-[0-9]+\"} / kubelet_volume_stats_capacity_bytes < %v or on (namespace, persistentvolumeclaim) %s" .Release.Namespace $name $own.freeVolume $fullVolumes)
+    "expr" (printf "(kubelet_volume_stats_available_bytes{namespace=%q,persistentvolumeclaim=~\"data-%s-(catalog|order)-[0-9]+\"} / kubelet_volume_stats_capacity_bytes < %v or on (namespace, persistentvolumeclaim) %s) unless on (namespace, persistentvolumeclaim) %s" .Release.Namespace $name $own.freeVolume $fullVolumes $ampleVolumes)
     "summary" "{{ $labels.persistentvolumeclaim }} has only {{ $value | humanizePercentage }} of its space free")
   (dict "name" "EmporiumMemoryNearLimit" "for" "5m" "severity" "warning"
     "expr" (join " or " $memory | default "vector(0) > 0")

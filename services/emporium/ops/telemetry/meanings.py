@@ -49,6 +49,7 @@ GAUGES: Final[dict[str, str]] = {
     "archive_lag_rows": "Ledger rows that the archive is not known to have",
     "archive_failing": "1 while any archiver has a problem, or none is reporting",
     "archive_unverified_seconds": "Time since the archive was verified, or else since the election",
+    "journal_bytes": "Size of the journal, without its write-ahead log",
     "disk_free_bytes": "Space available on the file system of the data directory",
     "disk_size_bytes": "Size of the file system of the data directory",
     "impaired": "1 while this replica avoids leadership because of its disk or links",

@@ -30,6 +30,9 @@ def test_space_is_measured_where_the_directory_exists(tmp_path):
     found = _gauges.disk_space(str(tmp_path))
     assert 0 < found["disk_free_bytes"] <= found["disk_size_bytes"]
     assert _gauges.disk_space(str(tmp_path / "missing")) == {}
+    assert "journal_bytes" not in found
+    (tmp_path / "journal.sqlite").write_bytes(bytes(100))
+    assert _gauges.disk_space(str(tmp_path))["journal_bytes"] == 100
 
 
 @pytest.mark.parametrize("size", [0, 2**63 - 1])
