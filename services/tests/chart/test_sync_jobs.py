@@ -98,13 +98,25 @@ def test_the_first_hook_starts_in_an_empty_namespace():
         "extraVolumes": [{"name": "more", "persistentVolumeClaim": {"claimName": "later"}}],
         "extraEnv": [{"name": "A", "valueFrom": {"secretKeyRef": {"name": "later", "key": "a"}}}],
     }
-    account, job, *_ = hooks(render(values=values), "PreSync")
+    _, account, job, *_ = hooks(render(values=values), "PreSync")
     pod = job["spec"]["template"]["spec"]
     assert pod["serviceAccountName"] == account["metadata"]["name"]
     assert "'later'" not in str(pod)
     for volume in pod["volumes"]:
         for source in volume.get("projected", {}).get("sources", [volume]):
             assert "emptyDir" in source or source["secret"]["optional"]
+
+
+@pytest.mark.parametrize(
+    "value", ["secrets.existing=mine", "client.syncJobs=false", "serviceAccount.existing.client=a"]
+)
+def test_a_retry_does_not_begin_with_a_deletion(value):
+    """Argo CD would keep the failed attempt's results. Without a policy, it deletes the hook."""
+    first, second, *_ = (
+        each["metadata"]["annotations"] for each in hooks(render(f"--set={value}"), "PreSync")
+    )
+    assert first[WAVE] != second[WAVE]
+    assert first["argocd.argoproj.io/hook-delete-policy"] == "HookSucceeded"
 
 
 def test_each_size_has_its_own_job_after_the_sync():
