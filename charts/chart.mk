@@ -20,20 +20,28 @@ chart-examples: $(READY) ## Render the example values to output/chart-examples
 chart-render: $(READY) ## Regenerate the chart's values schema, README and examples
 	@$(RUN) charts/check.py render
 
+##@ Install on Kubernetes
+
+# The installer needs no .venv. If no Python is new enough, it says so itself.
+INSTALLER_PYTHON = $(firstword $(shell for each in $(CANDIDATES); do \
+  "$$each" -c 'import tomllib' 2>/dev/null && echo "$$each" && break; done) $(CANDIDATES))
+INSTALLER = $(INSTALLER_PYTHON) images/install.py --release="$(or $(RELEASE),shop)"
+
+.PHONY: install
+install: ## Build and install or upgrade a store on the current context (REGISTRY=HOST/PATH NAMESPACE=shop RELEASE=shop ARGS="-f values.yaml")
+	@$(INSTALLER) --context="$(CONTEXT)" --namespace="$(or $(NAMESPACE),shop)" \
+	  --registry="$(REGISTRY)" --platforms="$(PLATFORMS)" -- $(ARGS)
+
 .PHONY: kind-tools
 kind-tools:
-	@for each in docker kind helm; do command -v $$each >/dev/null || \
+	@for each in docker kind kubectl helm; do command -v $$each >/dev/null || \
 	  { echo "make kind-up: $$each is not installed" >&2; exit 1; }; done
 
 .PHONY: kind-up
-kind-up: kind-tools images ## Run the store in a kind cluster (requires docker, kind and helm)
+kind-up: kind-tools ## Create a kind cluster and install a store in it (requires docker, kind, kubectl and helm)
 	@kind get clusters | grep -qx emporium || \
 	  kind create cluster --name emporium --config charts/kind.yaml --wait 180s
-	@kind load image-archive output/images/emporium.tar --name emporium
-	@# The sum replaces the pods when the images are others under the same tag.
-	@# kind's NetworkPolicy enforcement drops DNS on some hosts, such as OrbStack.
-	@helm upgrade --install shop charts/emporium --kube-context kind-emporium --wait --timeout 5m \
-	  --set frontend.service.type=NodePort --set frontend.service.nodePort=30800 \
-	  --set networkPolicy.enabled=false \
-	  --set-string podAnnotations.images="$$(cksum <output/images/emporium.tar)"
-	@echo "The store is at http://127.0.0.1:8000/. To remove it, run: kind delete cluster --name emporium"
+	@$(INSTALLER) --context=kind-emporium --namespace="$(or $(NAMESPACE),default)" -- \
+	  --set frontend.service.type=NodePort,frontend.service.nodePort=30800 $(ARGS)
+	@echo "kind already serves http://127.0.0.1:8000/, so skip the port-forward."
+	@echo "To remove the cluster and its data, run: kind delete cluster --name emporium"

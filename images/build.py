@@ -37,13 +37,18 @@ MAX_IMAGE_BYTES: Final = 145_000_000
 CLONE_S: Final = 300
 
 
-def build(roles: Sequence[str], source: Source, target: Path) -> dict[str, str]:
-    """Build images into an archive, and write their digests beside it. Returns the digests by name.
-    Raises ToolError."""
+def build(roles: Sequence[str], source: Source, target: Path, platform: str = "") -> dict[str, str]:
+    """Build images into an archive, by default for the builder's platform, and write their digests
+    beside it. Returns the digests by name. Raises ToolError."""
     target.parent.mkdir(parents=True, exist_ok=True)
     if docker.answers():
         print("Building with Docker", file=sys.stderr)
-        found = docker.build(roles, source, target)
+        found = docker.build(roles, source, target, platform)
+    elif platform and platform != buildah.native_platform():
+        raise ToolError(
+            f"an image archive for {platform} requires Docker with Buildx on this machine",
+            "start Docker, or set REGISTRY to push the images",
+        )
     else:
         print("Building with buildah because Docker with Buildx is not available", file=sys.stderr)
         found = _build_here(roles, source, target)
@@ -177,6 +182,16 @@ def print_digests(roles: Sequence[str], source: Source, *, fresh: bool) -> None:
     print(json.dumps(buildah.build(roles, source, fresh=fresh)))
 
 
+def parse_platforms(text: str) -> list[str]:
+    """The value of --platforms. Raises ArgumentTypeError."""
+    platforms = set(text.replace(",", " ").split())
+    if unknown := platforms - set(PLATFORMS):
+        raise argparse.ArgumentTypeError(
+            f"unknown platform {min(unknown)}; allowed: {', '.join(PLATFORMS)}"
+        )
+    return sorted(platforms)
+
+
 def read_arguments(arguments: Sequence[str]) -> argparse.Namespace:
     """The parsed command line, with default roles. Ends the program when it is invalid."""
     parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
@@ -204,7 +219,7 @@ def read_arguments(arguments: Sequence[str]) -> argparse.Namespace:
     )
     parser.add_argument(
         "--platforms",
-        type=lambda text: sorted(set(text.replace(",", " ").split())),
+        type=parse_platforms,
         default=[],
         help=f"Platforms to push (default: {','.join(PLATFORMS)}).",
     )
@@ -229,8 +244,6 @@ def read_arguments(arguments: Sequence[str]) -> argparse.Namespace:
     given.roles = given.roles or (services if given.next_message_version else list(ROLES))
     if unknown := set(given.roles) - set(ROLES):
         parser.error(f"unknown role {', '.join(sorted(unknown))}; allowed: {', '.join(ROLES)}")
-    if unknown := set(given.platforms) - set(PLATFORMS):
-        parser.error(f"unknown platform {min(unknown)}; allowed: {', '.join(PLATFORMS)}")
     if given.platforms and given.verb != "push":
         parser.error("--platforms applies only to push")
     return given

@@ -35,11 +35,12 @@ def answers() -> bool:
     return True
 
 
-def build(roles: Sequence[str], source: Source, target: Path) -> dict[str, str]:
-    """Build images for the local platform and save them in one archive. Returns their IDs."""
+def build(roles: Sequence[str], source: Source, target: Path, platform: str = "") -> dict[str, str]:
+    """Build images for one platform and save them in one archive. Returns their IDs."""
     names = [source.reference(role) for role in roles]
+    variables = {"PLATFORMS": platform} if platform else {}
     with tempfile.TemporaryDirectory(prefix="emporium-image-") as context:
-        _bake(context, source, "--load", *roles)
+        _bake(context, source, "--load", *roles, **variables)
     run(["docker", "save", "--output", target, *names], BUILD_S)
     ids = run(["docker", "image", "inspect", "--format={{.Id}}", *names], ASK_S)
     return dict(zip(names, ids.decode().split(), strict=True))

@@ -12,11 +12,13 @@ import re
 import shutil
 import time
 import tomllib
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
 from emporium_images.next_version import raise_message_version
+from emporium_tools.cache import key_of
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
@@ -26,6 +28,12 @@ PLATFORMS: Final = ("linux/amd64", "linux/arm64")
 DOCKERFILE: Final = Path("images/Dockerfile")
 NEEDED: Final = ("services/emporium", "requirements", "images", "LICENSE", "pyproject.toml")
 LEFT_OUT: Final = ("__pycache__", "images/emporium_images", "images/build.py")
+_RECIPES: Final = (
+    str(DOCKERFILE),
+    "images/docker-bake.hcl",
+    "images/emporium_images/base.py",
+    "images/emporium_images/interpreter.py",
+)
 SERVICE_LOCK: Final = ROOT / "requirements" / "runtime.txt"
 CLIENT_LOCK: Final = ROOT / "requirements" / "client.txt"
 GIT_S: Final = 60
@@ -92,6 +100,15 @@ def read_source(tag: str = "", *, next_message_version: bool = False) -> Source:
         if next_message_version:
             revision += "-next-message-version"
     return Source(version, revision, url, timestamp, next_message_version)
+
+
+def content_tag(platforms: Sequence[str]) -> str:
+    """The version and a hash of the images' inputs, whether committed or not. Raises ToolError."""
+    copied = tuple(re.findall(r"(?m)^COPY (?!--)(\S+)", (ROOT / DOCKERFILE).read_text("utf-8")))
+    names = [*_RECIPES, *(name for name in _names() if name.startswith(copied))]
+    contents = [(ROOT / name).read_bytes() for name in names]
+    key = key_of(os.environ.get("BASE_IMAGE", ""), *platforms, *names, *contents)
+    return f"{read_source().version}-{key}"
 
 
 def stage(folder: Path, source: Source) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib.util
 import os
 import sys
 from pathlib import Path
@@ -10,6 +11,7 @@ from typing import Final
 from emporium_images.interpreter import VERSION as PYTHON
 from emporium_images.source import CLIENT_LOCK, ROOT, SERVICE_LOCK
 from emporium_tools.cache import key_of, provide
+from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
 LOCKS: Final = (SERVICE_LOCK, CLIENT_LOCK, ROOT / "images" / "pip.txt")
@@ -29,6 +31,11 @@ def wheels(python: str = PYTHON) -> Path:
 
 def _download(folder: Path, machine: str, python: str) -> None:
     """Download the locked packages for the image's Python, whatever Python runs this."""
+    if importlib.util.find_spec("pip") is None:
+        raise ToolError(
+            f"a build without Docker requires pip for {sys.executable}",
+            "install it (on Debian and Ubuntu: python3-pip), or start Docker",
+        )
     platforms = [f"manylinux_{version}_{machine}" for version in GLIBC]
     platforms += [f"manylinux{year}_{machine}" for year in ("2010", "2014")]
     command = [sys.executable, "-m", "pip", "download", "--quiet", "--disable-pip-version-check"]

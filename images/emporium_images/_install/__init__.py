@@ -1,0 +1,1 @@
+"""The parts of `make install`; `images/install.py` is the program."""

@@ -1,0 +1,116 @@
+"""The pods of a release: whether a rollout is safe, its progress, and what blocks it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Final
+
+from emporium_images._install.target import QUERY_S, Object, Target
+from emporium_tools.errors import ToolError
+from emporium_tools.programs import run
+
+PULL_FAILURES: Final = ("ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull")
+FAILURES: Final = (*PULL_FAILURES, "CrashLoopBackOff", "CreateContainerConfigError")
+PULL_ADVICE: Final = (
+    "The nodes cannot pull an image. If the registry is private, press Ctrl-C, create a pull secret"
+    " in the namespace, and add --set image.pullSecrets={NAME} to ARGS."
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Pod:
+    """A pod of a StatefulSet, Deployment or hook."""
+
+    name: str
+    image: str
+    ready: bool
+    outdated: bool
+    """Its StatefulSet has a newer revision."""
+    failure: str
+    """Why it cannot run, as `Reason: message`, or ""."""
+
+
+class Rollout:
+    """A snapshot of the release's StatefulSets and pods."""
+
+    def __init__(self, target: Target) -> None:
+        """Read the snapshot. Raises ToolError."""
+        self._target = target
+        selector = f"--selector=app.kubernetes.io/instance={target.release}"
+        objects = target.get("statefulsets,pods", selector) or []
+        self._sets = {o["metadata"]["name"]: o for o in objects if o["kind"] == "StatefulSet"}
+        self._pods = {
+            each["metadata"]["name"]: self._pod(each)
+            for each in objects
+            if each["kind"] == "Pod" and "deletionTimestamp" not in each["metadata"]
+        }
+
+    def runs(self, image: str) -> bool:
+        """Whether a ready pod has this image, and no pod is failing."""
+        pods = self._pods.values()
+        return any(p.ready and p.image == image for p in pods) and not any(p.failure for p in pods)
+
+    def require_spare_replicas(self) -> None:
+        """Raise ToolError if a rollout would cost a group its majority. Kubernetes replaces the
+        last pod even while another is down. A group that is down already may need the upgrade."""
+        for name in self._sets:
+            members = self._members(name)
+            down = [m for m in members if m not in self._pods or not self._pods[m].ready]
+            at_limit = len(members) - len(down) == len(members) // 2 + 1
+            if (
+                name.endswith(("-catalog", "-order"))
+                and at_limit
+                and down
+                and members[-1] not in down
+            ):
+                raise ToolError(
+                    f"replacing {members[-1]} would stop sales; not ready: {', '.join(down)}",
+                    "the release is unchanged; repeat the command when every pod is ready,\n"
+                    "or run the Helm command above to accept the outage",
+                )
+
+    def replace_stuck_pods(self) -> list[str]:
+        """Delete the outdated pods that cannot run, and return their names. After a failed
+        installation, Kubernetes replaces one replica and waits for it forever, because it is not
+        ready without a majority."""
+        stuck = [pod.name for pod in self._pods.values() if pod.outdated and pod.failure]
+        if stuck:
+            options = ("--wait=false", "--ignore-not-found")
+            run(self._target.kubectl("delete", "pod", *stuck, *options), QUERY_S)
+        return stuck
+
+    def progress(self) -> Iterator[str]:
+        """Lines that describe the state."""
+        members = {member for name in self._sets for member in self._members(name)}
+        current = [pod for pod in self._pods.values() if not pod.outdated]
+        if waiting := members - {pod.name for pod in current if pod.ready}:
+            yield f"Waiting for {len(waiting)} of {len(members)} pods"
+        for pod in current:
+            if pod.failure:
+                yield f"{pod.name}: {pod.failure}"
+            if pod.failure.startswith(PULL_FAILURES):
+                yield PULL_ADVICE
+
+    def _members(self, name: str) -> list[str]:
+        return [f"{name}-{index}" for index in range(self._sets[name]["spec"]["replicas"])]
+
+    def _pod(self, pod: Object) -> Pod:
+        name, status = pod["metadata"]["name"], pod["status"]
+        conditions = {each["type"]: each for each in status.get("conditions", [])}
+        containers = status.get("initContainerStatuses", []) + status.get("containerStatuses", [])
+        states = [each["state"].get("waiting", {}) for each in containers]
+        failures = (
+            f"{state['reason']}: {state.get('message', '')}"
+            for state in (*states, *conditions.values())
+            if state.get("reason") in (*FAILURES, "Unschedulable")
+        )
+        revision = pod["metadata"]["labels"].get("controller-revision-hash")
+        owner = self._sets.get(name.rpartition("-")[0], {}).get("status", {})
+        return Pod(
+            name,
+            image=pod["spec"]["containers"][0]["image"],
+            ready=conditions.get("Ready", {}).get("status") == "True",
+            outdated=revision != owner.get("updateRevision", revision),
+            failure=next(failures, ""),
+        )

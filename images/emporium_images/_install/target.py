@@ -1,0 +1,71 @@
+"""The destination of an installation: a release in a namespace of a kubeconfig context."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any, Final
+
+from emporium_images.source import PLATFORMS
+from emporium_tools.errors import ProgramError, ToolError
+from emporium_tools.programs import run, tail
+
+QUERY_S: Final = 120
+Object = dict[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """Every command names the context, because the current one can change during a build."""
+
+    context: str
+    namespace: str
+    release: str
+
+    def kubectl(self, *words: str) -> list[str]:
+        """A kubectl command for the namespace."""
+        return ["kubectl", "--context", self.context, "-n", self.namespace, *words]
+
+    def helm(self, verb: str, *words: str) -> list[str]:
+        """A Helm command for the release."""
+        scope = ("--kube-context", self.context, "-n", self.namespace)
+        return ["helm", *scope, verb, self.release, *words]
+
+    def get(self, *words: str) -> list[Object] | None:
+        """List objects. Returns None without the permission. Raises ToolError."""
+        command = self.kubectl("get", *words, "--output=json", "--ignore-not-found")
+        try:
+            output = run(command, QUERY_S)
+        except ProgramError as error:
+            if "(Forbidden)" in error.output:
+                return None
+            cause = tail(error.output.strip().rpartition("\n")[2])
+            raise ToolError(f"cannot query the cluster of context {self.context}{cause}") from None
+        if not output.strip():
+            return []
+        found = json.loads(output)
+        return list(found.get("items", [found]))
+
+
+def current_context() -> str:
+    """kubectl's current context. Raises ToolError."""
+    try:
+        return run(["kubectl", "config", "current-context"], QUERY_S).decode().strip()
+    except ProgramError as error:
+        raise ToolError(
+            f"kubectl has no current context{tail(error.output)}",
+            "select one with `kubectl config use-context NAME`, or run `make kind-up`",
+        ) from None
+
+
+def node_platforms(nodes: Sequence[Object]) -> list[str]:
+    """The supported platforms of the nodes; empty if no node is visible. Raises ToolError."""
+    found = {"{operatingSystem}/{architecture}".format_map(n["status"]["nodeInfo"]) for n in nodes}
+    supported = sorted(found.intersection(PLATFORMS))
+    if others := ", ".join(sorted(found.difference(PLATFORMS))):
+        if not supported:
+            raise ToolError(f"the nodes run {others}; supported: {', '.join(PLATFORMS)}")
+        print(f"WARNING: keep the pods off the {others} nodes with nodeSelector.", file=sys.stderr)
+    return supported

@@ -1,0 +1,125 @@
+#!/usr/bin/env python3
+"""Build the images, and install or upgrade a store on a Kubernetes cluster.
+
+This is `make install`. It needs only Python's standard library, and validates the tools, the
+cluster and the values before it builds.
+"""
+
+from __future__ import annotations
+
+import argparse
+import re
+import sys
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+
+import build  # noqa: E402 - checks the Python version and extends the import path
+
+# isort: split
+from emporium_images._install import helm, loaders  # noqa: E402
+from emporium_images._install.rollout import Rollout  # noqa: E402
+from emporium_images._install.target import Target, current_context, node_platforms  # noqa: E402
+from emporium_images.source import REGISTRY, ROLES, Source, content_tag, read_source  # noqa: E402
+from emporium_tools import cache, signals  # noqa: E402
+from emporium_tools.errors import ToolError  # noqa: E402
+
+
+def _install(
+    target: Target, registry: str, platforms: Sequence[str], options: Sequence[str]
+) -> None:
+    helm.check(options)
+    nodes = target.get("nodes") or []
+    loader = None if registry else loaders.choose(target, nodes)
+    platforms = platforms or node_platforms(nodes)
+    if loader and len(platforms) > 1:
+        raise ToolError(f"cannot load images for {' and '.join(platforms)}", loaders.USE_REGISTRY)
+    if not platforms:
+        print("No nodes are visible. To choose the images' platforms, set PLATFORMS.", flush=True)
+    source = read_source(content_tag(platforms))
+    kind = bool(loaders.kind_cluster(nodes))
+    plan = helm.plan(target, registry or REGISTRY, source.version, options, kind=kind)
+    if loader:
+        _build_and_load(loader, source, platforms)
+    # A registry with immutable tags would reject a second push.
+    elif not Rollout(target).runs(f"{registry}/catalog:{source.version}"):
+        build.push(ROLES, source, registry, platforms)
+        _require_unchanged(source, platforms)
+    helm.upgrade(target, plan.command)
+    if plan.has_test:
+        helm.smoke_test(target)
+        print("\nThe store passed its test.")
+    else:
+        print("\nThe store was not tested, because client.smoke.enabled is false.")
+    print(plan.how_to_open)
+
+
+def _build_and_load(loader: loaders.Loader, source: Source, platforms: Sequence[str]) -> None:
+    # Tools that are installed as snaps cannot read /tmp.
+    build.ARCHIVE.parent.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(prefix="install-", dir=build.ARCHIVE.parent) as directory:
+        archive = Path(directory, f"emporium-{source.version}.tar")
+        images = build.build(ROLES, source, archive, *platforms)
+        _require_unchanged(source, platforms)
+        print("Loading the images into the nodes ...", flush=True)
+        loader(archive, list(images))
+
+
+def _require_unchanged(source: Source, platforms: Sequence[str]) -> None:
+    """Otherwise the nodes would keep other code under this tag."""
+    if content_tag(platforms) != source.version:
+        raise ToolError("the source changed during the build", "repeat the command")
+
+
+def _read_arguments(arguments: Sequence[str]) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
+    parser.add_argument("--context", default="", help="Kubeconfig context (default: the current).")
+    parser.add_argument("--namespace", default="shop", help="Namespace (default: shop).")
+    parser.add_argument("--release", default="shop", help="Helm release (default: shop).")
+    parser.add_argument(
+        "--registry",
+        type=lambda text: text.rstrip("/"),
+        default="",
+        help="Push to HOST/PATH (default: load the images into a local cluster).",
+    )
+    parser.add_argument(
+        "--platforms",
+        type=build.parse_platforms,
+        default=[],
+        help="Platforms to build (default: those of the nodes).",
+    )
+    parser.add_argument("options", nargs="*", help="Options for `helm upgrade`, after `--`.")
+    given = parser.parse_args(arguments)
+    label = "lowercase letters, digits and inner hyphens"
+    for name, pattern, allowed in (
+        ("namespace", r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?", f"1 to 63 {label}"),
+        ("release", r"[a-z0-9]([-.a-z0-9]{0,51}[a-z0-9])?", f"1 to 53 {label} or dots"),
+        ("registry", r"([-\w.:\[\]]+(/[-a-z0-9._]+)+)?", "HOST/PATH, with a lowercase path"),
+    ):
+        if not re.fullmatch(pattern, value := vars(given)[name]):
+            raise ToolError(f"{name.upper()} must be {allowed}, not {value!r}")
+    return given
+
+
+def main(arguments: Sequence[str]) -> int:
+    """The command line. Returns 0, 1 after an error, or 130 after an interrupt."""
+    try:
+        given = _read_arguments(arguments)
+        names = (given.context or current_context(), given.namespace, given.release)
+        print("Installing on context {}, namespace {}, release {}".format(*names), flush=True)
+        with cache.only_one(f"install-{given.release}-{cache.key_of(*names)}"):
+            _install(Target(*names), given.registry, given.platforms, given.options)
+    except ToolError as error:
+        print(f"install: {error}", file=sys.stderr)
+        return 1
+    except KeyboardInterrupt:
+        print("install: interrupted; repeat the command to continue", file=sys.stderr)
+        return 130
+    return 0
+
+
+if __name__ == "__main__":
+    signals.unwind()
+    sys.exit(main(sys.argv[1:]))

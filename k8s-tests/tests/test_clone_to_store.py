@@ -1,0 +1,60 @@
+"""`make install` turns a fresh clone of HEAD into a store, and upgrades it after a code change."""
+
+from __future__ import annotations
+
+import os
+import sys
+from pathlib import Path
+
+import pytest
+
+from emporium.client.http_client import Recorded
+from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
+from emporium_e2e.cluster import ASK_S, BUILD_S, CONTEXT, ROOT
+from emporium_e2e.workload import STORE, STORE_SELECTOR, Shop
+from emporium_tools.programs import run
+
+
+def pods(shop: Shop) -> set[str]:
+    """The UIDs of the store's pods."""
+    found = shop.kubectl.items("pods", f"--selector={STORE_SELECTOR}")
+    return {pod["metadata"]["uid"] for pod in found}
+
+
+@pytest.mark.usefixtures("full")
+def test_make_install(empty: Shop, tmp_path: Path) -> None:
+    """It repairs a failed installation, rolls the pods only for new code, and keeps the orders and
+    values."""
+    if empty.cluster.kind == CONTEXT:
+        pytest.skip("requires a cluster that can load images")
+    clone = tmp_path / "clone"
+    run(["git", "clone", "--quiet", ROOT, clone], ASK_S)
+    (clone / "items.txt").write_text(scenario_items(), "utf-8")
+    (tmp_path / "helm").symlink_to(empty.helm.program)
+    path = f"{tmp_path}:{empty.kubectl.program.parent}:{os.environ['PATH']}"
+    env = {**empty.kubectl.env, "PATH": path, "PYTHON": os.path.realpath(sys.executable)}
+
+    def install(options: str = "") -> None:
+        variables = (f"NAMESPACE={empty.namespace}", f"ARGS={options}", "REGISTRY=", "CONTEXT=")
+        run(["make", "install", *variables], BUILD_S, cwd=clone, env=env, show_all=True)
+
+    with empty.evidence_of_failure():
+        missing = "--set=image.pullPolicy=Never,image.tag=none,image.tags.order=none"
+        empty.helm.raw("install", empty.helm.release, str(empty.helm.chart), missing)
+        install("--set-file items=items.txt --set frontend.replicas=1")
+        assert not (clone / ".venv").exists()
+        with empty.open_store() as store:
+            assert isinstance(store.buy(LOAD_ITEMS[0]), Recorded)
+        orders, before = empty.orders(), pods(empty)
+
+        install("--set upgrade.finalize=true")
+        assert pods(empty) == before
+
+        (clone / "services/emporium/order/changed.py").write_text("print('new')\n", "utf-8")
+        install()
+        assert pods(empty).isdisjoint(before)
+        changed = ("python3", "-m", "emporium.order.changed")
+        assert empty.kubectl.execute(f"{STORE}-order-0", *changed) == b"new\n"
+        assert empty.orders() == orders
+        values = empty.helm.values(empty.helm.revision())
+        assert (values["frontend"]["replicas"], values["upgrade"]["finalize"]) == (1, False)

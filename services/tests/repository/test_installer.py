@@ -1,0 +1,309 @@
+"""`make install`, with fake tools on PATH and a fake image build."""
+
+from __future__ import annotations
+
+import json
+import shlex
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import build
+import install
+import pytest
+from emporium_images import source
+from emporium_images._install import helm
+from emporium_images._install.rollout import PULL_ADVICE, Rollout
+from emporium_images._install.target import Target
+
+TAG = "0.5.0-abc"
+TARGET = Target("any", "shop", "shop")
+REGISTRY = "--registry=registry.invalid/me/shop"
+IMAGES = [f"localhost/emporium/{role}:{TAG}" for role in source.ROLES]
+UPGRADE = "helm *upgrade shop *"
+DRY_RUN = "helm *--dry-run=server*"
+
+
+def node(name: str = "n", arch: str = "amd64", kind: str = "", profile: str = "") -> dict[str, Any]:
+    """A node, optionally of a kind cluster or a minikube profile."""
+    return {
+        "metadata": {"name": name, "labels": {"minikube.k8s.io/name": profile}},
+        "spec": {"providerID": f"kind://docker/{kind}/{name}"} if kind else {},
+        "status": {"nodeInfo": {"operatingSystem": "linux", "architecture": arch}},
+    }
+
+
+class Tools:
+    """Fake programs that log their command lines. The newest matching rule answers."""
+
+    def __init__(self, directory: Path) -> None:
+        """Start with a kind cluster that has no release."""
+        self.directory, self.rules = directory, ""
+        self.builds: list[tuple[str, ...]] = []
+        for name in ("kubectl", "helm", "kind", "k3d", "minikube", "docker"):
+            (directory / name).symlink_to("tool")
+        self.answer(UPGRADE, "")
+        self.answer("helm upgrade --help", helm.KEEP_VALUES)
+        self.answer("kind get clusters", "dev\nemporium")
+        self.answer("docker info*", "Docker Desktop")
+        self.answer("minikube *image ls", "\n".join(IMAGES))
+        self.cluster("kind-dev", node(kind="dev"))
+        self.release()
+
+    def script(self, pattern: str, script: str) -> None:
+        self.rules = pattern.replace(" ", "\\ ") + f") {script};;\n{self.rules}"
+        (self.directory / "tool").write_text(
+            f'#!/bin/sh\nline="${{0##*/}} $*"; echo "$line" >>{self.directory}/log\n'
+            f"case $line in\n{self.rules}esac\n"
+        )
+        (self.directory / "tool").chmod(0o755)
+
+    def answer(self, pattern: str, output: object, status: int = 0) -> None:
+        text = output if isinstance(output, str) else json.dumps(output)
+        self.script(pattern, f"printf %s {shlex.quote(text)}; exit {status}")
+
+    def cluster(self, context: str, *nodes: object) -> None:
+        self.answer("kubectl config current-context", context)
+        self.answer("kubectl *get nodes*", {"items": nodes})
+
+    def release(self, version: int = 1, hook: str = "test", **values: dict[str, Any]) -> None:
+        image = {"registry": "localhost", "repository": "emporium", "tag": TAG}
+        config = values | {"image": image | values.get("image", {})}
+        notes = "First\n\nOpen the store:\n  kubectl -n shop port-forward\n\nLast"
+        release = {"version": version, "config": config, "hooks": [{"events": [hook]}]}
+        self.answer(DRY_RUN, release | {"info": {"notes": notes}})
+
+    def remote(self, *nodes: object) -> None:
+        self.cluster("production", *nodes)
+        self.release(image={"registry": "registry.invalid/me", "repository": "shop"})
+
+    def catalog(self, *states: str, revision: str = "new", image: str = "") -> None:
+        """Each state is `ready` or the reason for which the pod waits."""
+        pods = [
+            {
+                "kind": "Pod",
+                "metadata": {
+                    "name": f"s-catalog-{index}",
+                    "labels": {"controller-revision-hash": revision},
+                },
+                "spec": {"containers": [{"image": image}]},
+                "status": {
+                    "conditions": [{"type": "Ready", "status": str(state == "ready")}],
+                    "containerStatuses": [{"state": {"waiting": {"reason": state}}}],
+                },
+            }
+            for index, state in enumerate(states)
+        ]
+        owner = {
+            "kind": "StatefulSet",
+            "metadata": {"name": "s-catalog"},
+            "spec": {"replicas": len(pods)},
+            "status": {"updateRevision": "new"},
+        }
+        self.answer("kubectl *get statefulsets,pods*", {"items": [owner, *pods]})
+
+    def calls(self, part: str) -> list[str]:
+        return [line for line in (self.directory / "log").read_text().splitlines() if part in line]
+
+    def upgrades(self) -> list[str]:
+        return [line for line in self.calls(" --install ") if "--dry-run" not in line]
+
+
+@pytest.fixture
+def tools(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Tools:
+    """The only programs besides git, grep and make."""
+    fakes = Tools(tmp_path)
+
+    def build_archive(_roles: object, _source: object, archive: Path, *platform: str) -> list[str]:
+        fakes.builds.append(platform)
+        archive.touch()
+        return IMAGES
+
+    for name in ("git", "grep", "make"):
+        (tmp_path / name).symlink_to(shutil.which(name))
+    (tmp_path / "log").touch()
+    for name in ("PATH", "XDG_CACHE_HOME"):
+        monkeypatch.setenv(name, str(tmp_path))
+    monkeypatch.setattr(build, "build", build_archive)
+    monkeypatch.setattr(build, "push", lambda *given: fakes.builds.append((given[2], *given[3])))
+    monkeypatch.setattr(install, "content_tag", lambda _: TAG)
+    monkeypatch.setattr(install, "read_source", source.Source)
+    return fakes
+
+
+@pytest.mark.parametrize(
+    ("context", "nodes", "load"),
+    [
+        ("renamed", [node(kind="dev")], "kind load image-archive --name dev /"),
+        ("k3d-a-b", [node()], "k3d image import --cluster a-b /"),
+        ("lab", [node(profile="lab")], "minikube --profile lab image load /"),
+        ("docker-desktop", [node()], "docker load --input /"),
+        ("docker-desktop", [node(n, kind="desktop") for n in "ab"], "exec --interactive b ctr"),
+    ],
+)
+def test_a_local_cluster_gets_the_images(tools, capfd, context, nodes, load):
+    """The output starts with the context, and every later command names it."""
+    tools.cluster(context, *nodes)
+    assert install.main(["--", "-f", "mine.yaml"]) == 0
+    assert tools.builds == [("linux/amd64",)] and tools.calls(load) and tools.calls(" test shop")
+    (upgrade,) = tools.upgrades()
+    lines = capfd.readouterr().out.splitlines()
+    assert f"+ {upgrade}" in lines and upgrade.endswith("-f mine.yaml")
+    assert context in lines[0] and f"--context {context} -n shop port-forward" in lines[-1]
+    for call in tools.calls("kubectl ")[1:] + tools.calls("helm ")[1:]:
+        assert f"-context {context} " in call
+
+
+def test_a_registry_gets_the_supported_platforms_of_the_nodes(tools):
+    """Once the store runs these images, they are not pushed again."""
+    tools.remote(node(), node(arch="arm64"), node(arch="s390x"))
+    assert install.main([REGISTRY]) == 0
+    tools.catalog("ready", image=f"registry.invalid/me/shop/catalog:{TAG}")
+    assert install.main([REGISTRY]) == 0
+    assert tools.builds == [("registry.invalid/me/shop", "linux/amd64", "linux/arm64")]
+
+
+def test_permissions_in_the_namespace_are_enough(tools):
+    """The build then has its default platforms."""
+    tools.remote()
+    tools.answer("kubectl *get nodes*|*get namespace*", "Error from server (Forbidden)", 1)
+    assert install.main([REGISTRY]) == 0
+    assert tools.builds == [("registry.invalid/me/shop",)]
+    assert not tools.calls("--create-namespace")
+
+
+@pytest.mark.parametrize(
+    ("prepare", "named"),
+    [
+        (lambda t: t.remote(node()), "REGISTRY"),
+        (lambda t: t.cluster("kind-far", node(kind="far")), "REGISTRY"),
+        (lambda t: t.cluster("k3d-a", node(), node(arch="arm64")), "REGISTRY"),
+        (lambda t: t.cluster("k3d-a", node(arch="s390x")), "s390x"),
+        (lambda t: (t.directory / "kind").unlink(), "kind is not installed"),
+        (lambda t: (t.directory / "helm").unlink(), "helm is not installed"),
+        (lambda t: (t.directory / "kubectl").unlink(), "kubectl is not installed"),
+        (lambda t: t.answer("helm upgrade --help", ""), "3.14"),
+        (lambda t: t.answer("*current-context", "", 1), "use-context"),
+        (lambda t: t.answer("*get nodes*", "connection refused", 1), "connection refused"),
+        (lambda t: t.answer(DRY_RUN, "unknown flag", 1), "unknown flag"),
+        (lambda t: t.answer(DRY_RUN, "another operation is in progress", 1), "pending-install"),
+        (lambda t: t.release(image={"tag": "1"}), "image.tag"),
+        (lambda t: t.release(image={"digests": {"order": "sha256:0"}}), "image.digests"),
+        (lambda t: t.release(image={"pullPolicy": "Always"}), "image.pullPolicy"),
+    ],
+)
+def test_problems_are_found_before_the_build(tools, capfd, prepare, named):
+    """The error names the cause or the remedy."""
+    prepare(tools)
+    assert install.main([]) == 1
+    assert named in capfd.readouterr().err
+    assert not tools.builds and not tools.upgrades()
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    ["--registry host", "--namespace A", "-- -nother", "-- --kube-context=other", "-- -f -"],
+)
+def test_bad_arguments_are_rejected(tools, capfd, arguments):
+    """The error quotes the value."""
+    assert install.main(arguments.split()) == 1
+    assert repr(arguments.split()[-1]) in capfd.readouterr().err and not tools.builds
+
+
+@pytest.mark.parametrize(
+    ("release", "disabled"),
+    [({}, True), ({"version": 2}, False), ({"networkPolicy": {"enabled": True}}, False)],
+)
+def test_kind_starts_without_network_policies(tools, release, disabled):
+    """An installed release and an explicit value keep them."""
+    tools.release(**release)
+    assert install.main([]) == 0
+    assert bool(tools.calls("networkPolicy.enabled=false")) == disabled
+
+
+@pytest.mark.parametrize(
+    ("pattern", "status"), [("minikube *image ls", 0), (UPGRADE, 1), ("helm *test shop*", 1)]
+)
+def test_a_failed_step_fails_the_run(tools, pattern, status):
+    """That includes a load that minikube reports as successful."""
+    tools.cluster("minikube", node(profile="minikube"))
+    tools.answer(pattern, "", status)
+    tools.release()
+    assert install.main([]) == 1 and tools.builds
+
+
+def test_a_release_without_a_test_is_not_reported_as_tested(tools, capfd):
+    """`helm test` would succeed."""
+    tools.release(hook="post-install")
+    assert install.main([]) == 0 and "client.smoke.enabled" in capfd.readouterr().out
+
+
+def test_an_edit_during_the_build_stops_the_run(tools, monkeypatch):
+    """The images would not match their tag."""
+    monkeypatch.setattr(install, "content_tag", lambda _: "other" if tools.builds else TAG)
+    assert install.main([]) == 1 and not tools.calls("kind load")
+
+
+def test_an_interrupt_lets_helm_unlock_the_release(tools, monkeypatch):
+    """Helm gets SIGTERM, and time to handle it."""
+
+    def interrupt(_rollout: Rollout) -> list[str]:
+        if tools.calls("kind waiting"):
+            raise KeyboardInterrupt
+        return []
+
+    monkeypatch.setattr(helm, "POLL_S", 0.01)
+    monkeypatch.setattr(Rollout, "progress", interrupt)
+    tools.script(UPGRADE, "trap 'kind unlocked; exit 1' TERM; kind waiting; read -r _")
+    tools.release()
+    assert install.main([]) == 130 and tools.calls("kind unlocked")
+
+
+@pytest.mark.parametrize(
+    ("states", "safe"),
+    [
+        ("down ready ready", False),
+        ("ready ready down", True),
+        ("down down down", True),
+        ("down ready ready ready ready", True),
+    ],
+)
+def test_a_rollout_must_not_cost_the_majority(tools, states, safe):
+    """A stalled rollout and a failed installation can still be repaired."""
+    tools.catalog(*states.split())
+    assert (install.main([]) == 0) == bool(tools.upgrades()) == safe
+
+
+def test_only_outdated_pods_that_cannot_run_are_replaced(tools):
+    """The failure of an up-to-date pod is reported instead."""
+    states = ("ready", "ImagePullBackOff", "ContainerCreating")
+    tools.catalog(*states)
+    assert not Rollout(TARGET).replace_stuck_pods() and PULL_ADVICE in Rollout(TARGET).progress()
+    tools.catalog(*states, revision="old")
+    Rollout(TARGET).replace_stuck_pods()
+    assert tools.calls("delete pod s-catalog-1 --")
+
+
+def test_the_tag_follows_the_content_of_the_images(tmp_path, monkeypatch):
+    """It ignores code that no image contains."""
+    shutil.copytree(source.ROOT / "images", tmp_path / "images")
+    shutil.copy(source.ROOT / "pyproject.toml", tmp_path)
+    monkeypatch.setattr(source, "ROOT", tmp_path)
+    tags = []
+    for package, text in (("order", "1"), ("cli", "1"), ("order", "2")):
+        directory = tmp_path / "services/emporium" / package
+        directory.mkdir(parents=True, exist_ok=True)
+        (directory / "code.py").write_text(text)
+        tags.append(source.content_tag([]))
+    assert tags[0] == tags[1] != tags[2] != source.content_tag(["linux/arm64"])
+
+
+def test_kind_up_upgrades_the_release_of_earlier_versions(tools):
+    """That release is in the namespace `default`, whatever the current context is."""
+    tools.answer(DRY_RUN, "stop before the build", 1)
+    command = ["make", "kind-up", f"PYTHON={sys.executable}", "ARGS=--set 'a=b c'"]
+    subprocess.run(command, cwd=source.ROOT, check=False)
+    (call,) = tools.calls("--kube-context kind-emporium -n default upgrade shop")
+    assert call.endswith("nodePort=30800 --set a=b c")
