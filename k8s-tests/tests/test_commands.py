@@ -27,7 +27,7 @@ from tests.support.waiting import eventually
 NAMESPACE: Final = "shop"
 SERVER: Final = "--output=jsonpath={.clusters[0].cluster.server}"
 IMAGES: Final = "--set image.registry=localhost"
-"""The README's registry is its reader's; this run has loaded the images into the nodes."""
+"""The manual's registry is its reader's; this run has loaded the images into the nodes."""
 SELLS_S: Final = 60.0
 
 
@@ -87,7 +87,9 @@ def order_pods(store: Shop) -> set[str]:
 @pytest.mark.acceptance
 def test_the_readme_does_what_it_says(terminal: Terminal, store: Shop, steps: Steps) -> None:
     """Its shop sells after each deletion, the named replica takes over, and `helm test` passes."""
-    found = [text for _, text in blocks((ROOT / "README.md").read_text("utf-8"))]
+    # The manual's `helm install` replaces the README's `make install`, which would build again.
+    pages = (ROOT / "README.md", ROOT / "docs/operating/kubernetes.md")
+    found = [text for each in pages for _, text in blocks(each.read_text("utf-8"))]
     install = next(text for text in found if text.startswith("helm install"))
     watch = next(text for text in found if "port-forward" in text)
     forward, delete_primary, delete_role, test = watch.splitlines()
