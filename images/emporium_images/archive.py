@@ -14,6 +14,7 @@ REFERENCE: Final = "org.opencontainers.image.ref.name"
 
 def write_archive(layout: Path, target: Path) -> None:
     """Write an OCI layout as a tar whose bytes depend only on the images."""
+    _write_docker_manifest(layout)
     part = target.with_suffix(".part")
     with tarfile.open(part, "w", format=tarfile.PAX_FORMAT) as out:
         for path in sorted(layout.rglob("*")):
@@ -26,6 +27,17 @@ def write_archive(layout: Path, target: Path) -> None:
                 with path.open("rb") as content:
                     out.addfile(member, content)
     part.rename(target)
+
+
+def _write_docker_manifest(layout: Path) -> None:
+    """Docker's classic image store, as in a minikube node, cannot load a plain OCI layout."""
+    entries = []
+    for name, digest in manifests(layout).items():
+        manifest = _json(_blob(layout, digest))
+        blobs = (manifest["config"], *manifest["layers"])
+        config, *layers = (str(_blob(Path(), each["digest"])) for each in blobs)
+        entries.append({"Config": config, "RepoTags": [name], "Layers": layers})
+    (layout / "manifest.json").write_text(json.dumps(entries), "utf-8")
 
 
 def manifests(layout: Path) -> dict[str, str]:
