@@ -16,11 +16,12 @@ import fnmatch
 import os
 import re
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 from typing import Final
 from unittest import mock
 
+from emporium.cli._selection.options import TITLE, add_routes
 from emporium.cli._usage import arguments, subcommands
 from emporium.cli.commands import GROUPS
 from emporium.cli.main import build_parser
@@ -76,8 +77,12 @@ def _repeats_setting(action: argparse.Action) -> bool:
     )
 
 
-def command(parser: argparse.ArgumentParser) -> Iterator[str]:
-    """The paragraphs about a command and its subcommands."""
+def _argument_row(action: argparse.Action) -> str:
+    return row(f"`{'`, `'.join(spelling(action))}`", sentence((action.help or "") % vars(action)))
+
+
+def command(parser: argparse.ArgumentParser, common: Collection[str] = ()) -> Iterator[str]:
+    """The paragraphs about a command and its subcommands, without the `common` table rows."""
     shown = [a for a in arguments(parser) if a.dest != "help" and a.help != argparse.SUPPRESS]
     shown.sort(key=lambda action: bool(action.option_strings))
     needed = [spelling(a)[-1] for a in shown if a.required or not a.option_strings]
@@ -86,14 +91,16 @@ def command(parser: argparse.ArgumentParser) -> Iterator[str]:
     yield f"{markdown(parser.description or '')}\n"
     yield f"```text\n{' '.join(usage)}\n```\n"
     for subcommand in subcommands(parser).values():
-        yield from command(subcommand)
+        yield from command(subcommand, common)
     mirrored = [action for action in shown if action.dest.startswith(PREFIX)]
-    if own := [a for a in shown if a not in mirrored and a.nargs != argparse.PARSER]:
+    shared = [action for action in shown if _argument_row(action) in common]
+    if own := [a for a in shown if a not in mirrored + shared and a.nargs != argparse.PARSER]:
         yield header("Argument", "Description") + "".join(
-            row(f"`{'`, `'.join(spelling(action))}`", sentence((action.help or "") % vars(action)))
-            for action in own
-            if not _repeats_setting(action)
+            _argument_row(action) for action in own if not _repeats_setting(action)
         )
+    if shared:
+        names = ", ".join(action.option_strings[-1] for action in shared)
+        yield f"[{TITLE.capitalize()}](#{TITLE.replace(' ', '-')}): {markdown(names)}.\n"
     if mirrored:
         names = ", ".join(sorted(" or ".join(action.option_strings) for action in mirrored))
         yield f"It also takes these [settings](settings.md) as options: {markdown(names)}.\n"
@@ -109,15 +116,20 @@ def commands() -> tuple[str, dict[str, str]]:
     """The index of commands, and the section of each group."""
     with (  # the help shows defaults from the user's environment
         mock.patch.dict(os.environ, clear=True),
-        mock.patch("emporium.cli.options.default_root", return_value="~/.local/state/emporium"),
+        mock.patch(
+            "emporium.cli._selection.options.default_root", return_value="~/.local/state/emporium"
+        ),
     ):
-        parser = build_parser()
+        parser, store_options = build_parser(), argparse.ArgumentParser(add_help=False)
+        add_routes(store_options, "")
+    common = list(map(_argument_row, arguments(store_options)))
     index, sections = header("Task", "Commands"), {}
     for title, modules in GROUPS.items():
         names = [name for each in modules.values() for name in each]
         index += row(title, ", ".join(f"[`{name}`](#emporium-{name})" for name in names))
-        parts = [part for name in names for part in command(subcommands(parser)[name])]
+        parts = [part for name in names for part in command(subcommands(parser)[name], common)]
         sections[title] = "\n".join([f"\n## {title}\n", *parts])
+    index += f"\n## {TITLE.capitalize()}\n\n{header('Option', 'Description')}{''.join(common)}"
     return index, sections
 
 

@@ -52,6 +52,7 @@ _BYPASSED = os.environ.get("no_proxy", os.environ.get("NO_PROXY", ""))
 if _BYPASSED != "*":
     _BYPASSED = f"localhost,127.0.0.1,127.0.0.0/8,::1,{_BYPASSED}".rstrip(",")
 os.environ.update(no_proxy=_BYPASSED, NO_PROXY=_BYPASSED, NETRC=os.devnull)
+os.environ.pop("EMPORIUM_STORE_DIR", None)  # also for the fixtures that outlive a test
 
 # Under nohup the tests' processes would inherit an ignored SIGHUP. A handler is not inherited.
 if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN:

@@ -31,7 +31,9 @@ class PublicPorts:
         return cls(found.https_ca_file, found.https_offset)
 
     def url(self, address: Address | str) -> str:
-        """The base URL of the process at HOST:PORT."""
+        """The base URL of the process at HOST:PORT. A URL is returned as it is."""
+        if "://" in str(address):
+            return str(address)
         host, _, port = str(address).rpartition(":")
         return f"https://{host}:{int(port) + self.offset}" if self.ca_file else f"http://{address}"
 

@@ -7,9 +7,10 @@ import json
 from dataclasses import asdict
 
 from emporium.cli._amounts import decimals_of
+from emporium.cli._selection.options import add_routes
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
-from emporium.cli.store_client import add_store_options, operator_of
+from emporium.cli.store_client import operator_of
 from emporium.client.catalog import Availability
 from emporium.contracts.prices import format_price
 
@@ -17,7 +18,7 @@ from emporium.contracts.prices import format_price
 def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser("availability", help="show how many units can be bought now")
-    add_store_options(parser)
+    add_routes(parser, "")
     parser.add_argument("items", nargs="*", metavar="ITEM", help="item IDs (default: all items)")
     add_json(parser)
     parser.set_defaults(run=show)

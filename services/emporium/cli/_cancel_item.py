@@ -14,9 +14,10 @@ from emporium.cli._amounts import decimals_of
 from emporium.cli._confirmation import require_yes
 from emporium.cli._item_cancellation import ItemCancellation, Refund, Removal
 from emporium.cli._order_search import progress_line
+from emporium.cli._selection.options import add_routes
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
-from emporium.cli.store_client import add_store_options, nonempty_text, operator_of
+from emporium.cli.store_client import nonempty_text, operator_of
 from emporium.client.http_client import DEADLINE_S, Client, StoreError
 from emporium.contracts.events import CONFIRMED, HELD
 from emporium.contracts.prices import format_price
@@ -35,7 +36,7 @@ def register(commands: Commands) -> None:
         description="Take items off sale, remove them from all held and confirmed orders, and list"
         " the refunds. Orders keep their other lines. The command is safe to repeat.",
     )
-    add_store_options(parser)
+    add_routes(parser, "manage")
     parser.add_argument(
         "items", type=nonempty_text, nargs="+", metavar="ITEM", help="item ID; at most 25"
     )

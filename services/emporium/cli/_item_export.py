@@ -8,9 +8,10 @@ from pathlib import Path
 
 from emporium.admin._importing.item_export import exported_pages
 from emporium.admin._inspect.tables import write_file
+from emporium.cli._selection.options import add_routes
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
-from emporium.cli.store_client import add_store_options, operator_of
+from emporium.cli.store_client import operator_of
 
 
 def register(commands: Commands) -> None:
@@ -24,7 +25,7 @@ def register(commands: Commands) -> None:
     parser.add_argument(
         "file", metavar="FILE", type=_csv_path, help="CSV file; an existing file is replaced"
     )
-    add_store_options(parser)
+    add_routes(parser, "read")
     parser.set_defaults(run=export_items)
 
 

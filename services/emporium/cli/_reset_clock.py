@@ -8,7 +8,8 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from emporium.admin.upgrade import Frontends
-from emporium.cli._operator_access import add_store_options, frontends_of
+from emporium.cli._selection.connection import frontends_of
+from emporium.cli._selection.options import ONE_URL, add_routes
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
 from emporium.client import responses
@@ -33,7 +34,7 @@ def register(commands: Commands) -> None:
     parser.add_argument(
         "--yes", action="store_true", help="reset the time (default: show what would change)"
     )
-    add_store_options(parser)
+    add_routes(parser, "operator", url=ONE_URL)
     add_json(parser)
     parser.set_defaults(run=run)
 

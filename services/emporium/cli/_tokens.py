@@ -11,9 +11,10 @@ from pathlib import Path
 
 from emporium.admin._token_stores import Edit, TokenFile, TokenSecret
 from emporium.cli import _audit
-from emporium.cli._release import add_release, release_of
+from emporium.cli._selection.options import KUBERNETES, Use, declare
+from emporium.cli._selection.release import release_of
 from emporium.cli.console import Console
-from emporium.cli.options import Commands, add_data, add_json, folder_of, store_in
+from emporium.cli.options import Commands, add_json, folder_of, store_in
 from emporium.cli.parser import did_you_mean
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.ops._paths import exists
@@ -51,11 +52,10 @@ def register(commands: Commands) -> None:
     )
     revoke.add_argument("name", metavar="NAME", help="name of the token")
     for parser, run in ((add, _add), (listing, _list), (revoke, _revoke)):
-        add_data(parser)
+        declare(parser, Use(writes=parser is not listing, unless="file"), "data", *KUBERNETES)
         parser.add_argument(
             "--file", metavar="FILE", type=Path, help="tokens file (default: that of the store)"
         )
-        add_release(parser)
         parser.set_defaults(run=run)
     archive = actions.add_parser(
         "archive",
@@ -145,14 +145,13 @@ def _change(arguments: argparse.Namespace, store: TokenFile | TokenSecret, edit:
 
 
 def _store(arguments: argparse.Namespace) -> TokenFile | TokenSecret:
-    release = release_of(arguments)
     if arguments.file:
-        if release or arguments.data:
+        if arguments.namespace or arguments.data:
             raise CommandLineError("--file cannot be combined with --data or --namespace")
         if arguments.action != "add" and not exists(arguments.file):
             raise LocalError(f"{arguments.file} does not exist")
         return TokenFile(arguments.file)
-    if release:
+    if release := release_of(arguments):
         return TokenSecret(release)
     if not (folder := folder_of(arguments)).token():
         store_in(folder)

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Sequence
 from itertools import takewhile
 from typing import Any, Final, NoReturn
 
+from emporium.cli._selection.options import abbreviation_rank
 from emporium.cli.parser import CommandParser, did_you_mean
 
 SYNONYMS: Final = {
@@ -46,6 +47,12 @@ class UsageParser(CommandParser):
         self._words = words
         return super().parse_known_args(words, namespace)
 
+    def _get_option_tuples(self, option_string: str) -> list[Any]:
+        """The options that argparse considers for an abbreviation."""
+        matches = super()._get_option_tuples(option_string)
+        best = min((abbreviation_rank(each[0]) for each in matches), default=0)
+        return [each for each in matches if abbreviation_rank(each[0]) == best]
+
     def error(self, message: str) -> NoReturn:
         """Print the usage and the error; exit code 2."""
         below = subcommands(self)
@@ -56,6 +63,8 @@ class UsageParser(CommandParser):
         elif ": expected " not in message and (option := self._unknown_option()):
             # Argparse would blame the option's value, which it takes for a positional argument.
             message = f"unrecognized option {option!r}{self._similar_option(option)}"
+        elif message.startswith("argument --lines/-n"):
+            message += "; for a namespace, write --namespace"
         elif surplus := re.match(r"unrecognized arguments: (\S+)", message):
             message += self._similar_option(surplus[1], cutoff=1)
         super().error(message)

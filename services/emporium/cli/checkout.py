@@ -9,11 +9,11 @@ from functools import partial
 
 from emporium.cli._amounts import amount, decimals_of, minor_units
 from emporium.cli._attribute_options import add_options, values_of
+from emporium.cli._selection.options import add_routes
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
 from emporium.cli.shop_output import print_order
 from emporium.cli.store_client import (
-    add_store_options,
     idempotency_key,
     nonempty_text,
     operator_of,
@@ -32,7 +32,7 @@ from emporium.ops.config.arguments import whole_number
 def register(commands: Commands) -> None:
     """Add the parsers."""
     parser = commands.add_parser("buy", help="buy or hold one or more items in one order")
-    add_store_options(parser)
+    add_routes(parser, "sell")
     parser.add_argument(
         "lines",
         type=_line,
@@ -62,7 +62,7 @@ def register(commands: Commands) -> None:
         ("cancel", "cancel an order and return its stock"),
     ):
         parser = commands.add_parser(name, help=summary)
-        add_store_options(parser)
+        add_routes(parser, "sell")
         parser.add_argument(
             "number", type=whole_number(1, LAST_NUMBER), metavar="NUMBER", help="order number"
         )

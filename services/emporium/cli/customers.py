@@ -9,10 +9,10 @@ import argparse
 from collections.abc import Sequence
 from pathlib import Path
 
-from emporium.admin._ca_option import add_ca_file
+from emporium.cli._selection.connection import remote_urls
+from emporium.cli._selection.options import ROUTES, Use, declare
 from emporium.cli.console import Console
-from emporium.cli.options import Commands, add_data, folder_of
-from emporium.client.addresses import frontends
+from emporium.cli.options import Commands, folder_of
 from emporium.client.http_client import Client, StoreError
 from emporium.editions import DEFAULT
 from emporium.lab.cluster.local import LocalCluster
@@ -37,8 +37,7 @@ def register(commands: Commands) -> None:
         " failed or an order does not match.",
     )
     add = parser.add_argument
-    add_data(parser)
-    add_shop(parser, "the store in the data directory")
+    add_shop(parser, "none", ROUTES)
     add(
         "--p",
         type=share,
@@ -63,15 +62,17 @@ def register(commands: Commands) -> None:
     parser.set_defaults(run=run_client)
 
 
-def add_shop(parser: argparse.ArgumentParser, default: str) -> None:
-    """Add `--frontends`, `--ca-file` and `--edition`."""
-    parser.add_argument(
-        "--frontends",
-        type=_addresses,
-        metavar="HOST:PORT,…",
-        help=f"frontend addresses of a running store (default: {default})",
+def add_shop(
+    parser: argparse.ArgumentParser, default: str, options: Sequence[str] = ("ca_file",)
+) -> None:
+    """Add `--frontends`, these other store options, and `--edition`."""
+    declare(
+        parser,
+        Use(),
+        *options,
+        "frontends",
+        frontends={"help": f"frontend addresses of a running store (default: {default})"},
     )
-    add_ca_file(parser)
     parser.add_argument(
         "--edition",
         default="",
@@ -79,12 +80,6 @@ def add_shop(parser: argparse.ArgumentParser, default: str) -> None:
         help="edition of the store, which a running store must match (default: the running store's"
         f" edition, otherwise {DEFAULT})",
     )
-
-
-def _addresses(text: str) -> list[str]:
-    """Checked, but as given: the scheme of HOST:PORT depends on `--ca-file`."""
-    frontends(text)
-    return text.split(",")
 
 
 def edition_of(frontends: Sequence[str], named: str) -> str:
@@ -109,7 +104,7 @@ def require_open_ordering(frontends: Sequence[str]) -> None:
 
 def run_client(arguments: argparse.Namespace, console: Console) -> int:
     """Let the customers buy, and print what they found. Raises LocalError."""
-    urls = arguments.frontends or LocalCluster.running(folder_of(arguments)).frontends()
+    urls = remote_urls(arguments) or LocalCluster.running(folder_of(arguments)).frontends()
     try:
         with stop_signals_interrupt():
             edition = edition_of(urls, arguments.edition)

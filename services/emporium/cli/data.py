@@ -29,6 +29,7 @@ from emporium.admin._inspect.verify import (
 )
 from emporium.cli import _archive, _audit
 from emporium.cli._confirmation import require_yes
+from emporium.cli._selection.options import Use, declare
 from emporium.cli._stored_data import data_of, description_of
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_data, folder_of, store_in
@@ -48,7 +49,7 @@ from emporium.ops.terminal import plural
 def register(commands: Commands) -> None:
     """Add the parsers."""
     verify = commands.add_parser("verify", help="check journals and replicas, or an archive")
-    add_data(verify)
+    declare(verify, Use(unless="archive"), "data")
     verify.add_argument(
         "--all",
         action="store_true",
@@ -78,7 +79,7 @@ def register(commands: Commands) -> None:
     restore = commands.add_parser(
         "restore", help="restore a stopped store from a backup or archive"
     )
-    add_data(restore)
+    declare(restore, Use(replaces_data=True), "data")
     restore.add_argument(
         "file",
         metavar="FILE",

@@ -10,10 +10,11 @@ from dataclasses import asdict
 
 from emporium.cli._amounts import decimals_of
 from emporium.cli._attribute_options import set_texts
+from emporium.cli._selection.options import add_routes
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
 from emporium.cli.shop_output import order_document
-from emporium.cli.store_client import add_store_options, operator_of
+from emporium.cli.store_client import operator_of
 from emporium.client.http_client import CursorInvalidError, Event, NoAnswerError
 from emporium.contracts._attributes import LATER_SHOWN_ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
 from emporium.contracts.prices import format_price
@@ -25,7 +26,7 @@ MAX_LINES_SHOWN = 3
 def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser("events", help="print the feed of order and item events")
-    add_store_options(parser)
+    add_routes(parser, "read")
     parser.add_argument(
         "--after",
         default="",

@@ -5,9 +5,11 @@ from __future__ import annotations
 import argparse
 import json
 
+from emporium.cli._selection.options import add_routes, is_remote
 from emporium.cli.console import Console
-from emporium.cli.options import Commands, add_data, add_json, chosen_names, folder_of
+from emporium.cli.options import Commands, add_json, chosen_names, folder_of
 from emporium.cli.shop import operate
+from emporium.cli.store_client import operator_of
 from emporium.contracts.fault_requests import MAX_DISK_DELAY_MS
 from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
@@ -33,7 +35,7 @@ def register(commands: Commands) -> None:
     delay.set_defaults(run=lambda arguments, console: _disturb("delay", arguments, console))
     _add_slow_disk(commands)
     heal = commands.add_parser("heal", help="remove injected link and disk faults")
-    add_data(heal)
+    add_routes(heal, "operator")
     heal.add_argument(
         "name",
         metavar="ROLE-ID",
@@ -47,7 +49,7 @@ def register(commands: Commands) -> None:
 
 def _add_slow_disk(commands: Commands) -> None:
     parser = commands.add_parser("slow-disk", help="add latency to a replica's disk writes")
-    add_data(parser)
+    add_routes(parser, "operator")
     parser.add_argument(
         "name", metavar="ROLE-ID", help="target replica, such as catalog-0 or order-leader"
     )
@@ -63,7 +65,7 @@ def _add_slow_disk(commands: Commands) -> None:
 
 
 def _add_ends(parser: argparse.ArgumentParser) -> None:
-    add_data(parser)
+    add_routes(parser, "operator")
     parser.add_argument(
         "name", metavar="ROLE-ID", help="target process, such as catalog-0 or order-leader"
     )
@@ -106,12 +108,26 @@ def _heal(arguments: argparse.Namespace, console: Console) -> int:
 
 def _name(arguments: argparse.Namespace, word: str) -> str:
     """The one process that a word names. Raises LocalError."""
-    names = chosen_names(Launcher.running(folder_of(arguments)), [word])
+    if is_remote(arguments):
+        names = _remote_names(arguments, word)
+    else:
+        names = chosen_names(Launcher.running(folder_of(arguments)), [word])
     if len(names) != 1:
         raise LocalError(
             f"{word} matches {len(names)} processes", f"choose one of {', '.join(names)}"
         )
     return names[0]
+
+
+def _remote_names(arguments: argparse.Namespace, word: str) -> list[str]:
+    """The replicas that a role or ROLE-leader means. The store checks any other word."""
+    with operator_of(arguments) as store:
+        rows = store.get("/v1/cluster").get("replicas", ())
+    return [
+        f"{row['role']}-{row['id']}"
+        for row in rows
+        if word == row["role"] or (word == f"{row['role']}-leader" and row.get("leading"))
+    ] or [word]
 
 
 def _ask(

@@ -9,12 +9,21 @@ from functools import partial
 
 from emporium.admin import group_size
 from emporium.admin._inspect.standalone import StandaloneFolder
+from emporium.admin._public_ports import PublicPorts
 from emporium.admin._recovery import force_new, new_group
+from emporium.admin.upgrade import Frontends
+from emporium.admin.voters import Group, VoterChangeError
+from emporium.cli._selection.connection import frontends_of
+from emporium.cli._selection.options import Use, add_routes, declare, is_remote
 from emporium.cli._stored_data import data_of, description_of
 from emporium.cli.console import Console
-from emporium.cli.options import Commands, add_data, add_json, folder_of
+from emporium.cli.options import Commands, add_json, folder_of
 from emporium.cli.shop import operate
+from emporium.cli.store_client import token_hint
+from emporium.client import _tls
+from emporium.client.addresses import base_url
 from emporium.contracts.roles import GROUPS
+from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.layout import GROUP_SIZES
 from emporium.ops.config.arguments import whole_number
@@ -23,6 +32,10 @@ from emporium.ops.terminal import plural
 ACCEPT = "--i-accept-losing-acknowledged-purchases"
 NOT_CONFIRMED = 2
 STEPS = "Change voters one at a time until the group has 1, 3 or 5."
+_REPLICA_URL = (
+    "URL of the group's leader, not of a frontend; repeatable for all replicas (default: the store"
+    " in the data directory)"
+)
 
 
 def register(commands: Commands) -> None:
@@ -34,7 +47,7 @@ def register(commands: Commands) -> None:
         " replica leads until it stops or is impaired; then the group elects a leader"
         " according to its mode.",
     )
-    add_data(switchover)
+    add_routes(switchover, "operator")
     switchover.add_argument("role", choices=sorted(GROUPS), help="group whose leader changes")
     switchover.add_argument(
         "--to",
@@ -48,13 +61,13 @@ def register(commands: Commands) -> None:
     group = commands.add_parser("group", help="change membership or recover from majority loss")
     actions = group.add_subparsers(title="actions", metavar="ACTION", dest="action", required=True)
     for name, summary, run in (
-        ("add", "add a voter, starting the replica if it is new", run_add),
+        ("add", "add a voter, starting a local replica if it is new", run_add),
         ("remove", "demote a voter to a learner", run_remove),
     ):
         change = actions.add_parser(
             name, help=summary, description=f"{summary.capitalize()}. {STEPS}"
         )
-        add_data(change)
+        add_routes(change, "operator", url={"help": _REPLICA_URL})
         change.add_argument("role", choices=sorted(GROUPS), help="group to change")
         change.add_argument(
             "id", type=whole_number(0, max(GROUP_SIZES) - 1), help="replica ID, from 0 to 4"
@@ -68,7 +81,7 @@ def register(commands: Commands) -> None:
         " journal has, and resolves conflicting histories in both groups. Without the confirmation"
         " flag, print the plan and exit with code 2.",
     )
-    add_data(force)
+    declare(force, Use(replaces_data=True), "data")
     force.add_argument("role", choices=sorted(GROUPS), help="group to replace")
     force.add_argument(
         ACCEPT,
@@ -90,18 +103,43 @@ def run_switchover(arguments: argparse.Namespace, console: Console) -> int:
 
 def run_add(arguments: argparse.Namespace, console: Console) -> int:
     """Make a replica a voter."""
-    folder = folder_of(arguments)
-    voters = group_size.add_voter(folder, arguments.role, arguments.id, console.line)
-    _show_voters(console, arguments.role, voters)
-    return 0
+    return _change_voters(arguments, console, voter=True)
 
 
 def run_remove(arguments: argparse.Namespace, console: Console) -> int:
     """Make a voter a learner."""
-    folder = folder_of(arguments)
-    voters = group_size.remove_voter(folder, arguments.role, arguments.id, console.line)
-    _show_voters(console, arguments.role, voters)
+    return _change_voters(arguments, console, voter=False)
+
+
+def _change_voters(arguments: argparse.Namespace, console: Console, *, voter: bool) -> int:
+    role, replica = arguments.role, arguments.id
+    if is_remote(arguments):
+        replicas = frontends_of(arguments, role)
+        _check_role(replicas, role)
+        urls, ports = tuple(map(base_url, replicas.urls.values())), PublicPorts(_tls.chosen())
+        group = Group(urls, replicas.token, console.line, ports)
+        try:
+            voters = group.change(replica, group_size.CHANGE_S, voter=voter)
+        except VoterChangeError as error:
+            message = f"the {role} membership change did not complete: {error}"
+            raise LocalError(message, token_hint(message, arguments)) from None
+    elif vars(arguments).get("token_file"):
+        raise CommandLineError("--token-file needs --url or --namespace in this command")
+    else:
+        change = group_size.add_voter if voter else group_size.remove_voter
+        voters = change(folder_of(arguments), role, replica, console.line)
+    _show_voters(console, role, voters)
     return 0
+
+
+def _check_role(replicas: Frontends, role: str) -> None:
+    """The route does not name its group, so a wrong URL would change the other group."""
+    problems: list[str] = []
+    for name, response in replicas.responses_to("GET", "/v1/status", problems):
+        if response.body.get("role") != role:
+            raise CommandLineError(f"{name} is not a replica of the {role} group", "check --url")
+    if problems:
+        raise LocalError("; ".join(problems), "nothing was changed; name only running replicas")
 
 
 def _show_voters(console: Console, role: str, voters: list[int]) -> None:

@@ -16,10 +16,12 @@ from emporium.admin._importing.import_plan import ImportPlan, ItemWrite, stock_i
 from emporium.admin._importing.item_import import ItemImport
 from emporium.cli._amounts import decimals_of
 from emporium.cli._returning_units import review
+from emporium.cli._selection.advice import complete
+from emporium.cli._selection.options import add_routes
 from emporium.cli.console import Console
 from emporium.cli.item_files import add_item_options, read_item_file
 from emporium.cli.options import Commands, add_json
-from emporium.cli.store_client import add_store_options, nonempty_text, operator_of
+from emporium.cli.store_client import nonempty_text, operator_of
 from emporium.client.http_client import Client, RejectedError, StoreError
 from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES, OCCUPANCY_LEVEL
 from emporium.contracts.prices import format_price
@@ -43,7 +45,7 @@ def register(commands: Commands) -> None:
     parser.add_argument(
         "items", metavar="FILE", help="a CSV file, a workbook, a shop's export or init lines"
     )
-    add_store_options(parser)
+    add_routes(parser, "manage")
     parser.add_argument("--dry-run", action="store_true", help="show the changes and write nothing")
     stock = parser.add_mutually_exclusive_group()
     stock.add_argument(
@@ -142,7 +144,7 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
         warnings = [{"text": text, "lines": lines} for text, lines in file.warnings.items()]
         console.line(json.dumps(summary | {"warnings": warnings, "changes": changes}))
     else:
-        advice = _FINALIZE if lacks_capacities else _STOCK_OPTIONS
+        advice = complete(_FINALIZE) if lacks_capacities else _STOCK_OPTIONS
         _print_summary(console, summary, writes, decimals, advice)
     return 0
 

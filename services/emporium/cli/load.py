@@ -7,9 +7,11 @@ import json
 import sys
 import time
 
+from emporium.cli._selection.connection import remote_urls
+from emporium.cli._selection.options import ROUTES
 from emporium.cli.console import Console
 from emporium.cli.customers import add_shop, edition_of, require_open_ordering
-from emporium.cli.options import Commands, add_data, add_json, folder_of
+from emporium.cli.options import Commands, add_json, folder_of
 from emporium.client.http_client import StoreError
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.workload.steady_load import PaceSettings, SteadyLoad
@@ -32,8 +34,7 @@ def register(commands: Commands) -> None:
         " is 1 if the outcome of a purchase is unknown or every read failed.",
     )
     add = parser.add_argument
-    add_data(parser)
-    add_shop(parser, "the store in the data directory")
+    add_shop(parser, "none", ROUTES)
     add(
         "--clients",
         type=whole_number(1, MOST_CLIENTS),
@@ -64,7 +65,7 @@ def register(commands: Commands) -> None:
         "--restock",
         action="store_true",
         help="restock items that are nearly sold out, using the operator token in the data"
-        " directory; ignored with --frontends",
+        " directory; ignored for a remote store",
     )
     add_json(parser)
     parser.set_defaults(run=run_load)
@@ -73,13 +74,14 @@ def register(commands: Commands) -> None:
 def run_load(arguments: argparse.Namespace, console: Console) -> int:
     """Run the clients, and print the figures. Exit code 1 when a purchase has no known outcome,
     or when every read has failed."""
-    if arguments.restock and arguments.frontends:
-        Console(sys.stderr).line("emporium: --restock is ignored with --frontends; use --data")
-    cluster = None if arguments.frontends else LocalCluster.running(folder_of(arguments))
+    remote = remote_urls(arguments)
+    if arguments.restock and remote:
+        Console(sys.stderr).line("emporium: --restock is ignored for a remote store; use --data")
+    cluster = None if remote else LocalCluster.running(folder_of(arguments))
     token = cluster.operator_token() if cluster and arguments.restock else ""
     rate = float(arguments.rate or RATE_OF_ONE * arguments.clients)
     settings = PaceSettings(arguments.clients, rate, arguments.p, token)
-    urls = arguments.frontends or (cluster.frontends() if cluster else [])
+    urls = remote or (cluster.frontends() if cluster else [])
     try:
         if arguments.edition:
             edition_of(urls, arguments.edition)

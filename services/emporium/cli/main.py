@@ -12,12 +12,11 @@ import os
 import sys
 from collections.abc import Sequence
 
-from emporium.admin._ca_option import ca_file_of
+from emporium.cli._selection import scope
 from emporium.cli._usage import UsageParser
 from emporium.cli.commands import CommandSet
 from emporium.cli.console import Console
-from emporium.client._tls import trusting
-from emporium.local.errors import CommandLineError, LocalError
+from emporium.local.errors import LocalError
 from emporium.ops.telemetry.meanings import VERSION
 from emporium.ops.terminal import show_everything
 from emporium.replication import unsupported
@@ -48,16 +47,19 @@ def build_parser(command: str = "") -> argparse.ArgumentParser:
 def main(argv: Sequence[str] | None = None) -> int:
     """Run one command. Returns its exit code."""
     show_everything()
-    console = Console()
+    with contextlib.ExitStack() as cleanup:
+        return _run(list(sys.argv[1:] if argv is None else argv), cleanup)
+
+
+def _run(words: list[str], cleanup: contextlib.ExitStack) -> int:
     try:
-        words = list(sys.argv[1:] if argv is None else argv)
         parser = build_parser(words[0] if words else "")
         arguments = parser.parse_args(words)
         if arguments.command is None:
             parser.print_help()
             return 2
-        with _trust(arguments):
-            return int(arguments.run(arguments, console))
+        scope.enter(arguments, cleanup)
+        return int(arguments.run(arguments, Console()))
     except LocalError as error:
         _print_error(error)
         return error.exit_code
@@ -74,25 +76,6 @@ def main(argv: Sequence[str] | None = None) -> int:
         name = f"{error.filename}: " if error.filename else ""
         _print_error(LocalError(f"{name}{error.strerror or error}"))
         return 1
-
-
-def _trust(arguments: argparse.Namespace) -> contextlib.AbstractContextManager[None]:
-    """Apply `--ca-file` to all requests to `--url` or `--frontends`. Raises CommandLineError."""
-    given = vars(arguments)
-    option = next((name for name in ("url", "frontends") if name in given), "")
-    if not (option and "ca_file" in given and (given[option] or arguments.ca_file)):
-        return contextlib.nullcontext()
-    if not (urls := given[option]):
-        raise CommandLineError(f"--ca-file needs --{option}")
-    ca_file = ca_file_of(arguments)
-    from emporium.client.addresses import base_url  # noqa: PLC0415 - it would slow other commands
-
-    try:
-        for url in [urls] if isinstance(urls, str) else urls:
-            base_url(url, ca_file)
-    except ValueError as error:
-        raise CommandLineError(f"--{option}: {error}") from None
-    return trusting(ca_file)
 
 
 def _print_error(error: LocalError) -> None:

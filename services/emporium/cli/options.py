@@ -7,10 +7,11 @@ import re
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
+from emporium.cli._selection.options import Use, declare
 from emporium.cli.parser import did_you_mean
 from emporium.contracts.roles import GROUPS
 from emporium.local.errors import CommandLineError, LocalError
-from emporium.local.folder import StoreFolder, default_root, read_store
+from emporium.local.folder import StoreFolder, read_store
 from emporium.local.launcher import Launcher
 from emporium.local.readiness import status_of
 from emporium.ops.config import settings
@@ -23,16 +24,7 @@ Commands = Any
 
 def add_data(parser: argparse.ArgumentParser) -> None:
     """Add `--data DIR`."""
-    try:
-        default = str(default_root()).replace("%", "%%")
-    except LocalError:
-        default = "none, because the home directory is unknown"
-    parser.add_argument(
-        "--data",
-        metavar="DIR",
-        default="",
-        help=f"data directory of the store (default: {default})",
-    )
+    declare(parser, Use(), "data")
 
 
 def add_names(parser: argparse.ArgumentParser) -> None:

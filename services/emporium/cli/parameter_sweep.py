@@ -9,6 +9,8 @@ import argparse
 from dataclasses import replace
 from pathlib import Path
 
+from emporium.cli._selection.connection import remote_urls
+from emporium.cli._selection.options import KUBERNETES
 from emporium.cli.console import Console
 from emporium.cli.customers import add_shop, edition_of
 from emporium.cli.options import Commands
@@ -58,7 +60,7 @@ def register(commands: Commands) -> None:
         " differ.",
     )
     add = parser.add_argument
-    add_shop(parser, "start temporary stores")
+    add_shop(parser, "start temporary stores", ("url", *KUBERNETES, "ca_file"))
     add(
         "--p",
         type=probabilities,
@@ -157,11 +159,12 @@ def run_parameter_sweep(arguments: argparse.Namespace, console: Console) -> int:
 def _requested(arguments: argparse.Namespace) -> ParameterSweep:
     """The sweep that the command line asks for. Raises CommandLineError, StoreError and
     EditionError."""
-    running = arguments.frontends or ()
+    running = remote_urls(arguments) or ()
     changes = (arguments.cache, arguments.mode, arguments.store_delay_ms)
     if running and (any(changes) or arguments.kill not in (None, NONE)):
         raise CommandLineError(
-            "--cache, --mode, --store-delay-ms and --kill cannot be combined with --frontends",
+            "--cache, --mode, --store-delay-ms and --kill cannot be combined with --frontends,"
+            " --url or --namespace",
             "to test failures in a running store, use `emporium kill` while `emporium client` runs",
         )
     named = arguments.edition

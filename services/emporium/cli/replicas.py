@@ -8,7 +8,8 @@ import time
 from pathlib import Path
 
 from emporium.cli import _audit
-from emporium.cli._release import add_release, release_of
+from emporium.cli._selection.options import KUBERNETES, Use, declare
+from emporium.cli._selection.release import release_of
 from emporium.cli.console import Console
 from emporium.cli.options import (
     Commands,
@@ -53,7 +54,6 @@ def register(commands: Commands) -> None:
         add_names(parser)
         parser.set_defaults(run=run)
     logs = commands.add_parser("logs", help="show process logs")
-    add_data(logs)
     logs.add_argument(
         "names",
         metavar="ROLE-ID",
@@ -73,7 +73,7 @@ def register(commands: Commands) -> None:
     logs.add_argument(
         "--audit", action="store_true", help="show who changed or exported what, as one log"
     )
-    add_release(logs)
+    declare(logs, Use(writes=False), "data", *KUBERNETES, namespace={"short": ()})
     logs.set_defaults(run=show_logs)
 
 
@@ -191,12 +191,12 @@ def resume_names(arguments: argparse.Namespace, console: Console) -> int:
 
 def show_logs(arguments: argparse.Namespace, console: Console) -> int:
     """Print the end of each log, also of a stopped store, and with `--follow` each new line."""
-    release = release_of(arguments)
     if vars(arguments).get("audit"):
+        release = release_of(arguments)
         if arguments.names and not release:
             _log_files(folder_of(arguments).root / "logs", arguments.names)
         return _audit.show(arguments, release, console)
-    if release:
+    if vars(arguments).get("namespace"):
         raise CommandLineError("--namespace requires --audit; use `kubectl logs` for other lines")
     paths = _log_files(folder_of(arguments).root / "logs", arguments.names)
     width = max(len(path.stem) for path in paths)

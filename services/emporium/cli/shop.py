@@ -15,10 +15,10 @@ from emporium.cli import _item_changes, shop_output
 from emporium.cli._amounts import amount, decimals_of, minor_units
 from emporium.cli._attribute_options import add_options, values_of
 from emporium.cli._order_search import indirect_orders, progress_line, scan
+from emporium.cli._selection.options import add_routes, is_remote
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
 from emporium.cli.store_client import (
-    add_store_options,
     idempotency_key,
     nonempty_text,
     operator_of,
@@ -42,7 +42,7 @@ _ITEM_FIELDS = ("price", "stock", "title", "topic")
 def register(commands: Commands) -> None:
     """Add the parsers."""
     items = commands.add_parser("items", help="list items with their stock and price")
-    add_store_options(items)
+    add_routes(items, "")
     items.add_argument(
         "--topic", default="", help="list only the items of this topic (default: all topics)"
     )
@@ -56,7 +56,7 @@ def register(commands: Commands) -> None:
     add_json(items)
     items.set_defaults(run=show_items)
     orders = commands.add_parser("orders", help="list the most recent orders, or show one order")
-    add_store_options(orders)
+    add_routes(orders, "read")
     orders.add_argument(
         "--last",
         type=whole_number(1, MOST_SHOWN),
@@ -97,7 +97,7 @@ def register(commands: Commands) -> None:
     restock = commands.add_parser(
         "restock", help="adjust an item's stock or capacity (negative to reduce it)"
     )
-    add_store_options(restock)
+    add_routes(restock, "manage")
     restock.add_argument("item", metavar="ITEM", help="item ID, as listed by `emporium items`")
     restock.add_argument(
         "pieces",
@@ -108,7 +108,7 @@ def register(commands: Commands) -> None:
     add_json(restock)
     restock.set_defaults(run=restock_item)
     price = commands.add_parser("price", help="set an item's price")
-    add_store_options(price)
+    add_routes(price, "manage")
     price.add_argument("item", metavar="ITEM", help="item ID, as listed by `emporium items`")
     price.add_argument("cents", type=amount, metavar="AMOUNT", help="the new price, such as 12.50")
     add_json(price)
@@ -132,7 +132,7 @@ def _add_item_fields(parser: argparse.ArgumentParser, *, is_new: bool) -> None:
         text = f"{meaning} (default: {default})" if default else meaning
         parser.add_argument(name, required=not default, help=text, **options)
 
-    add_store_options(parser)
+    add_routes(parser, "manage")
     units = whole_number(0, MOST_STOCK)
     parser.add_argument("item", type=_item_id, metavar="ITEM", help="item ID")
     option("--price", "unit price, such as 12.50", "", type=amount, metavar="AMOUNT")
@@ -232,7 +232,7 @@ def _show_order(arguments: argparse.Namespace, console: Console) -> int:
         order = store.order(arguments.number, request_id=arguments.key or "")
         decimals = decimals_of(store)
     if order is None:
-        hint = "a private order needs its --key or a --token-file" if arguments.url else ""
+        hint = "a private order needs its --key or a --token-file" if is_remote(arguments) else ""
         raise LocalError(f"order {arguments.number} was not found", hint)
     shop_output.print_order(console, order, as_json=arguments.json, decimals=decimals)
     return 0

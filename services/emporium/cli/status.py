@@ -10,6 +10,7 @@ from typing import Any
 
 import msgspec
 
+from emporium.cli._selection import advice
 from emporium.cli.console import Console
 from emporium.contracts._attribute_kinds import time_text
 from emporium.contracts._bugs import CANNOT_APPLY
@@ -220,7 +221,7 @@ def _show_columns(console: Console, reports: list[ProcessReport], names: tuple[s
     if 0 < level < levels.NEWEST:
         console.line(
             f"The store is at feature level {level} of {levels.NEWEST}. The newer features need"
-            " `emporium upgrade finalize`, which cannot be undone.",
+            f" {advice.complete('`emporium upgrade finalize`')}, which cannot be undone.",
             "yellow",
         )
 

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import asdict, dataclass, replace
 from typing import Final
 
+from emporium.cli._selection import advice
 from emporium.cli.console import Console
 from emporium.cli.status import ProcessReport
 from emporium.contracts._bugs import CANNOT_APPLY
@@ -58,6 +59,8 @@ def assess(
             replace(each, remedy=_COMMAND.sub(lambda found: command(found[1]), each.remedy))
             for each in problems
         )
+    else:
+        problems = tuple(replace(each, remedy=advice.complete(each.remedy)) for each in problems)
     if reason or views:
         return StoreHealth(not reason, reason, problems)
     responding = any(each.state == "up" for each in frontends)

@@ -6,13 +6,16 @@ import argparse
 import contextlib
 import json
 import signal
+import sys
 import time
 from dataclasses import asdict
 
-from emporium.admin._ca_option import add_ca_file
 from emporium.admin._inspect.replay import has_sales
 from emporium.cli import remote_status, status, status_health
 from emporium.cli._lossy_output import lossy_output
+from emporium.cli._selection import advice
+from emporium.cli._selection.connection import remote_urls
+from emporium.cli._selection.options import ONE_URL, ROUTES, Use, declare
 from emporium.cli.console import Console
 from emporium.cli.item_files import add_item_options
 from emporium.cli.options import Commands, add_data, folder_of
@@ -30,7 +33,7 @@ from emporium.contracts.roles import GROUPS
 from emporium.editions import designs
 from emporium.lab.control import Control, ControlServer
 from emporium.local import _https, processes
-from emporium.local.errors import CommandLineError, LocalError
+from emporium.local.errors import LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.launcher import GRACE_S, KILL_WAIT_S, Launcher
 from emporium.local.modes import add_mode
@@ -51,11 +54,7 @@ def register(commands: Commands) -> None:
     look = commands.add_parser(
         "status", help="show whether the store can sell, and the state of each process"
     )
-    add_data(look)
-    look.add_argument(
-        "--url", default="", help="URL of a frontend (default: the store in the data directory)"
-    )
-    add_ca_file(look)
+    declare(look, Use(writes=False), *ROUTES, url=ONE_URL)
     look.add_argument("--watch", action="store_true", help="refresh every second")
     look.add_argument("--json", action="store_true", help="print one JSON array per refresh")
     look.set_defaults(run=show_status)
@@ -255,15 +254,20 @@ def _read_status(
     arguments: argparse.Namespace,
 ) -> tuple[str, list[status.ProcessReport], status_health.StoreHealth]:
     """The store's URL or directory, its processes and its health."""
-    url = getattr(arguments, "url", "")
-    if not url:
+    if not (urls := remote_urls(arguments)):
         launcher = Launcher.running(folder_of(arguments))
         folder, reports = launcher.folder, status.read_reports(launcher)
         return str(folder.root), reports, status_health.assess(reports, folder.command)
-    if arguments.data:
-        raise CommandLineError("--url and --data cannot be combined")
-    reports = remote_status.read_reports(url)
-    return url, reports, status_health.assess(reports)
+    while True:
+        try:
+            reports = remote_status.read_reports(urls[0])
+        except LocalError as error:
+            if not (arguments.watch and vars(arguments).get("namespace")):
+                raise
+            Console(sys.stderr).line(f"warning: {error}; retrying", "yellow")
+            time.sleep(REFRESH_S)
+        else:
+            return advice.complete(urls[0]), reports, status_health.assess(reports)
 
 
 def down_store(arguments: argparse.Namespace, console: Console) -> int:

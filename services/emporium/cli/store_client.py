@@ -1,44 +1,25 @@
-"""Connects a command to the store in the data directory, or to the one at `--url`."""
+"""Gives a command a client of the store that its options choose."""
 
 from __future__ import annotations
 
 import argparse
 import contextlib
-import os
 import re
 from collections.abc import Iterator
 
-from emporium.admin._ca_option import add_ca_file
-from emporium.cli.options import add_data, folder_of
+from emporium.cli._selection.connection import frontends_of, token_source
+from emporium.cli._selection.options import Use, declare, given_urls
 from emporium.client.http_client import Client, StoreError
 from emporium.contracts.text import RULE, is_text
 from emporium.local.errors import CommandLineError, LocalError
-from emporium.local.launcher import Launcher
-from emporium.ops.config._token_files import rejection_hint, token_to_send
+from emporium.ops.config._token_files import rejection_hint
 
 DEADLINE_S = 10.0
-_TOKEN_VARIABLES = [
-    f"EMPORIUM_{scope}_TOKEN_FILE" for scope in ("OPERATOR", "MANAGE", "SELL", "READ")
-]
 
 
 def add_store_options(parser: argparse.ArgumentParser) -> None:
-    """Add the options that `operator_of` uses."""
-    add_data(parser)
-    parser.add_argument(
-        "--url",
-        action="append",
-        help="URL of a frontend; repeatable for failover (default: the store in the data"
-        " directory)",
-    )
-    add_ca_file(parser)
-    parser.add_argument(
-        "--token-file",
-        metavar="FILE",
-        help="file with an operator, manage, sell or read token; changing items needs manage or"
-        " operator (default: the data directory's operator token or, with --url, the first"
-        f" of ${', $'.join(_TOKEN_VARIABLES)})",
-    )
+    """Add the options that `operator_of` uses to a program's parser, which may have its own -n."""
+    declare(parser, Use("manage"), "data", "url", "ca_file", "token_file")
 
 
 def idempotency_key(text: str) -> str:
@@ -71,38 +52,17 @@ def token_hint(message: str, arguments: argparse.Namespace | None = None) -> str
     """Advice for an error message that asks for a token, otherwise empty."""
     if " token" not in message:
         return ""
-    return rejection_hint(_token_file(arguments) if arguments else "")
-
-
-def _token_file(arguments: argparse.Namespace) -> str:
-    if path := vars(arguments).get("token_file"):
-        return str(path)
-    if vars(arguments).get("url"):
-        return next(filter(None, map(os.environ.get, _TOKEN_VARIABLES)), "")
-    return str(folder_of(arguments).token_file)
+    return rejection_hint(token_source(arguments) if arguments else "")
 
 
 def _connect(arguments: argparse.Namespace, retry_s: float) -> Client:
-    urls, path = vars(arguments).get("url"), vars(arguments).get("token_file")
-    if not urls:
-        folder = folder_of(arguments)
-        frontends = [each.url for each in Launcher.running(folder).plan.of("frontend")]
-        token = _read_token(path) if path else folder.token()
-        return Client(frontends, token=token, retry_s=retry_s, direct=True)
-    if arguments.data:
-        raise CommandLineError("--url and --data cannot be combined")
-    path = _token_file(arguments)
+    store = frontends_of(arguments)
     try:
-        return Client(urls, token=_read_token(path) if path else "", retry_s=retry_s)
+        return Client(
+            list(store.urls.values()),
+            token=store.token,
+            retry_s=retry_s,
+            direct=not given_urls(arguments),
+        )
     except ValueError as error:
         raise CommandLineError(f"--url: {error}") from None
-
-
-def _read_token(path: str) -> str:
-    try:
-        token = token_to_send(path)
-    except (OSError, UnicodeError) as error:
-        raise CommandLineError(f"cannot read the token file {path}: {error}") from None
-    if not (token and token.isascii() and token.isprintable()):
-        raise CommandLineError(f"{path} must contain a token of ASCII characters")
-    return token

@@ -16,6 +16,7 @@ from emporium.cli._up_options import CONFIG, FRONTENDS, OPTIONS, REMEMBERED, add
 from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder, read_json, write_json
 from emporium.ops.config._archive_target import TARGET, is_url
+from emporium.ops.config._store_variable import STORE_VARIABLE
 from emporium.ops.config.setting_kinds import PREFIX
 from emporium.ops.config.settings import SETTINGS
 
@@ -73,7 +74,7 @@ def record_settings(
 
 def ignored_settings(environ: Mapping[str, str]) -> list[str]:
     """A warning about the variables that `up` does not pass on, if any are set."""
-    used = {setting.variable for setting in _ACCEPTED}
+    used = {setting.variable for setting in _ACCEPTED} | {STORE_VARIABLE}
     names = sorted(
         name for name in environ.keys() - used if name.startswith(PREFIX) and environ[name]
     )

@@ -7,7 +7,9 @@ import json
 import sys
 
 from emporium.admin import upgrade
-from emporium.cli._operator_access import add_store_options, frontends_of
+from emporium.cli._selection import advice
+from emporium.cli._selection.connection import frontends_of
+from emporium.cli._selection.options import ONE_URL, add_routes, is_remote
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json, folder_of
 from emporium.local.launcher import Launcher
@@ -29,7 +31,7 @@ def register(commands: Commands) -> None:
         " the store cannot be rolled back to an older release.",
     )
     for action in (status, finalize):
-        add_store_options(action)
+        add_routes(action, "operator", writes=action is finalize, url=ONE_URL)
         add_json(action)
         action.set_defaults(run=run)
     upgrade.add_wait(finalize)
@@ -45,13 +47,16 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
         )
     else:
         status = frontends.status()
-    console.line(json.dumps(status) if arguments.json else upgrade.summary(status))
+    console.line(json.dumps(status) if arguments.json else advice.complete(upgrade.summary(status)))
     return 0
 
 
 def _frontends(arguments: argparse.Namespace) -> upgrade.Frontends:
     frontends = frontends_of(arguments)
-    if not arguments.url and Launcher.running(folder_of(arguments)).restarts_with_other_code():
+    if (
+        not is_remote(arguments)
+        and Launcher.running(folder_of(arguments)).restarts_with_other_code()
+    ):
         Console(sys.stderr).line(
             "warning: `emporium up` runs another release and restarts crashed processes with that"
             " code, which a finalized store rejects. Run `down` and `up` soon. Until then, recover"

@@ -48,6 +48,7 @@ from emporium.local.errors import LocalError
 from emporium.local.layout import GROUP_SIZES
 from emporium.migrations import store_files
 from emporium.ops._paths import exists
+from emporium.ops.config._store_variable import STORE_VARIABLE
 from emporium.ops.config._token_files import MAX_TOKENS, read_tokens
 from emporium.ops.config.setting_kinds import secret_lines
 from emporium.ops.files import PATH_BYTES, fits, replace_file
@@ -216,7 +217,7 @@ class StoreFolder:
 
     def _option(self) -> str:
         try:
-            if self.root == default_root():
+            if self.root == default_root() and not os.environ.get(STORE_VARIABLE):
                 return ""
         except LocalError:  # the user has no home folder
             pass

@@ -139,7 +139,7 @@ def test_every_journal_is_untrusted(folder, tmp_path, monkeypatch, fail, pulled)
     if pulled:
         volumes, folder = folder, StoreFolder(tmp_path / "pulled")
         monkeypatch.setattr(pods, "Pods", lambda *_, **__: FakePods(volumes, monkeypatch))
-        assert run(folder, "pods", "pull", "-n", "shop", "--store", "store") == 1
+        assert run(folder, "pods", "pull", "-nshop", "--store=store", "--context=test") == 1
     assert run(folder, "verify") == 1
     assert backed_up(folder) == 3
     assert run(folder, "export", tmp_path / "out") == 0

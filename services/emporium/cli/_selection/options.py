@@ -16,18 +16,24 @@ from emporium.local.folder import default_root
 from emporium.ops.config._store_variable import STORE_VARIABLE
 
 TITLE: Final = "store options"
-KUBERNETES: Final = ("namespace", "store")
+KUBERNETES: Final = ("namespace", "store", "context")
 ROUTES: Final = ("data", "url", *KUBERNETES, "ca_file")
 ROLES: Final = ("read", "sell", "manage", "operator")
 """The roles of tokens. Each includes the access of those before it."""
 TOKEN_VARIABLES: Final = tuple(f"EMPORIUM_{role.upper()}_TOKEN_FILE" for role in reversed(ROLES))
+ONE_URL: Final = {
+    "action": "store",
+    "default": "",
+    "help": "URL of one frontend (default: none)",
+}
+"""For the commands in which the last `--url` counts."""
 
 
 @dataclass(frozen=True, slots=True)
 class Use:
     """What a command does with its store."""
 
-    role: str = ""  # of the weakest sufficient token; empty if the command sends none
+    role: str = ""  # of the weakest sufficient token; empty if the command needs none
     writes: bool = True
     replaces_data: bool = False
     unless: str = ""  # an option with which the command uses no store
@@ -44,21 +50,14 @@ def declare(parser: argparse.ArgumentParser, use: Use, *names: str, **own: dict[
     for name in names:
         details = table[name] | own.get(name, {})
         group.add_argument(*details.pop("short", ()), flag(name), **details)
-    parser.set_defaults(store_use=use)
+    parser.set_defaults(store_use=use, foreign_options={*KUBERNETES} - {*names})
 
 
-def add_routes(parser: argparse.ArgumentParser, role: str, **own: dict[str, Any]) -> None:
-    """Add the options of a command that calls routes with a token of this role, or with none."""
-    names = (*ROUTES, "token_file") if role else ROUTES
-    declare(parser, Use(role, writes=role in ROLES[1:]), *names, **own)
-
-
-ONE_URL: Final = {
-    "action": "store",
-    "default": "",
-    "help": "URL of a frontend (default: the store in the data directory)",
-}
-"""For the commands in which the last `--url` counts."""
+def add_routes(
+    parser: argparse.ArgumentParser, role: str, *, writes: bool = True, **own: dict[str, Any]
+) -> None:
+    """Add the options of a command that calls routes which need a token of this role, if any."""
+    declare(parser, Use(role, writes and role in ROLES[1:]), *ROUTES, "token_file", **own)
 
 
 def flag(name: str) -> str:
@@ -76,14 +75,9 @@ def _table() -> dict[str, dict[str, Any]]:
         },
         "url": {
             "action": "append",
-            "help": "URL of a frontend; repeatable for failover (default: the store in the data"
-            " directory)",
+            "help": "URL of a frontend; repeatable for failover (default: none)",
         },
-        "frontends": {
-            "type": _addresses,
-            "metavar": "HOST:PORT,…",
-            "help": "frontend addresses of a running store, instead of --url (default: none)",
-        },
+        "frontends": {"type": _addresses, "metavar": "HOST:PORT,…"},
         "namespace": {
             "short": ["-n"],
             "help": "Kubernetes namespace of the store, reached with kubectl (default: none)",
@@ -127,6 +121,12 @@ def _addresses(text: str) -> list[str]:
     return text.split(",")
 
 
+def abbreviation_rank(action: argparse.Action) -> int:
+    """Of the options that an abbreviation matches, the lowest rank wins. Commands had their own
+    options first, so `add-item --sto 5` means `--stock`."""
+    return (vars(action)["container"].title == TITLE) + (action.dest in KUBERNETES)
+
+
 def use_of(arguments: argparse.Namespace) -> Use:
     """What the command has declared. A program's own arguments may lack it."""
     use: Use = vars(arguments).get("store_use", Use("manage"))
@@ -141,7 +141,8 @@ def given_urls(arguments: argparse.Namespace) -> list[str]:
 
 def is_remote(arguments: argparse.Namespace) -> bool:
     """Whether the store is at a URL or in a namespace. Raises CommandLineError for a conflict."""
-    given = vars(arguments)
+    foreign = vars(arguments).get("foreign_options", ())  # a program's parser may have a --store
+    given = {name: value for name, value in vars(arguments).items() if name not in foreign}
     for name in KUBERNETES:
         if (value := given.get(name)) is None:
             continue

@@ -1,11 +1,14 @@
-"""Finds a store on Kubernetes, its pods and its credentials. Functions raise LocalError."""
+"""Finds a store on Kubernetes, and its pods. Functions raise LocalError."""
 
 from __future__ import annotations
 
 import argparse
+import contextlib
+import json
+import shlex
 import sys
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from emporium.cli._selection.options import is_remote, use_of
 from emporium.cli.console import Console
@@ -15,6 +18,7 @@ if TYPE_CHECKING:
     from emporium.admin._backup.pods import Pods
     from emporium.storage.row_table import Progress
 
+Pod = dict[str, Any]
 _COMPONENT: Final = "app.kubernetes.io/component"
 
 
@@ -28,7 +32,12 @@ def find(arguments: argparse.Namespace, progress: Progress = lambda _: None) -> 
     """The store in `--namespace`. For a command that writes, it is named on standard error."""
     from emporium.admin._backup.pods import Pods  # noqa: PLC0415 (slow to import)
 
-    release = Pods(arguments.namespace, arguments.store or "", progress=progress)
+    context = vars(arguments).get("context") or ""
+    if not context:
+        # Pinned, because `kubectl config use-context` must not redirect a running command.
+        with contextlib.suppress(LocalError):  # kubectl in a pod has no context
+            context = Pods(arguments.namespace, "").run("config", "current-context").strip()
+    release = Pods(arguments.namespace, arguments.store or "", progress=progress, context=context)
     if not release.store:
         release = replace(release, store=_only_store(release))
     if use_of(arguments).writes:
@@ -42,7 +51,7 @@ def name_of(release: Pods) -> str:
 
 
 def _place(release: Pods) -> str:
-    return f"namespace {release.namespace}"
+    return f"namespace {release.namespace}{release.context and f' of context {release.context}'}"
 
 
 def _stores(release: Pods) -> list[str]:
@@ -62,3 +71,33 @@ def _only_store(release: Pods) -> str:
             f"pass --store with one of: {', '.join(stores)}",
         )
     return stores[0]
+
+
+def running_pods(release: Pods, role: str) -> list[Pod]:
+    """At least one pod of a role. Ready pods come first, and terminating pods last."""
+    listing = release.run(
+        "get", "pods", "-l", f"{_COMPONENT}={role}", "-o", "json", "--request-timeout=20s"
+    )
+    pods = [
+        pod
+        for pod in json.loads(listing)["items"]
+        if pod["metadata"]["name"].rpartition("-")[0] == f"{release.store}-{role}"
+    ]
+    if running := [pod for pod in pods if pod["status"].get("phase") == "Running"]:
+        return sorted(running, key=_rank)
+    if not pods and release.store not in (stores := _stores(release)):
+        raise LocalError(
+            f"there is no store {name_of(release)}",
+            f"pass --store with one of: {', '.join(stores)}",
+        )
+    raise LocalError(f"no {role} pod of {name_of(release)} is running", pods_hint(release))
+
+
+def _rank(pod: Pod) -> tuple[bool, bool]:
+    conditions = {each["type"]: each["status"] for each in pod["status"].get("conditions", ())}
+    return "deletionTimestamp" in pod["metadata"], conditions.get("Ready") != "True"
+
+
+def pods_hint(release: Pods) -> str:
+    """Advice for a store whose pods cannot be reached."""
+    return f"see `{shlex.join(release.command('get', 'statefulsets,pods'))}`"

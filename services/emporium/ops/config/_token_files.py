@@ -20,10 +20,10 @@ def read_tokens(path: str | Path) -> list[str]:
     return _tokens_in(uncommented_lines(path))
 
 
-def token_to_send(path: str | Path) -> str:
+def token_to_send(path: str | Path, content: bytes = b"") -> str:
     """The token that every process accepts; empty for an empty file. A client's own copy may have
     notes, so lines that look generated take precedence. Raises OSError and UnicodeError."""
-    lines = uncommented_lines(path)
+    lines = uncommented_lines(path, content)
     generated = [line for line in lines if is_long_word(line) and line[0] != "#"]
     return "".join(_tokens_in(generated or lines)[-1:])
 

@@ -114,11 +114,11 @@ def file(allowed: str) -> Kind[str]:
     return Kind(parse, allowed, "FILE")
 
 
-def uncommented_lines(path: str | Path) -> list[str]:
-    """The lines of a token or secret file, without blank lines and `#` comments. Raises OSError
-    and UnicodeError."""
+def uncommented_lines(path: str | Path, content: bytes = b"") -> list[str]:
+    """The lines of a token or secret file, without blank lines and `#` comments. Any `content`
+    stands for the file's. Raises OSError and UnicodeError."""
     # A rotation that prepends a line moves the byte order mark to the second line.
-    text = decoded(Path(path).read_bytes()).replace("\n\ufeff", "\n")
+    text = decoded(content or Path(path).read_bytes()).replace("\n\ufeff", "\n")
     lines = [line for line in map(str.strip, text.splitlines()) if line and not _is_comment(line)]
     if any("\ufffd" in line for line in lines):
         raise UnicodeError("it is not UTF-8 or UTF-16 text")

@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from emporium.contracts._price_decimals import DEFAULT_DECIMALS
+from emporium.ops.config._store_variable import STORE_VARIABLE
 from emporium.ops.config.setting_kinds import (
     LAST_PORT,
     PREFIX,
@@ -172,7 +173,7 @@ class _Reader:
     def _refuse_unknown(self) -> None:
         """A name with our prefix that isn't in the table is a typing error, or a newer one's."""
         for name in sorted(self._environ):
-            if name.startswith(PREFIX) and name not in NAMES:
+            if name.startswith(PREFIX) and name not in NAMES and name != STORE_VARIABLE:
                 near = difflib.get_close_matches(name, sorted(NAMES), n=1, cutoff=0.7)
                 hint = f"; did you mean {near[0]}?" if near else ""
                 raise SettingsError(f"unknown setting {name}{hint}")

@@ -1,0 +1,55 @@
+"""Reads what a pod mounts, whichever Secret or ConfigMap has it. Functions raise LocalError."""
+
+from __future__ import annotations
+
+import base64
+import json
+import ssl
+import tempfile
+from collections.abc import Iterator
+
+from emporium.admin._backup.pods import Pods
+from emporium.cli._selection.options import ROLES
+from emporium.cli._selection.release import Pod
+from emporium.client._tls import verifying_context
+from emporium.local.errors import LocalError
+from emporium.ops.config._token_files import token_to_send
+
+
+def token_of(release: Pods, pod: Pod, role: str) -> tuple[str, str]:
+    """The weakest token with the access of `role`, and where it is. A user's own Secret may have
+    only the operator token."""
+    for key in (f"{each}-token" for each in ROLES[ROLES.index(role) :]):
+        # In a rotation, the pod mounts another key at this path, but clients read the plain key.
+        for source, content in _mounted(release, pod, "secrets", key):
+            try:
+                if token := token_to_send(source, content):
+                    return token, source
+            except UnicodeError as error:
+                raise LocalError(f"cannot read {source}: {error}") from None
+    raise LocalError(f"the Secrets of {release.store} have no token")
+
+
+def trust_of(release: Pods, pod: Pod) -> ssl.SSLContext:
+    """A context that trusts the store's CA."""
+    try:
+        _, content = next(_mounted(release, pod, "tls", "ca.crt"), ("", b""))
+        with tempfile.NamedTemporaryFile(buffering=0, suffix="-ca.crt") as file:
+            file.write(content)
+            return verifying_context(file.name)
+    except (LocalError, ValueError) as error:
+        raise LocalError(f"cannot read the store's CA: {error}", "pass --ca-file FILE") from None
+
+
+def _mounted(release: Pods, pod: Pod, volume: str, key: str) -> Iterator[tuple[str, bytes]]:
+    """The description and the content of this key in each source of a volume that has it."""
+    found: Pod = next((each for each in pod["spec"]["volumes"] if each["name"] == volume), {})
+    for source in found.get("projected", {}).get("sources", [found]):
+        kind = "secret" if "secret" in source else "configMap"
+        reference = source.get(kind, {})
+        name = reference.get("name") or reference.get("secretName")
+        if name and key in ([each["path"] for each in reference.get("items", ())] or [key]):
+            data = json.loads(release.run("get", kind.lower(), name, "-o", "json")).get("data", {})
+            if text := data.get(key):
+                content = base64.b64decode(text) if kind == "secret" else text.encode()
+                yield f"the key {key} of {kind.lower()}/{name}", content
