@@ -177,6 +177,11 @@ class Shop:
         command = (sys.executable, "-m", "emporium", *words)
         return run(command, INSTALL_S, cwd=ROOT / "services", env=env).decode()
 
+    def operate(self, *words: str) -> str:
+        """Run a command on this store. Raises ToolError."""
+        context = [f"--context={self.kubectl.context}"] if self.kubectl.context else []
+        return self.emporium(*words, f"--namespace={self.namespace}", *context)
+
     def ready_pods(self) -> set[str]:
         """The names of the store's ready pods."""
         return {

@@ -169,8 +169,7 @@ def expect_changes_without_a_restart(site: Site) -> None:
         pods = site.kubectl.items("pods", REPLICAS)
         return [pod["status"]["containerStatuses"][0]["containerID"] for pod in pods]
 
-    def emporium(*words: str) -> str:
-        return site.shop.emporium(*words, f"--namespace={site.shop.namespace}", f"--store={STORE}")
+    emporium = site.shop.operate
 
     def status(token: str) -> int:
         return site.call(token, lambda c: c.attempt("GET", "/v1/events")[0].status)
@@ -220,6 +219,7 @@ def test_a_store_with_tls_exposes_no_secret(site: Site) -> None:
     with site.shop.evidence_of_failure():
         assert exposed_secrets(site) == {}
         expect_closed_plain_ports(site)
+        assert HELD_ITEM in site.shop.operate("items")
         expect_changes_without_a_restart(site)
 
 

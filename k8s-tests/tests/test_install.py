@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import base64
 import json
-from pathlib import Path
 
 import pytest
 
-from emporium_e2e.workload import FRONTEND_PORT, SELECTOR, STORE, Shop
+from emporium_e2e.workload import SELECTOR, Shop
 from emporium_tools.errors import ToolError
 
 pytestmark = pytest.mark.acceptance
@@ -24,14 +22,9 @@ def test_helm_test_passes(shop: Shop) -> None:
     assert "Phase:          Succeeded" in shop.smoke()
 
 
-def test_reset_clock_reaches_the_store(shop: Shop, tmp_path: Path) -> None:
+def test_reset_clock_reaches_the_store(shop: Shop) -> None:
     """The nodes' clocks are right, so cluster time stays."""
-    secret, token = shop.kubectl.get("secret", f"{STORE}-secrets"), tmp_path / "operator-token"
-    token.write_bytes(base64.b64decode(secret["data"]["operator-token"]))
-    with shop.kubectl.forward(f"service/{STORE}-frontend", FRONTEND_PORT) as url:
-        reset = shop.emporium(
-            "reset-clock", "--yes", "--json", "--url", url, f"--token-file={token}"
-        )
+    reset = shop.operate("reset-clock", "--yes", "--json")
     assert json.loads(reset)["offset_seconds"] == 0
 
 
