@@ -44,14 +44,12 @@ tests:
     asserts:
       - matchRegexRaw:
           pattern: "curl http://127.0.0.1:8000/lookup/2\n  curl 'http://127.0.0.1:8000/buy\\?item_number=2'"
-  - it: a shop adds its first item with the manage token
+  - it: a shop adds its first item with a command
     set:
       edition: shop
     asserts:
       - matchRegexRaw:
-          pattern: 'MANAGE_TOKEN=.*\.data\.manage-token'
-      - matchRegexRaw:
-          pattern: '/v1/items -H "Authorization: Bearer \$MANAGE_TOKEN"'
+          pattern: 'emporium add-item .* -n \S+ --store bookstore-emporium'
   - it: people sell in stocks
     set:
       edition: stocks
