@@ -162,7 +162,9 @@ class Connector:
 
     def _report(self, error: Exception) -> None:
         """Log a refused handshake once; a failed connect is only worth a debug line."""
-        if isinstance(error, FrameError) and str(error) != self._logged:
+        alert = isinstance(error, ssl.SSLError) and "_ALERT_" in str(error)  # the peer's rejection
+        rejected = alert or isinstance(error, FrameError | ssl.SSLCertVerificationError)
+        if rejected and str(error) != self._logged:
             self._logged = str(error)
             _log.warning("cannot connect to %s: %s", self.peer, error)
         else:

@@ -90,6 +90,25 @@ def test_a_frontend_cannot_answer_in_place_of_the_catalog(
         assert not connections.connected("catalog", 0)
 
 
+@pytest.mark.parametrize(
+    ("untrusted", "reason"), [("catalog", "CERTIFICATE_VERIFY_FAILED"), ("frontend", "_ALERT_")]
+)
+def test_a_certificate_from_another_ca_is_a_warning(authority, tmp_path, caplog, untrusted, reason):
+    """Otherwise a CA that was removed too early looks like a network failure."""
+    other = Authority(tmp_path / "other")
+
+    def of(role):
+        signer = other if role == untrusted else authority
+        certificate, key, _ = signer.files(role, f"emporium:{role}")
+        return credentials_of([SECRET], (certificate, key, str(authority.ca)))
+
+    def warned():
+        return any(r.levelname == "WARNING" and reason in r.getMessage() for r in caplog.records)
+
+    with listening(of("catalog")) as listener, dialling(listener.server.port, of("frontend")):
+        eventually(warned, "a warning")
+
+
 def test_replaced_certificates_are_used_without_a_restart(
     authority: Authority, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
