@@ -50,7 +50,7 @@ def test_every_acknowledged_order_is_recovered(
     install_with_the_bug(empty)
     monkeypatch.setenv("PYTHONPATH", str(BUG.parent))
     data = f"--data={tmp_path / 'left'}"
-    where = (f"--namespace={empty.namespace}", f"--store={STORE}", data)
+    where = (f"--namespace={empty.namespace}", data)
     frontend = (f"pod/{STORE}-frontend-0", FRONTEND_PORT)
     with empty.evidence_of_failure():
         with empty.kubectl.forward(*frontend) as url, Client(url, deadline_s=READY_S) as client:

@@ -27,6 +27,7 @@ from emporium.cli.up_settings import ignored_settings
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
+from emporium.local.readiness import wait_until_serves
 from emporium.ops.config import settings
 from tests.support.certificates import Authority, needs_openssl
 from tests.support.waiting import eventually
@@ -192,7 +193,8 @@ def test_a_feed_outlives_its_pod_and_no_forwarder_outlives_a_kill(cluster, run):
             assert len(cluster.forwarders()) == 1
         finally:
             command.kill()
-            run(f"start frontend-0 --data {cluster.store.folder.root}")
+    cluster.store.launcher.start("frontend-0")
+    wait_until_serves(cluster.store.launcher, "frontend-0", 60, print)
     eventually(lambda: not cluster.forwarders(), "the end of the forwarder")
 
 
