@@ -63,8 +63,9 @@ class Readiness:
         reports = peers.reports(SYSTEM.now_ms())
         if not all(isinstance(each, DegradedReport) for each in reports.values()):
             return "another frontend knows both leaders"
-        silent = any(each < peers.minimum and each not in reports for each in peers.others)
-        if silent and not any(map(cluster.leader, GROUPS)):
+        permanent = set(range(min(peers.minimum, len(peers.addresses))))
+        silent = permanent - {peers.own, *reports}
+        if silent and 2 * len(silent) >= len(permanent) and not any(map(cluster.leader, GROUPS)):
             return "this frontend may be on the minority side of a partition"
         # With a replica of each group, a new frontend can sell as soon as the outage ends.
         if self._has_served or (all(reached) and cluster.leader_reports_outage()):

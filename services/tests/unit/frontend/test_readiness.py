@@ -1,0 +1,25 @@
+"""Readiness without any leader, by the number of frontends that are in reach."""
+
+from unittest.mock import Mock
+
+import pytest
+
+from emporium.frontend.monitor._readiness import DegradedReport, Readiness
+from emporium.frontend.monitor.peers import Peers
+from emporium.ops.clock import SYSTEM
+
+
+@pytest.mark.parametrize(
+    ("minimum", "heard", "ready"),
+    [(1, (), True), (2, (), False), (2, (1,), True), (3, (2,), True), (4, (1, 4), False)],
+)
+def test_a_majority_of_frontends_stays(monkeypatch, minimum, heard, ready):
+    """The frontends that an autoscaler may start do not count."""
+    monkeypatch.setattr("emporium.frontend.monitor._readiness.PROCESS", Mock(shutting_down=False))
+    cluster, peers = Mock(), Peers(0, ("address",) * 5, 600_000.0, minimum)
+    readiness = Readiness(cluster, peers)
+    readiness.observe()
+    cluster.leader.return_value = None
+    for each in heard:
+        peers.receive(DegradedReport(each, *[0] * 7, ()), SYSTEM.now_ms())
+    assert (not readiness.unready()) is ready
