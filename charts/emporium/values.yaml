@@ -816,7 +816,7 @@ monitoring:
     # -- EmporiumRefusalsFill: maximum used fraction of `requests.refusalsMib`
     fullRefusals: 0.8
     # @schema {minimum: 0, maximum: 1}
-    # -- EmporiumVolumeFull: minimum free fraction of a volume. A restore needs half of it
+    # -- EmporiumVolumeFull: minimum free fraction of a volume, unless the free space far exceeds the journal
     freeVolume: 0.5
     # @schema {minimum: 0, maximum: 1}
     # -- EmporiumMemoryNearLimit: maximum used fraction of a container's memory limit. The catalog's
