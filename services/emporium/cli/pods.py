@@ -51,7 +51,11 @@ def register(commands: Commands) -> None:
     )
     wanted = fetch.add_mutually_exclusive_group(required=True)
     wanted.add_argument(
-        "file", metavar="FILE", nargs="?", type=Path, help="output file; it must not exist"
+        "file",
+        metavar="FILE",
+        nargs="?",
+        type=Path,
+        help="new output file (default: none, for --list)",
     )
     wanted.add_argument(
         "--list", action="store_true", help="list the backups, oldest first (default: download)"

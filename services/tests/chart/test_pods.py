@@ -367,12 +367,17 @@ def test_an_older_backup_is_listed_fetched_and_deleted(
 
 
 def test_only_a_quarantined_journal_with_a_successor_is_deleted(root: Path, run: Run) -> None:
-    """Until the replica has a group again, it may be the last copy."""
+    """Until the replica has caught up or was restored, it may be the last copy."""
     volume = root / "volumes" / "bookstore-emporium-catalog-0"
     delete = ["pods", "delete", "--yes", "-n", "shop", "--store", "bookstore-emporium"]
     old = set_aside(volume)
     assert "exit 1" in run(*delete, f"catalog-0/{old.name}")
-    shutil.copytree(old, volume, dirs_exist_ok=True)
+    write_journal(behind := StoreFolder(root / "behind"), "catalog-0", logs_with(1).catalog)
+    shutil.copytree(behind.replica("catalog-0"), volume, dirs_exist_ok=True)
+    assert "exit 1" in run(*delete, f"catalog-0/{old.name}")
+    connection = sqlite3.connect(volume / JOURNAL, isolation_level=None)
+    connection.execute("INSERT INTO rows VALUES (9, 'a later sale', 0)")
+    connection.close()
     for wrong in ("catalog-0", "catalog-0/", f"catalog-0/{JOURNAL}", "catalog-0/set-aside-9"):
         assert "exit 0" not in run(*delete, wrong)
     assert "exit 0" in run(*delete, f"catalog-0/{old.name}")

@@ -144,10 +144,18 @@ def _named(name: str, paths: list[Path]) -> Path:
 def _delete(folder: Path, name: str) -> None:
     if name.endswith(SUFFIX):
         _named(name, _backups(folder)).unlink()
-    elif outline(folder, _connect).group:
-        shutil.rmtree(_named(name, sorted(folder.glob("set-aside-*"))))
-    else:
-        raise JournalError(f"the replica has not joined a group, so a recovery may need {name}")
+        return
+    path, live = _named(name, sorted(folder.glob("set-aside-*"))), outline(folder, _connect)
+    counted = [old for old in quarantined(folder, _connect)[0] if old.directory == path]
+    if not live.group or any(
+        old.group and ((path / _CONFLICT).exists() or not _has_overtaken(live, old))
+        for old in counted
+    ):
+        raise JournalError(
+            f"{name} may have orders that the replica lacks; wait until it has caught up, or check"
+            " with `emporium pods pull` and `emporium verify`"
+        )
+    shutil.rmtree(path)
 
 
 def main(arguments: list[str]) -> int:
