@@ -16,7 +16,7 @@ from emporium.admin._archive.verify import verify_archive
 from emporium.admin._backup.object_store import open_target
 from emporium.admin._backup.scratch import remove_abandoned, scratch_in
 from emporium.admin._backup.store_backup import Progress, StoreBackup, portable_settings
-from emporium.admin._backup.unfinished import mark_if_empty
+from emporium.admin._backup.unfinished import mark_if_empty, unmark
 from emporium.admin._inspect.findings import Finding
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
@@ -89,7 +89,8 @@ def needs_restore(arguments: argparse.Namespace, folder: StoreFolder, console: C
             return False
         if has_lost_store(objects, console.line) or arguments.until or arguments.history:
             return True
-    folder.restoring_file.unlink()
+    if not unmark(folder):
+        return True
     console.line(f"Not restoring: {objects.url} has nothing to restore.")
     return False
 

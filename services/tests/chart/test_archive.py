@@ -155,12 +155,13 @@ def test_only_the_stores_own_archive_may_be_absent(source, optional):
     documents = render(usual, f"--set=restore.ifExists=true,restore.from={source}")
     plain = render(usual, f"--set=restore.from={source or URL}")
     pods = chart.pods(documents)
-    if optional:
-        pods[CATALOG]["initContainers"][0]["env"].remove(
-            {"name": "RESTORE_IF_EXISTS", "value": "true"}
-        )
+    (init,) = pods[CATALOG]["initContainers"]
+    orders = addresses(10011, 3).replace("catalog", "order")
+    variables = {"RESTORE_IF_EXISTS": "true", "RESTORE_ORDER": orders}
+    assert chart.environment(init, "") == (variables if optional else {})
+    init["env"] = []
     assert pods == chart.pods(plain)
-    assert connections(documents, "catalog") == connections(plain, "catalog")
+    assert connections(documents, "catalog") == connections(plain, "catalog") | {("order", 10011)}
 
 
 def test_the_bucket_settings_reach_the_archiver_and_the_restore():

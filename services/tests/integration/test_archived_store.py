@@ -16,7 +16,7 @@ import pytest
 import requests
 from msgspec.structs import replace
 
-from emporium.admin._archive import program
+from emporium.admin._archive import presence, program
 from emporium.admin._archive import restore_replica as restore_replica_module
 from emporium.admin._archive.bases import Retention
 from emporium.admin._backup import store_backup
@@ -149,6 +149,49 @@ def test_sales_go_on_without_the_bucket_and_the_leader(tmp_path, run, monkeypatc
         expect_everything_kept(sender(store))
         run("verify", "--all", "--data", data)
     assert restore_replica(tmp_path / "no-archive", data / "replicas/catalog-0") == 0
+
+
+@pytest.mark.slow
+def test_an_archive_that_lags_rolls_back_no_surviving_volume(tmp_path, run, monkeypatch):
+    """One catalog volume is lost while its peers are down, then the order group, then the whole
+    catalog."""
+    data, archive = tmp_path / "data", tmp_path / "archive"
+    monkeypatch.setattr(presence, "sleep", lambda _: None)
+
+    def lose(pattern):
+        for volume in list(data.glob(f"replicas/{pattern}")):
+            shutil.rmtree(volume)
+        for number in range(3):
+            assert restore_replica(archive, data / f"replicas/catalog-{number}", "--if-exists") == 0
+
+    def sell():
+        with running(data, "--archive", "", catalog=3) as store:
+            return call(sender(store), "POST /v1/orders", 201, cart)["number"]
+
+    cart = {"item": "a", "quantity": 1}
+    archive.mkdir()
+    (archive / presence.MOUNTED).touch()
+    run("restore", archive, "--if-exists", "--data", data)
+    with running(data, "--archive", archive, catalog=3):
+        run("add-item", "a", "--price", 1, "--stock", 9, "--data", data)
+    assert sell() == 1
+    lose("catalog-0")
+    assert sell() == 2
+    lose("order-*")
+    assert sell() == 3
+    lose("catalog-*")
+    plan = temporary_plan({"frontend": 1, "catalog": 3, "order": 1}, edition="shop")
+    launcher = Launcher(StoreFolder(data), plan)
+    launcher.prepare()
+    try:
+        for each in (*plan.of("catalog"), *plan.of("order")):
+            launcher.start(each.name)
+        eventually(lambda: (status_of(each) or {}).get("ledger_mismatch"), "sales are refused")
+    finally:
+        launcher.stop(grace_s=0)
+    run("group", "force-new", "catalog", "--i-accept-losing-acknowledged-purchases", "--data", data)
+    assert sell() == 4
+    run("verify", "--all", "--data", data)
 
 
 def test_a_pod_never_starts_from_the_wrong_state(tmp_path, monkeypatch):

@@ -2,11 +2,13 @@
 
 import contextlib
 import shutil
+from unittest import mock
 
 import pytest
 
 from emporium.admin._archive import presence, restore_replica
 from emporium.admin._archive.archiver import IDLE_MARK_MS
+from emporium.admin._backup import store_backup
 from emporium.admin._backup.object_store import open_target
 from emporium.cli.main import main
 from emporium.local.errors import LocalError
@@ -17,12 +19,14 @@ from tests.support import s3_server
 from tests.support.archived_shop import HOUR, START, Shop, damage, restored
 
 NEW, STOPPED = "new", "stopped"
+FORMED = {"group": "formed"}
 
 
 @pytest.fixture
 def archive(tmp_path, monkeypatch):
     """An empty archive. No peer answers, and watching the archive takes no time."""
     monkeypatch.setattr(presence, "sleep", lambda _: None)
+    monkeypatch.setattr(restore_replica, "sleep", lambda _: None)
     monkeypatch.setattr(restore_replica, "read_status", lambda _: None)
     with open_target(str(tmp_path / "archive")) as objects:
         objects.put(presence.MOUNTED, b"")
@@ -140,15 +144,47 @@ def test_the_command_leaves_a_store_and_another_restore_alone(archive, tmp_path)
     assert command(str(tmp_path / "unmounted"), folder.root) == 2
 
 
+def test_the_command_resumes_an_interrupted_placement(archive, tmp_path):
+    """An empty archive does not release the half-written directory."""
+    Shop().sell_and_archive(archive)
+    with mock.patch.object(store_backup, "retire", side_effect=OSError):
+        assert command(archive.url, tmp_path / "data") == STOPPED
+    with open_target(str(tmp_path / "empty")) as empty:
+        empty.put(presence.MOUNTED, b"")
+        assert command(empty.url, tmp_path / "data") == STOPPED
+    assert command(archive.url, tmp_path / "data") == 2
+
+
+def test_a_pod_does_not_wait_for_peers_that_are_terminating(archive, tmp_path, monkeypatch):
+    """When all claims and pods are deleted, old pods may answer for another ten seconds."""
+    waited = []
+    monkeypatch.setattr(restore_replica, "sleep", waited.append)
+    monkeypatch.setattr(restore_replica, "read_status", lambda _: sum(waited) <= 10 and FORMED)
+    Shop().sell_and_archive(archive)
+    assert pod(archive.url, tmp_path / "data") == 2
+
+
+def test_a_pod_does_not_start_behind_the_order_group(archive, tmp_path, monkeypatch):
+    """It would expire holds that the newer rows have confirmed."""
+    shop, statuses = Shop(), {"127.0.0.1:2": {"sales": 2, "ledger_rows": 3}}
+    monkeypatch.setattr(restore_replica, "read_status", statuses.get)
+    monkeypatch.setenv("RESTORE_ORDER", "127.0.0.1:2")
+    for _ in range(2):
+        assert pod(archive.url, tmp_path / "data") == STOPPED
+        shop.sell_and_archive(archive)
+    assert pod(archive.url, tmp_path / "data") == 3
+
+
 @pytest.mark.parametrize("silent", [0, 1])
 @pytest.mark.parametrize("target", ["archive", "unmounted"])
 def test_a_pod_rejoins_until_its_peers_are_lost_too(archive, tmp_path, monkeypatch, silent, target):
     """Peers may answer late. Once it has seen them, it never begins a new store."""
-    data, statuses = tmp_path / "data", iter([*[None] * silent, {"group": "formed"}])
-    monkeypatch.setattr(restore_replica, "read_status", lambda _: next(statuses, None))
+    data, statuses = tmp_path / "data", iter([None] * silent)
+    monkeypatch.setattr(restore_replica, "read_status", lambda _: next(statuses, FORMED))
     assert pod(str(tmp_path / target), data) != STOPPED
     assert DataFolder(data).had_journal
     open_journal(data)
+    monkeypatch.setattr(restore_replica, "read_status", lambda _: None)
     assert pod(archive.url, data) == STOPPED
     Shop().sell_and_archive(archive)
     assert pod(archive.url, data) == 2

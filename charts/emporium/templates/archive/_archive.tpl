@@ -25,7 +25,8 @@ resources:
 {{- $source := include "emporium.restoreSource" . -}}
 {{- /* Only the store's own archive may be absent. Older images ignore a variable, but reject an option. */ -}}
 {{- $optional := and $v.restore.ifExists (eq (trimSuffix "/" $source) (trimSuffix "/" $v.archive.url)) -}}
-{{- $env := ternary (list (dict "name" "RESTORE_IF_EXISTS" "value" "true")) list $optional -}}
+{{- $orders := include "emporium.addresses" (dict "root" . "role" "order" "offset" $v.ports.healthOffset) -}}
+{{- $env := ternary (list (dict "name" "RESTORE_IF_EXISTS" "value" "true") (dict "name" "RESTORE_ORDER" "value" $orders)) list $optional -}}
 {{- $command := list "python3" "-m" "emporium.admin._restore_replica" (include "emporium.literal" $source) "--data" "/data" "--catalog" $peers "--edition" $v.edition "--price-decimals" (int $v.priceDecimals) -}}
 {{- with $v.archive.url }}{{ $command = concat $command (list "--archive" (include "emporium.literal" .)) }}{{ end -}}
 {{- with $v.restore.until }}{{ $command = concat $command (list "--until" .) }}{{ end -}}

@@ -71,4 +71,33 @@ spec:
         - protocol: TCP
           port: {{ $health }}
     {{- include "emporium.archiveEgress" . | nindent 4 }}
+{{- if $v.restore.ifExists }}
+{{- $order := dict "root" . "role" "order" }}
+{{- $health = add $v.order.port $v.ports.healthOffset }}
+    # It also asks whether the order group has more than the archive.
+    - to:
+        {{- include "emporium.peer" $order | nindent 8 }}
+      ports:
+        - protocol: TCP
+          port: {{ $health }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: "{{ include "emporium.roleName" $order }}-restore"
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "emporium.labels" $order | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "emporium.selector" $order | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        {{- include "emporium.peer" $catalog | nindent 8 }}
+      ports:
+        - protocol: TCP
+          port: {{ $health }}
+{{- end }}
 {{- end }}

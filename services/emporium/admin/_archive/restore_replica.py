@@ -17,6 +17,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from time import sleep
 from typing import Final
 
 from emporium.admin._archive.choice import Survey
@@ -44,6 +45,8 @@ _OWN: Final = "init-container"
 """The group name in a state that this program has placed, as opposed to `emporium pods place`."""
 _PENDING: Final = "init-pending"
 """A file in a volume that this program found empty, and has not seen in a group since."""
+_SHUTDOWN_S: Final = 12
+"""A peer that answers for this long was not terminating."""
 _REJOINS: Final = "Not restoring: the store is running, and this replica recovers from its peers."
 _UNREACHABLE: Final = (
     "The archive may have orders, so keep the restore values. Check that the bucket exists, and"
@@ -53,9 +56,12 @@ _UNREACHABLE: Final = (
 
 def _rejoins(given: argparse.Namespace) -> bool:
     """If a peer has a group, keep this replica from forming another, and return True."""
-    if formed := any((read_status(str(peer)) or {}).get("group") for peer in given.catalog):
-        (given.data / REJOIN).touch()
-    return formed
+    for delay_s in (0, _SHUTDOWN_S) if given.if_exists else (0,):
+        sleep(delay_s)
+        if not any((read_status(str(peer)) or {}).get("group") for peer in given.catalog):
+            return False
+    (given.data / REJOIN).touch()
+    return True
 
 
 def _is_in_use(data: Path) -> bool:
@@ -115,6 +121,19 @@ def _check_state(given: argparse.Namespace, found: Restored) -> None:
         )
 
 
+def _check_orders(given: argparse.Namespace, found: Restored | None) -> None:
+    """Raise LocalError if the order group has survived with more than the archive has. The catalog
+    would diverge from it, for example by expiring a hold that was confirmed."""
+    field, known = ("ledger_rows", found.backup.catalog.ledger_length) if found else ("sales", 0)
+    for peer in given.order:
+        if (read_status(str(peer)) or {}).get(field, 0) > known:
+            raise LocalError(
+                f"the order replica at {peer} has changes that the restore would lack",
+                "keep its volume; unless the other catalog replicas return, rebuild the catalog as"
+                ' in "Replacing a group" in docs/operating/recovery.md',
+            )
+
+
 def _read(given: argparse.Namespace, objects: Objects, scratch: Path) -> Restored | None:
     """None for a new store. Raises LocalError."""
     if given.if_exists and not has_lost_store(objects, print):
@@ -156,6 +175,7 @@ def _restore(given: argparse.Namespace) -> str:
             raise
         if _rejoins(given):
             return _REJOINS
+        _check_orders(given, found)
         if found is None:
             return f"Not restoring: {objects.url} has nothing to restore, so this is a new store."
         _check_state(given, found)
@@ -176,7 +196,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--edition", required=True)
     parser.add_argument("--price-decimals", type=int, required=True)
     parser.add_argument("--archive", default="", help="where the restored store will archive")
-    # The chart sets the variable, because a pinned older image would reject the option.
+    # The chart sets variables, because a pinned older image would reject these options.
+    parser.add_argument(
+        "--order", type=of_kind(ADDRESSES), default=os.environ.get("RESTORE_ORDER") or ()
+    )
     parser.add_argument(
         "--if-exists", action="store_true", default=os.environ.get("RESTORE_IF_EXISTS") == "true"
     )

@@ -8,21 +8,29 @@ from typing import Final
 
 from emporium.admin._backup.object_store import StorageError
 from emporium.local.errors import LocalError
-from emporium.local.folder import StoreFolder, read_json, read_store, write_json
+from emporium.local.folder import FORCED_ROLE, StoreFolder, read_json, read_store, write_json
 
 _IF_EXISTS: Final = "if_exists"
 
 
 def mark_if_empty(folder: StoreFolder) -> bool:
     """Mark a directory without a store for `restore --if-exists`; False if it has a store. No
-    failure undoes that. Raises LocalError, also if another restore is unfinished."""
+    failure undoes that. Raises LocalError, also if a plain restore has not placed any data."""
     folder.check()
-    if _IF_EXISTS not in (read_json(folder.restoring_file) or {}):
+    marker = read_json(folder.restoring_file) or {}
+    if FORCED_ROLE in marker or not marker.keys() & {_IF_EXISTS, "backup"}:
         if read_store(folder) is not None:
             return False
         folder.make()
         write_json(folder.restoring_file, {_IF_EXISTS: True})
     return True
+
+
+def unmark(folder: StoreFolder) -> bool:
+    """Undo `mark_if_empty`; False if a restore has already placed data."""
+    if is_empty := _IF_EXISTS in (read_json(folder.restoring_file) or {}):
+        folder.restoring_file.unlink()
+    return is_empty
 
 
 @contextlib.contextmanager
