@@ -16,7 +16,10 @@ from emporium_e2e.workload import CHART, RELEASE, START_S, Shop
 from emporium_tools.errors import ToolError
 from emporium_tools.install import provide
 
-ENABLED: Final = "monitoring.serviceMonitor.enabled=true,monitoring.prometheusRule.enabled=true"
+OPTIONS: Final = (
+    "--set=monitoring.serviceMonitor.enabled=true,monitoring.prometheusRule.enabled=true",
+    "--set=networkPolicy.enabled=false",
+)
 LABELS: Final = {"namespace": "namespace", "pod": "pod_name", "container": "pod_container_name"}
 """The labels that the Prometheus Operator gives each target, and their sources in the discovery."""
 
@@ -48,7 +51,7 @@ class Prometheus:
 @contextmanager
 def prometheus(fabric: Fabric, shop: Shop) -> Iterator[Prometheus]:
     """Monitor a store, which need not be installed yet."""
-    rendered = shop.helm.raw("template", RELEASE, str(CHART), f"--set={ENABLED}")
+    rendered = shop.helm.raw("template", RELEASE, str(CHART), *OPTIONS)
     specs = {each["kind"]: each.get("spec") for each in yaml.safe_load_all(rendered) if each}
     config = {
         "global": {"evaluation_interval": "10s"},
