@@ -25,12 +25,12 @@ chart-render: $(READY) ## Regenerate the chart's values schema, README and examp
 # The installer needs no .venv. If no Python is new enough, it says so itself.
 INSTALLER_PYTHON = $(firstword $(shell for each in $(CANDIDATES); do \
   "$$each" -c 'import tomllib' 2>/dev/null && echo "$$each" && break; done) $(CANDIDATES))
-INSTALLER = $(INSTALLER_PYTHON) images/install.py --release="$(or $(RELEASE),shop)"
+INSTALLER = $(INSTALLER_PYTHON) images/install.py --namespace="$(NAMESPACE)" \
+  --release="$(or $(RELEASE),shop)"
 
 .PHONY: install
 install: ## Build and install or upgrade a store on the current context (REGISTRY=HOST/PATH NAMESPACE=shop RELEASE=shop ARGS="-f values.yaml")
-	@$(INSTALLER) --context="$(CONTEXT)" --namespace="$(or $(NAMESPACE),shop)" \
-	  --registry="$(REGISTRY)" --platforms="$(PLATFORMS)" -- $(ARGS)
+	@$(INSTALLER) --context="$(CONTEXT)" --registry="$(REGISTRY)" --platforms="$(PLATFORMS)" -- $(ARGS)
 
 .PHONY: kind-tools
 kind-tools:
@@ -41,7 +41,7 @@ kind-tools:
 kind-up: kind-tools ## Create a kind cluster and install a store in it (requires docker, kind, kubectl and helm)
 	@kind get clusters | grep -qx emporium || \
 	  kind create cluster --name emporium --config charts/kind.yaml --wait 180s
-	@$(INSTALLER) --context=kind-emporium --namespace="$(or $(NAMESPACE),default)" -- \
+	@$(INSTALLER) --context=kind-emporium -- \
 	  --set frontend.service.type=NodePort,frontend.service.nodePort=30800 $(ARGS)
 	@echo "kind already serves http://127.0.0.1:8000/, so skip the port-forward."
 	@echo "To remove the cluster and its data, run: kind delete cluster --name emporium"

@@ -41,12 +41,12 @@ def _install(
     source = read_source(content_tag(platforms))
     kind = bool(loaders.kind_cluster(nodes))
     plan = helm.plan(target, registry or REGISTRY, source.version, options, kind=kind)
+    if plan.is_new:
+        print("This is a new release: it has no earlier values, only those in ARGS.", flush=True)
     if loader:
         _build_and_load(loader, source, platforms)
-    # A registry with immutable tags would reject a second push.
-    elif not Rollout(target).runs(f"{registry}/catalog:{source.version}"):
-        build.push(ROLES, source, registry, platforms)
-        _require_unchanged(source, platforms)
+    else:
+        _build_and_push(target, registry, source, platforms)
     helm.upgrade(target, plan.command)
     if plan.has_test:
         helm.smoke_test(target)
@@ -67,6 +67,23 @@ def _build_and_load(loader: loaders.Loader, source: Source, platforms: Sequence[
         loader(archive, list(images))
 
 
+def _build_and_push(
+    target: Target, registry: str, source: Source, platforms: Sequence[str]
+) -> None:
+    pods = Rollout(target).pods_with(registry, source.version)
+    if any(pod.ready for pod in pods) and not any(pod.failure for pod in pods):
+        print("The store already runs these images.", flush=True)
+        return
+    try:
+        build.push(ROLES, source, registry, platforms)
+    except ToolError as error:
+        if not pods:
+            raise
+        # A registry with immutable tags rejects a second push.
+        print(f"WARNING: using the images that an earlier run pushed: {error}", file=sys.stderr)
+    _require_unchanged(source, platforms)
+
+
 def _require_unchanged(source: Source, platforms: Sequence[str]) -> None:
     """Otherwise the nodes would keep other code under this tag."""
     if content_tag(platforms) != source.version:
@@ -76,7 +93,7 @@ def _require_unchanged(source: Source, platforms: Sequence[str]) -> None:
 def _read_arguments(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
     parser.add_argument("--context", default="", help="Kubeconfig context (default: the current).")
-    parser.add_argument("--namespace", default="shop", help="Namespace (default: shop).")
+    parser.add_argument("--namespace", default="", help="Namespace (default: shop).")
     parser.add_argument("--release", default="shop", help="Helm release (default: shop).")
     parser.add_argument(
         "--registry",
@@ -94,7 +111,7 @@ def _read_arguments(arguments: Sequence[str]) -> argparse.Namespace:
     given = parser.parse_args(arguments)
     label = "lowercase letters, digits and inner hyphens"
     for name, pattern, allowed in (
-        ("namespace", r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?", f"1 to 63 {label}"),
+        ("namespace", r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?|", f"1 to 63 {label}"),
         ("release", r"[a-z0-9]([-.a-z0-9]{0,51}[a-z0-9])?", f"1 to 53 {label} or dots"),
         ("registry", r"([-\w.:\[\]]+(/[-a-z0-9._]+)+)?", "HOST/PATH, with a lowercase path"),
     ):
@@ -107,8 +124,15 @@ def main(arguments: Sequence[str]) -> int:
     """The command line. Returns 0, 1 after an error, or 130 after an interrupt."""
     try:
         given = _read_arguments(arguments)
-        names = (given.context or current_context(), given.namespace, given.release)
-        print("Installing on context {}, namespace {}, release {}".format(*names), flush=True)
+        context = given.context or current_context()
+        # `make kind-up` has always used the namespace `default`.
+        namespace = given.namespace or ("default" if context == "kind-emporium" else "shop")
+        names = (context, namespace, given.release)
+        print(
+            f"Installing on context {context}, namespace {namespace}, release {given.release},",
+            f"registry {given.registry}" if given.registry else "without a registry",
+            flush=True,
+        )
         with cache.only_one(f"install-{given.release}-{cache.key_of(*names)}"):
             _install(Target(*names), given.registry, given.platforms, given.options)
     except ToolError as error:

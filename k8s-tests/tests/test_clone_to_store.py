@@ -11,7 +11,8 @@ import pytest
 from emporium.client.http_client import Recorded
 from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium_e2e.cluster import ASK_S, BUILD_S, CONTEXT, ROOT
-from emporium_e2e.workload import STORE, STORE_SELECTOR, Shop
+from emporium_e2e.workload import OURS, STORE, STORE_SELECTOR, Shop
+from emporium_tools.errors import ProgramError
 from emporium_tools.programs import run
 
 
@@ -39,9 +40,12 @@ def test_make_install(empty: Shop, tmp_path: Path) -> None:
         run(["make", "install", *variables], BUILD_S, cwd=clone, env=env, show_all=True)
 
     with empty.evidence_of_failure():
-        missing = "--set=image.pullPolicy=Never,image.tag=none,image.tags.order=none"
-        empty.helm.raw("install", empty.helm.release, str(empty.helm.chart), missing)
-        install("--set-file items=items.txt --set frontend.replicas=1")
+        empty.remove_namespace()
+        with pytest.raises(ProgramError):
+            install("--set-file items=items.txt --set nodeSelector.absent=label --timeout 10s")
+        empty.kubectl.text("label", "namespace", empty.namespace, f"{OURS}=")
+        assert pods(empty)
+        install("--set nodeSelector.absent=null,frontend.replicas=1")
         assert not (clone / ".venv").exists()
         with empty.open_store() as store:
             assert isinstance(store.buy(LOAD_ITEMS[0]), Recorded)

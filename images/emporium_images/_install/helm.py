@@ -36,6 +36,7 @@ class Plan:
     """An upgrade that passed a dry run."""
 
     command: list[str]
+    is_new: bool
     has_test: bool
     how_to_open: str
 
@@ -63,14 +64,15 @@ def plan(target: Target, registry: str, tag: str, options: Sequence[str], *, kin
     command += ["-f", f"{charts}/install.yaml"]
     command += ["--set", ",".join(f"image.{key}={value}" for key, value in image.items())]
     release = _dry_run(target, command, options)
-    values = release["config"]
+    values, is_new = release["config"], release["version"] == 1
     _check_images(values["image"], image, loaded=registry == REGISTRY)
     # kind's NetworkPolicy enforcement drops DNS on some hosts, such as OrbStack.
-    if kind and release["version"] == 1 and "enabled" not in (values.get("networkPolicy") or {}):
+    if kind and is_new and "enabled" not in (values.get("networkPolicy") or {}):
         command += ["--set", "networkPolicy.enabled=false"]
     how_to_open = "".join(re.findall(r"Open the store:(?:\n.+)+", release["info"]["notes"]))
     return Plan(
         [*command, *options],
+        is_new=is_new,
         has_test=any("test" in hook["events"] for hook in release.get("hooks", [])),
         how_to_open=how_to_open.replace(
             f"kubectl -n {target.namespace}", shlex.join(target.kubectl())

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from emporium_images._install.target import QUERY_S, Object, Target
+from emporium_images.source import ROLES
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
@@ -25,6 +26,8 @@ class Pod:
     name: str
     image: str
     ready: bool
+    running: bool
+    """Its main container runs, whatever the state of its sidecars."""
     outdated: bool
     """Its StatefulSet has a newer revision."""
     failure: str
@@ -46,24 +49,20 @@ class Rollout:
             if each["kind"] == "Pod" and "deletionTimestamp" not in each["metadata"]
         }
 
-    def runs(self, image: str) -> bool:
-        """Whether a ready pod has this image, and no pod is failing."""
-        pods = self._pods.values()
-        return any(p.ready and p.image == image for p in pods) and not any(p.failure for p in pods)
+    def pods_with(self, prefix: str, tag: str) -> list[Pod]:
+        """The pods whose image has this repository prefix and tag."""
+        images = {f"{prefix}/{role}:{tag}" for role in ROLES}
+        return [pod for pod in self._pods.values() if pod.image in images]
 
     def require_spare_replicas(self) -> None:
-        """Raise ToolError if a rollout would cost a group its majority. Kubernetes replaces the
-        last pod even while another is down. A group that is down already may need the upgrade."""
+        """Raise ToolError if a rollout would stop sales. Kubernetes replaces the last pod even
+        while another is down. A role that is down already may need the upgrade."""
         for name in self._sets:
             members = self._members(name)
             down = [m for m in members if m not in self._pods or not self._pods[m].ready]
-            at_limit = len(members) - len(down) == len(members) // 2 + 1
-            if (
-                name.endswith(("-catalog", "-order"))
-                and at_limit
-                and down
-                and members[-1] not in down
-            ):
+            majority, role = len(members) // 2 + 1, name.rpartition("-")[2]
+            needed = {"catalog": majority, "order": majority, "frontend": 1}.get(role)
+            if down and members[-1] not in down and len(members) - len(down) == needed:
                 raise ToolError(
                     f"replacing {members[-1]} would stop sales; not ready: {', '.join(down)}",
                     "the release is unchanged; repeat the command when every pod is ready,\n"
@@ -74,7 +73,7 @@ class Rollout:
         """Delete the outdated pods that cannot run, and return their names. After a failed
         installation, Kubernetes replaces one replica and waits for it forever, because it is not
         ready without a majority."""
-        stuck = [pod.name for pod in self._pods.values() if pod.outdated and pod.failure]
+        stuck = [p.name for p in self._pods.values() if p.outdated and p.failure and not p.running]
         if stuck:
             options = ("--wait=false", "--ignore-not-found")
             run(self._target.kubectl("delete", "pod", *stuck, *options), QUERY_S)
@@ -106,11 +105,13 @@ class Rollout:
             if state.get("reason") in (*FAILURES, "Unschedulable")
         )
         revision = pod["metadata"]["labels"].get("controller-revision-hash")
+        role = pod["metadata"]["labels"].get("app.kubernetes.io/component")
         owner = self._sets.get(name.rpartition("-")[0], {}).get("status", {})
         return Pod(
             name,
             image=pod["spec"]["containers"][0]["image"],
             ready=conditions.get("Ready", {}).get("status") == "True",
+            running=any(each["name"] == role and "running" in each["state"] for each in containers),
             outdated=revision != owner.get("updateRevision", revision),
             failure=next(failures, ""),
         )

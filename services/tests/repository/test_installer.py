@@ -9,6 +9,7 @@ import subprocess
 import sys
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import build
 import install
@@ -17,6 +18,8 @@ from emporium_images import source
 from emporium_images._install import helm
 from emporium_images._install.rollout import PULL_ADVICE, Rollout
 from emporium_images._install.target import Target
+
+from emporium_tools.errors import ToolError
 
 TAG = "0.5.0-abc"
 TARGET = Target("any", "shop", "shop")
@@ -79,26 +82,37 @@ class Tools:
         self.cluster("production", *nodes)
         self.release(image={"registry": "registry.invalid/me", "repository": "shop"})
 
-    def catalog(self, *states: str, revision: str = "new", image: str = "") -> None:
-        """Each state is `ready` or the reason for which the pod waits."""
+    def pods(
+        self, *states: str, role: str = "catalog", revision: str = "new", image: str = ""
+    ) -> None:
+        """Each state is `ready`, `sidecar` (which crashes), or the reason for waiting."""
+        sidecar = [
+            {"name": "mesh", "state": {"waiting": {"reason": "CrashLoopBackOff"}}},
+            {"name": role, "state": {"running": {}}},
+        ]
         pods = [
             {
                 "kind": "Pod",
                 "metadata": {
-                    "name": f"s-catalog-{index}",
-                    "labels": {"controller-revision-hash": revision},
+                    "name": f"s-{role}-{index}",
+                    "labels": {
+                        "controller-revision-hash": revision,
+                        "app.kubernetes.io/component": role,
+                    },
                 },
                 "spec": {"containers": [{"image": image}]},
                 "status": {
                     "conditions": [{"type": "Ready", "status": str(state == "ready")}],
-                    "containerStatuses": [{"state": {"waiting": {"reason": state}}}],
+                    "containerStatuses": sidecar
+                    if state == "sidecar"
+                    else [{"name": role, "state": {"waiting": {"reason": state}}}],
                 },
             }
             for index, state in enumerate(states)
         ]
         owner = {
             "kind": "StatefulSet",
-            "metadata": {"name": "s-catalog"},
+            "metadata": {"name": f"s-{role}"},
             "spec": {"replicas": len(pods)},
             "status": {"updateRevision": "new"},
         }
@@ -149,6 +163,7 @@ def test_a_local_cluster_gets_the_images(tools, capfd, context, nodes, load):
     assert install.main(["--", "-f", "mine.yaml"]) == 0
     assert tools.builds == [("linux/amd64",)] and tools.calls(load) and tools.calls(" test shop")
     (upgrade,) = tools.upgrades()
+    assert "--create-namespace" in upgrade
     lines = capfd.readouterr().out.splitlines()
     assert f"+ {upgrade}" in lines and upgrade.endswith("-f mine.yaml")
     assert context in lines[0] and f"--context {context} -n shop port-forward" in lines[-1]
@@ -160,9 +175,25 @@ def test_a_registry_gets_the_supported_platforms_of_the_nodes(tools):
     """Once the store runs these images, they are not pushed again."""
     tools.remote(node(), node(arch="arm64"), node(arch="s390x"))
     assert install.main([REGISTRY]) == 0
-    tools.catalog("ready", image=f"registry.invalid/me/shop/catalog:{TAG}")
+    tools.pods("ready", image=f"registry.invalid/me/shop/catalog:{TAG}")
     assert install.main([REGISTRY]) == 0
     assert tools.builds == [("registry.invalid/me/shop", "linux/amd64", "linux/arm64")]
+
+
+def test_a_retry_survives_a_registry_with_immutable_tags(tools, monkeypatch):
+    """Only the first push of a tag has to succeed."""
+    tools.remote(node())
+    monkeypatch.setattr(build, "push", Mock(side_effect=ToolError("rejected")))
+    assert install.main([REGISTRY]) == 1
+    tools.pods("ErrImagePull", image=f"registry.invalid/me/shop/catalog:{TAG}")
+    assert install.main([REGISTRY]) == 0
+
+
+def test_install_finds_the_store_of_kind_up(tools):
+    """It does not add a second store in the namespace `shop`."""
+    tools.cluster("kind-emporium", node(kind="emporium"))
+    assert install.main([]) == 0
+    assert " -n default " in tools.upgrades()[0]
 
 
 def test_permissions_in_the_namespace_are_enough(tools):
@@ -262,26 +293,29 @@ def test_an_interrupt_lets_helm_unlock_the_release(tools, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("states", "safe"),
+    ("role", "states", "safe"),
     [
-        ("down ready ready", False),
-        ("ready ready down", True),
-        ("down down down", True),
-        ("down ready ready ready ready", True),
+        ("frontend", "down ready", False),
+        ("frontend", "ready", True),
+        ("cache", "down ready", True),
+        ("order", "down ready ready", False),
+        ("order", "ready ready down", True),
+        ("order", "down down down", True),
+        ("catalog", "down ready ready ready ready", True),
     ],
 )
-def test_a_rollout_must_not_cost_the_majority(tools, states, safe):
+def test_a_rollout_must_not_stop_sales(tools, role, states, safe):
     """A stalled rollout and a failed installation can still be repaired."""
-    tools.catalog(*states.split())
+    tools.pods(*states.split(), role=role)
     assert (install.main([]) == 0) == bool(tools.upgrades()) == safe
 
 
 def test_only_outdated_pods_that_cannot_run_are_replaced(tools):
     """The failure of an up-to-date pod is reported instead."""
-    states = ("ready", "ImagePullBackOff", "ContainerCreating")
-    tools.catalog(*states)
+    states = ("ready", "ImagePullBackOff", "ContainerCreating", "sidecar")
+    tools.pods(*states)
     assert not Rollout(TARGET).replace_stuck_pods() and PULL_ADVICE in Rollout(TARGET).progress()
-    tools.catalog(*states, revision="old")
+    tools.pods(*states, revision="old")
     Rollout(TARGET).replace_stuck_pods()
     assert tools.calls("delete pod s-catalog-1 --")
 
