@@ -1,0 +1,155 @@
+"""Debian's Docker engine builds, loads and pushes the images.
+
+The engine and a registry are unpacked into the cache, and keep their state in a temporary
+directory. The base image is made locally and contains the wheels, so the build needs no network.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import shutil
+import socket
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+import build
+from emporium_images import base, buildah, docker, interpreter, wheels
+from emporium_images.source import ROLES, read_source
+from emporium_tools.cache import provide
+from emporium_tools.programs import run
+from tests.support.waiting import eventually
+
+COMMAND_S = 300
+CONTAINERD = """version = 2
+disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]
+"""
+BUILDX = """#!/bin/sh
+# The engine has no bridge for RUN steps.
+[ "$2" != bake ] || set -- "$@" --file "$DOCKER_CONFIG/offline.hcl"
+exec docker-buildx "$@"
+"""
+pytestmark = [
+    pytest.mark.timeout(0),
+    pytest.mark.skipif(
+        os.geteuid() != 0 or not all(map(shutil.which, ("mmdebstrap", "docker-buildx"))),
+        reason="requires root, and make cluster-packages compose-packages",
+    ),
+]
+
+
+def cli(*words: str | Path) -> str:
+    """Run the Docker client."""
+    return run(["docker", *words], COMMAND_S).decode()
+
+
+def unpack(directory: Path) -> None:
+    """Installing the packages would start a system-wide engine."""
+    run(["apt-get", "download", "docker.io", "docker-registry"], COMMAND_S, cwd=directory)
+    for package in directory.glob("*.deb"):
+        run(["dpkg", "--extract", package, directory], COMMAND_S)
+        package.unlink()
+
+
+@contextlib.contextmanager
+def daemon(command: str, directory: Path) -> Iterator[None]:
+    """Run a server during the block."""
+    with subprocess.Popen(command.split(), cwd=directory) as process:
+        try:
+            yield
+        finally:
+            process.terminate()
+
+
+def build_base(context: Path, name: str) -> None:
+    """A substitute for the official image, whose pip installs from local wheels."""
+    python = interpreter.interpreter()
+    wheelhouse = wheels.wheels(interpreter.VERSION if python else base.DEBIAN_PYTHON)
+    shutil.copytree(wheelhouse, context / "files/wheels")
+    if python:
+        shutil.copytree(python, f"{context}/files{interpreter.PREFIX}", symlinks=True)
+    shutil.copy(base.base_root() / base.ROOT_FILES, context)
+    (context / "Dockerfile").write_text(
+        f"FROM scratch\nADD {base.ROOT_FILES} /\nCOPY files /\nENV PIP_NO_INDEX=1"
+        f" PIP_FIND_LINKS=/wheels PYTHONPATH=/wheels/{wheels.pip_wheel(wheelhouse)}\n"
+    )
+    cli("buildx", "build", "--tag", name, context)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def registry() -> Iterator[str]:
+    """Start the engine and a registry, and point the environment at them."""
+    if Path("/sys/class/net/docker0").exists():
+        pytest.skip("an engine with --bridge=none would delete the installed engine's bridge")
+    programs = provide("docker-engine", "Debian's Docker engine", unpack) / "usr"
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        address = f"127.0.0.1:{free.getsockname()[1]}"
+    with contextlib.ExitStack() as stack:
+        home = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="docker-")))
+        patch = stack.enter_context(pytest.MonkeyPatch.context())
+        patch.setenv("PATH", f"{programs}/bin:{programs}/sbin", prepend=":")
+        patch.setenv("DOCKER_HOST", f"unix://{home}/docker.sock")
+        patch.setenv("DOCKER_CONFIG", str(home))
+        patch.setenv("BASE_IMAGE", f"{address}/python")
+        (home / "config.json").write_text("{}")
+        (home / "cli-plugins").mkdir()
+        (home / "cli-plugins/docker-buildx").write_text(BUILDX)
+        (home / "cli-plugins/docker-buildx").chmod(0o755)
+        offline = (f'target "{role}" {{ network = "none" }}\n' for role in ROLES)
+        (home / "offline.hcl").write_text("".join(offline))
+        (home / "containerd.toml").write_text(CONTAINERD)
+        (home / "daemon.json").write_text(json.dumps({"deprecated-key-path": f"{home}/key.json"}))
+        (home / "registry.yml").write_text(
+            f"version: 0.1\nhttp: {{addr: '{address}'}}\n"
+            f"storage: {{filesystem: {{rootdirectory: {home}/registry}}}}\n"
+        )
+        containerd = (
+            f"containerd -c containerd.toml -a {home}/c.sock --root {home}/c --state {home}/s"
+        )
+        dockerd = (
+            f"dockerd --config-file=daemon.json --host=unix://{home}/docker.sock"
+            f" --containerd={home}/c.sock --data-root={home}/data --exec-root={home}/exec"
+            f" --pidfile={home}/pid --iptables=false --ip-forward=false --bridge=none"
+        )
+        for command in ("docker-registry serve registry.yml", containerd, dockerd):
+            stack.enter_context(daemon(command, home))
+        eventually(docker.answers, "Docker answers", 60)
+        build_base(home / "base", os.environ["BASE_IMAGE"])
+        yield address
+
+
+def assert_runs(image: str, role: str) -> None:
+    """The image's user can import the role's program."""
+    module = "lab.scenarios.job" if role == "client" else f"http.serve, emporium.{role}"
+    options = ("--rm", "--read-only", "--network=none", "--entrypoint=python3")
+    cli("run", *options, image, "-c", f"import emporium.{module}")
+
+
+def test_an_archive_has_working_images(tmp_path):
+    """This is the build of `make install` for a local cluster."""
+    source, archive = read_source("saved"), tmp_path / "images.tar"
+    cli("rmi", *build.build(ROLES, source, archive, buildah.native_platform()))
+    cli("load", "--input", archive)
+    for role in ROLES:
+        assert_runs(source.reference(role), role)
+
+
+def test_a_pushed_image_can_be_pulled(registry):
+    """This is the build of `make install REGISTRY=...`."""
+    build.push(["order"], read_source("pushed"), f"{registry}/shop", [buildah.native_platform()])
+    image = f"{registry}/shop/order:pushed"
+    cli("rmi", image)
+    assert_runs(image, "order")
+
+
+def test_docker_loads_an_archive_from_buildah(tmp_path, monkeypatch):
+    """A minikube node runs Docker even if its host does not."""
+    monkeypatch.setattr(docker, "answers", lambda: False)
+    (image,) = build.build(["cache"], read_source("buildah"), tmp_path / "images.tar")
+    cli("load", "--input", tmp_path / "images.tar")
+    assert_runs(image, "cache")
