@@ -54,7 +54,7 @@ def finalize(application: Application, store: RenderedShop) -> None:
 
 
 def rotate(application: Application, store: RenderedShop, give: Callable[[str], None]) -> None:
-    """The steps of docs/operating/security.md."""
+    """The steps of docs/operating/security.md, with an attempt to skip the second."""
     prepare, switch, end = (
         {"sellTokenGeneration": 2, "tokenRotation": step} for step in ("prepare", "switch", "none")
     )
@@ -62,6 +62,8 @@ def rotate(application: Application, store: RenderedShop, give: Callable[[str], 
     application.deploy(secrets=prepare)
     assert store.token("sell") == old
     pods = replicas(store)
+    application.expect_failure(secrets=end)
+    assert "tokenRotation=switch" in store.sync_log("pre")
     application.deploy(secrets=switch)
     assert store.token("sell") != old
     assert replicas(store) == pods
@@ -100,7 +102,7 @@ def test_automated_syncs_fail_no_order(
                     store.expect_voters(size)
 
 
-def test_a_store_with_cert_manager_syncs_and_cannot_skip_the_token_switch(
+def test_the_first_sync_succeeds_with_cert_manager(
     application: Application, store: RenderedShop, fabric: Fabric, steps: Steps
 ) -> None:
     """Argo CD may see a new Certificate as degraded. The post-sync Job proves that HTTPS works."""
@@ -108,8 +110,5 @@ def test_a_store_with_cert_manager_syncs_and_cannot_skip_the_token_switch(
     values |= store.cluster.values() | {"tls": {"certManager": {"enabled": True}}}
     with cert_manager(fabric, store.namespace), store.evidence_of_failure():
         with steps.step("sync with cert-manager"):
-            application.deploy(**values, secrets={"tokenRotation": "prepare"})
-        with steps.step("reject a skipped step, and sync the correction"):
-            application.expect_failure(secrets={"tokenRotation": "none"})
-            assert "tokenRotation=switch" in store.sync_log("pre")
-            application.deploy(secrets={"tokenRotation": "switch"})
+            application.deploy(**values)
+        assert "ca.crt" in store.kubectl.get("secret", f"{STORE}-frontend-tls")["data"]

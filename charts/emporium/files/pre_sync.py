@@ -37,6 +37,15 @@ def has_pod(address: str) -> bool:
     sys.exit(f"DNS does not answer for {host}, so it is unknown whether a group shrinks.")
 
 
+def skips_switch() -> bool:
+    """Whether a rotation ends although its new token was never published."""
+    prepared = os.environ.get("INSTALLED_PREPARED_GENERATIONS")
+    if not prepared or prepared != os.environ.get("FINAL_GENERATIONS"):
+        return False
+    accepted = TOKEN.parent.with_name("accepted").glob("*-token")
+    return any(len(each.read_bytes().splitlines()) > 1 for each in accepted)
+
+
 def main() -> None:
     """Exit with an error if the sync must not continue."""
     old, new = os.environ.get("INSTALLED_IMAGES"), os.environ.get("FINALIZED_IMAGES")
@@ -45,8 +54,7 @@ def main() -> None:
             f"upgrade.finalize is true, but this sync replaces {old} with {new}. Finalizing cannot"
             " be undone, so sync with upgrade.finalize=false first, and check the store."
         )
-    prepared = os.environ.get("INSTALLED_PREPARED_GENERATIONS")
-    if prepared and prepared == os.environ.get("FINAL_GENERATIONS"):
+    if skips_switch():
         sys.exit(
             "secrets.tokenRotation goes from prepare to none, which would revoke the only token"
             " that clients have. Sync with secrets.tokenRotation=switch first, and give them the"

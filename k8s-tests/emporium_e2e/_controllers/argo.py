@@ -165,7 +165,7 @@ def _servers(fabric: Fabric, namespace: str, helm: Path) -> Iterator[None]:
 
 def _release_hooks(kubectl: Kubectl) -> None:
     """The finalizers of an interrupted sync would block the deletion of the namespace."""
-    for each in kubectl.items("jobs,serviceaccounts,roles,rolebindings,networkpolicies"):
+    for each in kubectl.items("configmaps,jobs,serviceaccounts,roles,rolebindings,networkpolicies"):
         if each["metadata"].get("finalizers"):
             patch = '--patch={"metadata": {"finalizers": null}}'
             kubectl.text("patch", each["kind"], each["metadata"]["name"], "--type=merge", patch)

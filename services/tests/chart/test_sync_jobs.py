@@ -3,14 +3,18 @@
 import runpy
 import socket
 import sys
+from contextlib import nullcontext
+from functools import cache, partial
 from unittest import mock
 
 import pytest
 
+from tests.chart.test_setup_job import run_job, stage
 from tests.support.chart import of_kind, render
 
 FIVE = "--set=catalog.replicas=5"
 WAVE = "argocd.argoproj.io/sync-wave"
+sell_stage = cache(partial(stage, "sell"))
 
 
 def hooks(documents, phase):
@@ -20,7 +24,7 @@ def hooks(documents, phase):
     return [each for _, each in sorted(found, key=lambda pair: int(pair[0][WAVE]))]
 
 
-def shrunk(installed, wanted, pods=(), dns=socket.EAI_NONAME):
+def shrunk(installed, wanted, pods=(), dns=socket.EAI_NONAME, token=__file__):
     """Run the first PreSync Job, and return the groups for which it contacts the store."""
     job = of_kind(hooks(wanted, "PreSync"), "Job")[0]
     (container,) = job["spec"]["template"]["spec"]["containers"]
@@ -36,7 +40,7 @@ def shrunk(installed, wanted, pods=(), dns=socket.EAI_NONAME):
         return [host]
 
     with (
-        mock.patch.dict("os.environ", environ, EMPORIUM_OPERATOR_TOKEN_FILE=__file__),
+        mock.patch.dict("os.environ", environ, EMPORIUM_OPERATOR_TOKEN_FILE=str(token)),
         mock.patch("time.sleep"),
         mock.patch.object(sys, "argv", container["command"][2:]),
         mock.patch.object(socket, "getaddrinfo", resolve),
@@ -71,24 +75,32 @@ def test_new_images_are_not_finalized_in_the_same_sync():
         shrunk(render("--set=image.tags.order=old"), finalizing)
 
 
-def test_a_rotation_cannot_end_before_its_token_is_published():
+@pytest.mark.parametrize(
+    ("steps", "rejected"),
+    [
+        ("2:prepare 2:none", True),
+        ("2:prepare 2:switch 2:none", False),
+        ("2:prepare 1:none", False),
+        ("2:prepare 1:prepare 1:none", False),
+        ("2:prepare 3:none", False),
+        ("1:prepare 1:none", False),
+        ("2:none", False),
+    ],
+)
+def test_a_rotation_cannot_end_before_its_token_is_published(steps, rejected, tmp_path):
     """Two commits may arrive in one sync. Reverting and revoking stay possible."""
-    old, prepared, switched, ended, revoked = (
-        render(f"--set=secrets.sellTokenGeneration={generation},secrets.tokenRotation={step}")
-        for generation, step in [
-            (1, "none"),
-            (2, "prepare"),
-            (2, "switch"),
-            (2, "none"),
-            (3, "none"),
-        ]
-    )
-    with pytest.raises(SystemExit, match="tokenRotation=switch"):
-        shrunk(prepared, ended)
-    for wanted in (old, prepared, switched, revoked):
-        assert shrunk(prepared, wanted) is None
-    for installed in ([], old, switched, ended):
-        assert shrunk(installed, ended) is None
+    *earlier, wanted = (sell_stage(*each.split(":")) for each in f"1:none {steps}".split())
+    secret = {}
+    for each in earlier:
+        secret = run_job(each, secret)
+    pod = of_kind(hooks(wanted, "PreSync"), "Job")[0]["spec"]["template"]["spec"]
+    directory = tmp_path / pod["containers"][0]["volumeMounts"][-1]["mountPath"].lstrip("/")
+    directory.mkdir(parents=True)
+    for item in pod["volumes"][-1]["projected"]["sources"][0]["secret"]["items"]:
+        (directory / item["path"]).write_bytes(secret.get(item["key"], b""))
+    token = tmp_path / "etc/emporium/secrets/operator-token"
+    with pytest.raises(SystemExit, match="tokenRotation=switch") if rejected else nullcontext():
+        assert shrunk(earlier[-1], wanted, token=token) is None
 
 
 def test_the_first_hook_starts_in_an_empty_namespace():

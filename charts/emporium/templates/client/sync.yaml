@@ -62,7 +62,15 @@ spec:
 {{- if .Values.upgrade.finalize }}
 {{- $_ = set $container "env" (append $container.env (dict "name" "FINALIZED_IMAGES" "value" (include "emporium.syncImages" .))) }}
 {{- end }}
-{{- if eq .Values.secrets.tokenRotation "none" }}
+{{- if and (eq .Values.secrets.tokenRotation "none") (not .Values.secrets.existing) }}
+{{- /* These keys show whether a token was prepared. The pod already has the operator token. */}}
+{{- $items := list }}
+{{- range $token, $_ := include "emporium.tokenKeys" . | fromYaml }}
+{{- $items = append $items (dict "key" (print $token "-accepted") "path" $token) }}
+{{- end }}
+{{- $secret := dict "name" (include "emporium.secretName" .) "optional" true "items" $items }}
+{{- $_ = set $pod "volumes" (append $pod.volumes (dict "name" "accepted" "projected" (dict "defaultMode" 288 "sources" (list (dict "secret" $secret))))) }}
+{{- $_ = set $container "volumeMounts" (append $container.volumeMounts (dict "name" "accepted" "mountPath" "/etc/emporium/accepted" "readOnly" true)) }}
 {{- $_ = set $container "env" (append $container.env (dict "name" "FINAL_GENERATIONS" "value" (include "emporium.syncGenerations" .))) }}
 {{- end }}
 {{- if include "emporium.clientCa" (dict "root" . "beforeRollout" true) }}
