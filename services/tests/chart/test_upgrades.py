@@ -164,7 +164,10 @@ def test_finalizing_only_adds_a_job_that_can_reach_the_frontend():
     }
     documents = render("--set=upgrade.finalize=true", values=values)
     (job,) = of_kind(documents, "Job")
-    assert [each for each in documents if each is not job] == render(values=values)
+    (record,) = of_kind(documents, "ConfigMap")
+    before = render(values=values)
+    assert [each for each in documents if each not in before] == [record, job]
+    assert len(documents) == len(before) + 1
     pod = job["spec"]["template"]
     url = "http://bookstore-emporium-frontend.bookstore.svc.cluster.local:80"
     assert url in pod["spec"]["containers"][0]["command"]
