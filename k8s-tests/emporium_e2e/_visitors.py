@@ -30,9 +30,9 @@ NODE: Final = "node-1"
 class Visitors:
     """A reader and a buyer. Each request has a new connection, and none is retried."""
 
-    def __init__(self, url: str, item: str) -> None:
-        """`url` is the base URL, and `item` is the item to order."""
-        self.url, self.item = url, item
+    def __init__(self, url: str) -> None:
+        """`url` is the base URL."""
+        self.url = url
         self.reads: Counter[str] = Counter()
         self.orders: Counter[str] = Counter()
 
@@ -49,7 +49,7 @@ class Visitors:
 
     def buy(self, done: threading.Event) -> None:
         """Place orders until `done`."""
-        body = {"item": self.item, "quantity": 1}
+        body = {"item": LOAD_ITEMS[0], "quantity": 1}
         while not done.wait(PAUSE_S):
             headers = {"Idempotency-Key": uuid.uuid4().hex}
             self.orders[self._outcome("POST", "/v1/orders", json=body, headers=headers)] += 1
@@ -65,11 +65,11 @@ class Visitors:
 
 
 @contextmanager
-def visiting(shop: Shop, proxy: str = "", item: str = LOAD_ITEMS[0]) -> Iterator[Visitors]:
+def visiting(shop: Shop, proxy: str = "") -> Iterator[Visitors]:
     """Visit the frontends' Service, or a proxy's URL in the fabric, from a sale before the block to
     one after it. Raises ToolError if a read failed, or an order failed without the store's 503."""
     address = shop.kubectl.get("service", f"{STORE}-frontend")["spec"]["clusterIP"]
-    visitors, done = Visitors(proxy or f"http://{address}:{FRONTEND_PORT}", item), threading.Event()
+    visitors, done = Visitors(proxy or f"http://{address}:{FRONTEND_PORT}"), threading.Event()
     place = "fabric" if proxy else NODE
     with thread_in(shop.cluster, place) as reader, thread_in(shop.cluster, place) as buyer:
         running = (reader.submit(visitors.read, done), buyer.submit(visitors.buy, done))

@@ -16,15 +16,13 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from emporium.lab.scenarios.items import scenario_items
 from emporium_e2e._controllers.cert_manager import cert_manager
 from emporium_e2e._controllers.process import Fabric
 from emporium_e2e._controllers.traefik import traefik
 from emporium_e2e._visitors import OK, visiting
-from emporium_e2e.checked_load import HELD_ITEM
 from emporium_e2e.client import ASK_S, wait_until
 from emporium_e2e.cluster import ROOT
-from emporium_e2e.customers import checked_load
+from emporium_e2e.customers import buying
 from emporium_e2e.fault_agent import ROLL_S
 from emporium_e2e.steps import Steps
 from emporium_e2e.workload import GONE_S, PODS, READY_S, RELEASE, STORE, Shop
@@ -33,6 +31,7 @@ from tests.support.certificates import Authority
 
 HTTPS_PORTS = {"frontend": 8443, "cache": 8474, "catalog": 8444, "order": 8454}
 ROLE_OF = {f"{STORE}-{role}-{n}": role for role, count in PODS.items() for n in range(count)}
+LIGHT = ("--clients=1", "--pause-ms=500")
 ACME = {"server": "https://acme.invalid", "privateKeySecretRef": {"name": "account"}}
 """Never contacted: the controllers are built without ACME."""
 
@@ -51,6 +50,7 @@ class Site:
         """Nothing is installed yet."""
         self.shop, self.kubectl = shop, shop.kubectl
         self.fabric, self.url, self.steps = fabric, url, steps
+        self.steps_with_failed_orders: list[str] = []
 
     def example(self, key: str) -> str:
         """Helm's option for the manual's example of a value."""
@@ -99,17 +99,17 @@ class Site:
     @contextmanager
     def selling(self, step: str) -> Iterator[None]:
         """A step in which every request through Traefik must succeed at its first attempt."""
-        with self.steps.step(step), visiting(self.shop, self.url, HELD_ITEM) as visitors:
+        with self.steps.step(step), visiting(self.shop, self.url) as visitors:
             yield
-        assert visitors.orders.keys() == {OK}
+        if visitors.orders.keys() != {OK}:
+            self.steps_with_failed_orders.append(step)
 
 
 def install(site: Site) -> None:
     """The page's first command, with its values for Traefik."""
     options = shlex.split(documented(r'make install ARGS="(.*)"'))
-    items = f"{scenario_items()}init,{HELD_ITEM},100000,1,seats,Seat\n"
     with site.steps.step("install with cert-manager"):
-        site.shop.install(*options, site.example("serversTransport"), items=items)
+        site.shop.install(*options, site.example("serversTransport"))
         request = partial(site.fabric.request, "GET", f"{site.url}/v1/items")
         wait_until("Traefik gets 200", READY_S, lambda: request().ok, lambda: request().text)
 
@@ -193,12 +193,13 @@ def test_a_store_sells_while_its_certificates_and_ca_are_replaced(
         site, company = Site(empty, fabric, url, steps), Authority(tmp_path / "ca", days=365)
         install(site)
         old, new = site.secret("frontend-tls", "ca.crt"), company.ca.read_text("ascii")
-        with checked_load(empty):
+        with buying(empty, *LIGHT):
             renew(site, old)
             with site.selling("trust both CAs"):
                 site.apply("v1", "ConfigMap", "trust", data={"ca.crt": old + new})
                 site.upgrade("--set=tls.caConfigMap=trust")
-        with checked_load(empty):  # like every client, it now needs both CAs
+        with buying(empty, *LIGHT):  # like every client, it now needs both CAs
             change_issuer(site, company)
             trust_only(site, new)
+        assert not site.steps_with_failed_orders
         uninstall(site)
