@@ -14,6 +14,7 @@ from emporium.cli._amounts import decimals_of
 from emporium.cli._confirmation import require_yes
 from emporium.cli._item_cancellation import ItemCancellation, Refund, Removal
 from emporium.cli._order_search import progress_line
+from emporium.cli._selection.advice import complete
 from emporium.cli._selection.options import add_routes
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
@@ -193,4 +194,4 @@ def _print_result(console: Console, job: ItemCancellation, *, written: bool) -> 
     for number in job.spared:
         console.line(f"Order {number} was paid meanwhile, and keeps the items.")
     for number, reason in job.remaining.items():
-        console.line(f"Order {number} still has the items: {reason}")
+        console.line(f"Order {number} still has the items: {complete(reason)}")

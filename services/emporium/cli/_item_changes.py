@@ -16,6 +16,7 @@ from emporium.admin._importing.earlier_sales import (
     sales_of,
 )
 from emporium.admin._importing.rule_changes import retitled
+from emporium.cli._selection.advice import complete
 from emporium.cli.console import Console
 from emporium.client.catalog import ReadItem, item_from
 from emporium.client.http_client import Client, RejectedError, StoreError
@@ -27,7 +28,7 @@ from emporium.local.errors import LocalError
 def warn(texts: Iterable[str]) -> None:
     """Print the nonempty texts on standard error."""
     for text in filter(None, texts):
-        Console(sys.stderr).line(f"warning: {text}")
+        Console(sys.stderr).line(f"warning: {complete(text)}")
 
 
 def edit(store: Client, name: str, fields: Mapping[str, Any], *, deduct: bool) -> ReadItem:

@@ -9,6 +9,7 @@ from functools import partial
 
 from emporium.cli._amounts import amount, decimals_of, minor_units
 from emporium.cli._attribute_options import add_options, values_of
+from emporium.cli._selection.advice import complete
 from emporium.cli._selection.options import add_routes
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
@@ -103,7 +104,9 @@ def buy(arguments: argparse.Namespace, console: Console) -> int:
                 **values_of(arguments, LATER_CART_ATTRIBUTES),
             )
         except KeyboardInterrupt:
-            Console(sys.stderr).line("The order may have been placed; see `emporium orders`.")
+            Console(sys.stderr).line(
+                complete("The order may have been placed; see `emporium orders`.")
+            )
             raise
     retry = f"repeat the command with --key {outcome.request_id}, which cannot buy twice"
     return _report(outcome, retry, console, decimals, arguments)

@@ -11,8 +11,6 @@ import sys
 from collections.abc import Sequence
 from typing import TextIO
 
-from emporium.cli._selection import advice
-
 STYLES = {"bold": "1", "dim": "2", "red": "31", "green": "32", "yellow": "33", "blue": "36"}
 
 WORD_STYLES = {
@@ -49,8 +47,6 @@ class Console:
 
     def line(self, text: str = "", style: str = "") -> None:
         """Write one line. Raises BrokenPipeError when the reader has gone (`| head`)."""
-        if self.stream is sys.stderr:  # standard output has users' text, which must not change
-            text = advice.complete(text)
         self.stream.write((self.paint(text, style) if style else text) + "\n")
         self.stream.flush()
 

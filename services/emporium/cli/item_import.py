@@ -104,7 +104,7 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
             )
             status.progress(f"Comparing {len(file.items):,} items with the store")
             job = _job(arguments, store, file, status)
-            plan = job.plan()
+            plan = _plan(job)
             _check_level(plan, level)
         finally:
             status.progress("")
@@ -117,7 +117,7 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
                 f" stock={shlex.quote(file.columns['stock'])}",
             )
         file.warnings.update(plan.warnings)
-        status.line("\n".join(file.summary()))
+        status.line(complete("\n".join(file.summary())))
         asks = not (arguments.dry_run or vars(arguments).get("yes"))
         review(plan, status, decimals, asks=asks)
         writes = plan.writes if arguments.dry_run else _apply(job, plan, status)
@@ -175,6 +175,14 @@ def _job(
     job = ItemImport(store, file, set_stock=arguments.set_stock, deduct=deduct, skip_invalid=skips)
     job.on_compared = lambda done, total: status.progress(f"Compared {done:,} of {total:,} edits")
     return job
+
+
+def _plan(job: ItemImport | Delivery) -> ImportPlan:
+    try:
+        return job.plan()
+    except LocalError as error:  # each rejected row has its own advice
+        error.args = (complete(str(error)),)
+        raise
 
 
 def _check_level(plan: ImportPlan, level: int | None) -> None:

@@ -12,7 +12,7 @@ import os
 import sys
 from collections.abc import Sequence
 
-from emporium.cli._selection import scope
+from emporium.cli._selection import advice, scope
 from emporium.cli._usage import UsageParser
 from emporium.cli.commands import CommandSet
 from emporium.cli.console import Console
@@ -81,6 +81,6 @@ def _run(words: list[str], cleanup: contextlib.ExitStack) -> int:
 def _print_error(error: LocalError) -> None:
     Console().progress("")
     console = Console(sys.stderr)
-    console.line(f"emporium: {error}", "red")
+    console.line(advice.without_tunnels(f"emporium: {error}"), "red")
     if error.hint:
-        console.line(f"  {error.hint}")
+        console.line(f"  {advice.complete(error.hint)}")

@@ -264,10 +264,12 @@ def _read_status(
         except LocalError as error:
             if not (arguments.watch and vars(arguments).get("namespace")):
                 raise
-            Console(sys.stderr).line(f"warning: {error}; retrying", "yellow")
+            Console(sys.stderr).line(
+                advice.without_tunnels(f"warning: {error}; retrying"), "yellow"
+            )
             time.sleep(REFRESH_S)
         else:
-            return advice.complete(urls[0]), reports, status_health.assess(reports)
+            return advice.without_tunnels(urls[0]), reports, status_health.assess(reports)
 
 
 def down_store(arguments: argparse.Namespace, console: Console) -> int:

@@ -42,9 +42,8 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
     frontends = _frontends(arguments)
     if arguments.action == "finalize":
         status = frontends.finalize(arguments.wait, Console(sys.stderr).line)
-        Console(sys.stderr).line(
-            "If you sell seats, give each room its size: `emporium edit-item ROOM --capacity N`."
-        )
+        command = advice.complete("`emporium edit-item ROOM --capacity N`")
+        Console(sys.stderr).line(f"If you sell seats, give each room its size: {command}.")
     else:
         status = frontends.status()
     console.line(json.dumps(status) if arguments.json else advice.complete(upgrade.summary(status)))

@@ -198,6 +198,18 @@ def test_a_feed_outlives_its_pod_and_no_forwarder_outlives_a_kill(cluster, run):
     eventually(lambda: not cluster.forwarders(), "the end of the forwarder")
 
 
+@pytest.mark.acceptance
+def test_a_voter_is_removed_and_added_at_the_leader(cluster, run):
+    """The leader is not the first pod."""
+    counts = {"frontend": 1, "cache": 0, "catalog": 1, "order": 3}
+    with LocalCluster.fresh(counts, cache_mode="off", faults=False) as store:
+        Cluster(cluster.root, store)
+        eventually(lambda: main(["switchover", "order", "--to=1", "-nshop"]) == 0, "a switchover")
+        assert "(0, 1)" in run("group remove order 2 -n shop").out
+        assert "(0, 1, 2)" in run("group add order 2 -n shop").out
+    assert not cluster.forwarders()
+
+
 @needs_openssl
 def test_an_https_pod_is_verified(cluster, tmp_path, request):
     """By the CA in its Secret, and by its name in the cluster."""
@@ -252,9 +264,12 @@ def test_the_variable_replaces_data(store, run, monkeypatch):
     assert root not in run("items --data elsewhere", 1).err
     assert root not in run("token add alice --role read --file tokens").err
     assert root not in run("verify --archive absent", 1).err
-    for line in ("restore file --yes", "group force-new order"):
+    for line in ("restore file --yes", "group force-new order", "down --data=", "status --url="):
         assert VARIABLE in run(line, 2).err
     assert "--data" in StoreFolder.at("").command("down")
+    monkeypatch.setenv(VARIABLE, "new")
+    Path("archive").mkdir()
+    run("restore archive --if-exists")
 
 
 def test_a_program_keeps_its_own_options(store):
@@ -279,6 +294,7 @@ def test_advice_repeats_the_selection(cluster, run):
     errors = run("import new.csv --add-stock -n shop --context 'a b'", 1).err
     assert re.search(r"`emporium add-item [^`]* --namespace shop --context 'a b'`", errors)
     assert "`emporium status`" in run("edit-item mug --title '`emporium status`' -n shop").out
+    assert "`emporium status`" in run("import '`emporium status`' -n shop", 1).err
 
 
 def test_advised_commands_accept_the_selection():

@@ -32,11 +32,16 @@ def about(arguments: argparse.Namespace) -> Iterator[None]:
         _running.pop()
 
 
-def complete(text: str) -> str:
-    """Add the selection to each command, and replace a tunnel's address with its destination."""
+def without_tunnels(text: str) -> str:
+    """Replace each tunnel's address with its destination."""
     if tunneled := vars(_running[-1]).get("tunneled"):
         for name, url in tunneled.urls.items():
             text = text.replace(url, name).replace(url.removeprefix("http://"), name)
+    return text
+
+
+def complete(text: str) -> str:
+    """Add the selection to each command in a piece of advice."""
     return _COMMAND.sub(_completed, text)
 
 

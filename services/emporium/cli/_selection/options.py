@@ -15,6 +15,14 @@ from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import default_root
 from emporium.ops.config._store_variable import STORE_VARIABLE
 
+
+class _NotGiven(str):
+    """The released default, which is empty, as opposed to an empty argument."""
+
+    __slots__ = ()
+
+
+_NOT_GIVEN: Final = _NotGiven()
 TITLE: Final = "store options"
 KUBERNETES: Final = ("namespace", "store", "context")
 ROUTES: Final = ("data", "url", *KUBERNETES, "ca_file")
@@ -23,7 +31,7 @@ ROLES: Final = ("read", "sell", "manage", "operator")
 TOKEN_VARIABLES: Final = tuple(f"EMPORIUM_{role.upper()}_TOKEN_FILE" for role in reversed(ROLES))
 ONE_URL: Final = {
     "action": "store",
-    "default": "",
+    "default": _NOT_GIVEN,
     "help": "URL of one frontend (default: none)",
 }
 """For the commands in which the last `--url` counts."""
@@ -44,7 +52,7 @@ def declare(parser: argparse.ArgumentParser, use: Use, *names: str, **own: dict[
     group, table = parser.add_argument_group(TITLE), _table()
     if use.replaces_data:
         table["data"]["help"] = (
-            f"data directory of the store; required while ${STORE_VARIABLE} is set"
+            f"data directory of the store; required to replace data while ${STORE_VARIABLE} is set"
             f" (default: {_default_directory()})"
         )
     for name in names:
@@ -69,7 +77,7 @@ def _table() -> dict[str, dict[str, Any]]:
     return {
         "data": {
             "metavar": "DIR",
-            "default": "",
+            "default": _NOT_GIVEN,
             "help": f"data directory of the store (default: ${STORE_VARIABLE}, or"
             f" {_default_directory()})",
         },
@@ -124,7 +132,7 @@ def _addresses(text: str) -> list[str]:
 def abbreviation_rank(action: argparse.Action) -> int:
     """Of the options that an abbreviation matches, the lowest rank wins. Commands had their own
     options first, so `add-item --sto 5` means `--stock`."""
-    return (vars(action)["container"].title == TITLE) + (action.dest in KUBERNETES)
+    return int(vars(action)["container"].title == TITLE) + (action.dest in KUBERNETES)
 
 
 def use_of(arguments: argparse.Namespace) -> Use:
@@ -168,7 +176,10 @@ def apply_variable(arguments: argparse.Namespace) -> None:
     chosen = is_remote(arguments) or given.get("data") != "" or given.get(use.unless) is not None
     if chosen or not directory:
         return
-    if use.replaces_data:
+    for name in ("data", "url"):
+        if given.get(name) == "" and given[name] is not _NOT_GIVEN:
+            raise CommandLineError(f"{flag(name)} must not be empty while {STORE_VARIABLE} is set")
+    if use.replaces_data and not given.get("if_exists"):  # which keeps an existing store
         raise CommandLineError(
             f"this command replaces data, so it does not use {STORE_VARIABLE}={directory}",
             "nothing was changed; name the store with --data DIR",
