@@ -6,6 +6,17 @@ locals {
   has_bucket    = local.archive || local.daily_backups
   archive_url   = one([for backup in module.backup : "s3://${backup.bucket}/archive" if local.archive])
 
+  # Images before 0.5.0 reject an empty archive, and a tag without a version may name such an image.
+  image_restores    = can(regex("^$|^v?(0\\.([5-9]|[1-9][0-9]+)|[1-9][0-9]?\\.[0-9]+)\\.[0-9]+$", var.image_tag))
+  restore_if_exists = var.restore_from == "" && coalesce(var.restore_if_exists, local.archive && !local.predates_restore && local.image_restores)
+  restores_own      = local.archive && local.restore_if_exists
+  # chart_values may be unknown during the plan, so they must not decide which resources exist.
+  own_url       = try(coalesce([for values in local.overrides : try(values.archive.url, "")]...), local.archive_url)
+  is_overridden = anytrue([for values in local.overrides : can(values.archive.url) || can(values.image.tag) || can(values.image.tags.client) || can(values.image.digests.client)])
+  if_exists_values = !local.restore_if_exists ? [] : [yamlencode({
+    restore = { ifExists = coalesce(var.restore_if_exists, !local.is_overridden) }
+  })]
+
   restore_values = var.restore_from == "" ? [] : [yamlencode({
     archive = { region = var.region }
     restore = { from = var.restore_from, until = var.restore_until, history = var.restore_history }
@@ -15,10 +26,10 @@ locals {
   })]
 
   # Without s3:DeleteObjectVersion, whatever an archiver deletes or overwrites can be recovered.
-  archive_users = toset(compact([local.archive ? "archive" : "", var.restore_from == "" ? "" : "restore"]))
+  archive_users = toset(compact([local.archive ? "archive" : "", local.restores_own || var.restore_from != "" ? "restore" : ""]))
   archive_access = {
     archive = { account = local.accounts.archive, url = local.archive_url, actions = ["s3:AbortMultipartUpload", "s3:DeleteObject", "s3:GetObject", "s3:PutObject"] }
-    restore = { account = local.accounts.catalog, url = trimsuffix(var.restore_from, "/"), actions = ["s3:GetObject"] }
+    restore = { account = local.accounts.catalog, url = trimsuffix(local.restores_own ? local.own_url : var.restore_from, "/"), actions = ["s3:GetObject"] }
   }
 }
 

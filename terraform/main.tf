@@ -17,11 +17,13 @@ locals {
 
   # An expression cannot ask what the state contains, so the key's description records how the state
   # began. It is written once, and every plan knows it. States of 0.1.x have no suffix, and those of
-  # 0.2.0 have only store_suffix.
+  # 0.2.0 have only store_suffix. Each later change of the defaults adds to the front.
   store_suffix     = " (store managed by Terraform)"
-  origin_suffix    = { new = " (0.3.0 defaults)${local.store_suffix}", duplicate = " (duplicate)" }
+  archive_suffix   = " (0.3.0 defaults)${local.store_suffix}"
+  origin_suffix    = { new = " (0.5.0 defaults)${local.archive_suffix}", duplicate = " (duplicate)" }
   predates_store   = !endswith(aws_kms_key.this.description, local.store_suffix)
-  predates_archive = !endswith(aws_kms_key.this.description, local.origin_suffix.new)
+  predates_archive = !endswith(aws_kms_key.this.description, local.archive_suffix)
+  predates_restore = !endswith(aws_kms_key.this.description, local.origin_suffix.new)
   is_duplicate     = endswith(aws_kms_key.this.description, local.origin_suffix.duplicate)
 }
 

@@ -27,7 +27,7 @@ data "aws_ec2_instance_type_offerings" "node" {
 # Helm would otherwise reject a mistake in chart_values only after the cluster has been created.
 data "helm_template" "chart_values" {
   provider = helm.offline
-  count    = local.install_store && local.is_new && length(concat(var.chart_values, local.restore_values)) > 0 ? 1 : 0
+  count    = local.install_store && local.is_new && (length(concat(var.chart_values, local.restore_values)) > 0 || var.restore_if_exists == true) ? 1 : 0
 
   name         = "emporium"
   namespace    = local.namespace
@@ -42,6 +42,7 @@ data "helm_template" "chart_values" {
       archive  = { url = local.archive ? "s3://backups/archive" : "" }
     })],
     local.restore_values,
+    local.if_exists_values,
     local.tls_values,
     var.chart_values,
   )

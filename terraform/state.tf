@@ -30,6 +30,7 @@ resource "terraform_data" "inputs" {
     region                   = var.region
     restore_from             = var.restore_from
     restore_history          = var.restore_history
+    restore_if_exists        = var.restore_if_exists
     restore_until            = var.restore_until
     shop_allowed_cidrs       = var.shop_allowed_cidrs
     shop_host                = var.shop_host

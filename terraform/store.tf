@@ -51,6 +51,7 @@ locals {
     ],
     local.archive_values,
     local.restore_values,
+    local.if_exists_values,
     local.tls_values,
     var.chart_values,
   )

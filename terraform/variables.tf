@@ -343,6 +343,12 @@ variable "backup_bucket" {
   default     = null
 }
 
+variable "restore_if_exists" {
+  description = "Restore the store from its own archive if it loses all volumes. Null means true if the environment has an archive, unless it predates 0.5.0, `image_tag` is set to anything but a version from 0.5.0 on, or `chart_values` pins the client image or sets `archive.url`."
+  type        = bool
+  default     = null
+}
+
 variable "restore_from" {
   description = "Archive in this account from which a store with empty volumes is restored, such as the `archive_url` of a lost environment."
   type        = string

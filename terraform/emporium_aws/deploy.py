@@ -14,7 +14,7 @@ STORE = {"module.store", "module.images", "aws_route53_record.shop"}
 STORE_VARIABLES = {
     *("chart_values", "spread", "image_registry", "image_tag", "keep_data", "backup_bucket"),
     *("public_shop", "shop_host", "shop_zone", "shop_allowed_cidrs", "tune_load_balancer"),
-    *("archive", "restore_from", "restore_until", "restore_history"),
+    *("archive", "restore_from", "restore_until", "restore_history", "restore_if_exists"),
 }
 VALUES_HEADER = "# From make aws-install VALUES=\n"
 

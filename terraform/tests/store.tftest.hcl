@@ -69,6 +69,33 @@ run "the_chart_accepts_valid_values" {
   }
 }
 
+run "another_archive_is_not_restored_by_default" {
+  command = plan
+
+  variables {
+    chart_values = ["archive: {url: 's3://other'}"]
+  }
+
+  assert {
+    condition     = !strcontains(data.helm_template.chart_values[0].manifest, "RESTORE_IF_EXISTS")
+    error_message = "the first installation would never start"
+  }
+}
+
+run "an_unknown_image_is_not_asked_to_restore" {
+  command = plan
+
+  variables {
+    image_registry = "ghcr.io/acme/shop"
+    image_tag      = "stable"
+  }
+
+  assert {
+    condition     = length(local.if_exists_values) == 0
+    error_message = "the first installation would never start"
+  }
+}
+
 run "one_variable_gives_a_reachable_store" {
   command = apply
 
@@ -93,8 +120,21 @@ run "one_variable_gives_a_reachable_store" {
   }
 
   assert {
-    condition     = contains([for values in local.values : try(yamldecode(values).archive.url, "")], "s3://backups/archive") && keys(aws_iam_role.archive) == ["archive"]
+    condition     = contains([for values in local.values : try(yamldecode(values).archive.url, "")], "s3://backups/archive") && keys(aws_iam_role.archive) == ["archive", "restore"]
     error_message = "a new environment must archive"
+  }
+
+  assert {
+    condition     = anytrue([for values in local.values : try(yamldecode(values).restore.ifExists, false)]) && aws_eks_pod_identity_association.archive["restore"].service_account == "emporium-catalog"
+    error_message = "a new environment must restore its own archive"
+  }
+
+  assert {
+    condition = jsondecode(aws_iam_role_policy.archive["restore"].policy).Statement == [
+      { Effect = "Allow", Action = ["s3:ListBucket"], Resource = "arn:aws:s3:::backups" },
+      { Effect = "Allow", Action = ["s3:GetObject"], Resource = "arn:aws:s3:::backups/archive/*" },
+    ]
+    error_message = "the catalog may only list and read the archive"
   }
 
   assert {
@@ -287,6 +327,49 @@ run "an_earlier_private_cluster_needs_no_range" {
   assert {
     condition     = !local.install_store
     error_message = "Terraform cannot reach this cluster"
+  }
+}
+
+run "release_0_4_0_created_the_environment" {
+  command   = apply
+  state_key = "0.4.0"
+
+  module {
+    source = "./tests/earlier"
+  }
+
+  variables {
+    suffix = " (0.3.0 defaults) (store managed by Terraform)"
+  }
+}
+
+run "an_environment_of_0_4_0_keeps_its_values" {
+  command   = plan
+  state_key = "0.4.0"
+
+  assert {
+    condition     = keys(aws_iam_role.archive) == ["archive"] && length(local.if_exists_values) == 0
+    error_message = "it must keep its archive, and get no restore"
+  }
+}
+
+run "an_environment_of_0_4_0_can_opt_in" {
+  command   = plan
+  state_key = "0.4.0"
+
+  variables {
+    restore_if_exists = true
+    chart_values      = ["archive: {url: 's3://other/shop/'}"]
+  }
+
+  assert {
+    condition     = jsondecode(aws_iam_role_policy.archive["restore"].policy).Statement[1].Resource == "arn:aws:s3:::other/shop/*"
+    error_message = "the catalog must be able to read the archive that is in use"
+  }
+
+  assert {
+    condition     = keys(aws_iam_role.archive) == ["archive", "restore"] && strcontains(data.helm_template.chart_values[0].manifest, "RESTORE_IF_EXISTS")
+    error_message = "it must get the restore and its role"
   }
 }
 

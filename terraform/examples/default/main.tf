@@ -1,4 +1,5 @@
-# The default environment, used as a module in your own configuration.
+# The default environment, used as a module in your own configuration. It archives the store, and
+# restores it from that archive if it loses all volumes.
 module "emporium" {
   source = "../.." # from elsewhere: git::URL//terraform
 

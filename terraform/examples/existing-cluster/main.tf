@@ -8,6 +8,12 @@ variable "kubeconfig" {
   default     = null
 }
 
+variable "archive_url" {
+  description = "s3://BUCKET/PREFIX for the archive, which restores the store if it loses all volumes. The ServiceAccount emporium-archive needs a role that can write to it, and emporium-catalog a role that can read it."
+  type        = string
+  default     = ""
+}
+
 variable "keep_data" {
   description = "Keep the data volumes on destroy."
   type        = bool
@@ -45,9 +51,15 @@ module "store" {
 
   kubeconfig = file(var.kubeconfig)
   keep_data  = var.keep_data
-  values = [yamlencode({
-    image = { registry = module.registry.host, repository = module.registry.prefix, tag = module.images[0].tag }
-  })]
+  values = concat(
+    [yamlencode({
+      image = { registry = module.registry.host, repository = module.registry.prefix, tag = module.images[0].tag }
+    })],
+    var.archive_url == "" ? [] : [yamlencode({
+      archive = { url = var.archive_url, region = "us-east-1" }
+      restore = { ifExists = true }
+    })],
+  )
 }
 
 output "registry" {
