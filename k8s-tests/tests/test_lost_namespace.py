@@ -1,4 +1,4 @@
-"""A store loses its namespace and every volume, and one `helm install` restores it from S3."""
+"""A store loses its namespace and every volume, and the same `helm install` restores it from S3."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from emporium_e2e._s3 import Bucket
 from emporium_e2e.client import wait_until
 from emporium_e2e.fault_agent import FaultAgent
 from emporium_e2e.steps import Steps, report
-from emporium_e2e.workload import FRONTEND_PORT, READY_S, STORE, Shop
+from emporium_e2e.workload import FRONTEND_PORT, INSTALL_S, READY_S, STORE, Shop
 
 RECOVERY_POINT_S = 5.0
 LOAD_S = 2 * RECOVERY_POINT_S
@@ -32,15 +32,14 @@ Sale = tuple[float, Order]
 """An order, and the time at which it was acknowledged."""
 
 
-def install(shop: Shop, bucket: Bucket, *options: str) -> None:
-    """An empty shop with an archive and backups, and no more pods than the test needs."""
+def install(shop: Shop, bucket: Bucket) -> None:
+    """A shop with an archive and backups, and no more pods than the test needs."""
     name = bucket.server.bucket
     shop.install(
         *("--set=edition=shop,frontend.replicas=1,cache.mode=frontend", "--set-literal=items="),
-        f"--set=archive.url=s3://{name}/archive",
+        f"--set=archive.url=s3://{name}/archive,restore.ifExists=true",
         f"--set=backup.enabled=true,backup.s3.bucket={name},backup.s3.prefix=backups/",
         *bucket.grant(shop.kubectl),
-        *options,
     )
 
 
@@ -99,6 +98,20 @@ def lose_while_selling(shop: Shop, bucket: Bucket) -> list[tuple[float, Order]]:
     return [(lost_at - at, order) for at, order in sales if at <= lost_at]
 
 
+def lose_volumes(shop: Shop) -> None:
+    """Delete the claims and pods of both groups, and wait until the store is healthy again."""
+    groups, ready = "--selector=app.kubernetes.io/component in (catalog,order)", shop.ready_pods()
+
+    def pods() -> set[str]:
+        return {pod["metadata"]["uid"] for pod in shop.kubectl.items("pods", groups)}
+
+    old = pods()
+    shop.kubectl.text("delete", "pvc,pod", groups, "--wait=false")
+    wait_until("the old pods end", READY_S, lambda: not old & pods())
+    wait_until("the pods return", INSTALL_S, lambda: shop.ready_pods() >= ready)
+    shop.smoke()
+
+
 def expect_restored(connect: Connect, sold: list[tuple[float, Order]]) -> None:
     """Only the newest orders may be lost, and a retry of any other order returns it."""
     with connect() as client:
@@ -144,15 +157,15 @@ def expect_verified(shop: Shop, directory: Path) -> None:
 def test_orders_survive_the_loss_of_the_namespace(
     empty: Shop, bucket: Bucket, steps: Steps, tmp_path: Path
 ) -> None:
-    """The restored store sells and archives, and `restore.from` does not disturb it later."""
+    """The restored store sells and archives, and survives further losses by itself."""
     with steps.step("install with an archive"):
         install(empty, bucket)
     with empty.evidence_of_failure(), steps.step("delete the namespace under load"):
         sold = lose_while_selling(empty, bucket)
     history = bucket.objects("archive/")
-    with steps.step("install from the archive"):
+    with steps.step("repeat the installation"):
         empty.make_namespace()
-        install(empty, bucket, f"--set=restore.from=s3://{bucket.server.bucket}/archive")
+        install(empty, bucket)
     with empty.evidence_of_failure(), clients(empty) as connect:
         with steps.step("check the restored store"):
             expect_restored(connect, sold)
@@ -161,11 +174,19 @@ def test_orders_survive_the_loss_of_the_namespace(
             assert "verified at" in empty.smoke()
             assert history.items() <= bucket.objects("archive/").items()
         with (
-            steps.step("replace a volume of the restored store"),
+            steps.step("replace a volume while the bucket is unreachable"),
+            bucket.partitioned(),
             FaultAgent(empty.cluster, empty.kubectl, empty.helm, STORE) as agent,
         ):
             answer = agent.execute(fault_injection.LOSE_DISK, {"pod": "catalog-0"})
             assert answer["ok"], answer
             wait_until("it rejoins", READY_S, lambda: f"{STORE}-catalog-0" in empty.ready_pods())
+        with steps.step("lose every volume while the frontend and the archivers run"):
+            expect_archived_sale(connect, bucket)
+            with connect() as client:
+                before = set(map(in_full, client.orders()))
+                lose_volumes(empty)
+                assert set(map(in_full, client.orders())) == before
+            expect_archived_sale(connect, bucket)
         with steps.step("verify the restored store"):
             expect_verified(empty, tmp_path / "pulled")
