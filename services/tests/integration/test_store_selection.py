@@ -269,6 +269,7 @@ def test_the_variable_replaces_data(store, run, monkeypatch):
     assert "--data" in StoreFolder.at("").command("down")
     monkeypatch.setenv(VARIABLE, "new")
     Path("archive").mkdir()
+    Path("archive/.emporium-archive").touch()
     run("restore archive --if-exists")
 
 
