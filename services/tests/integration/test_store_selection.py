@@ -27,7 +27,6 @@ from emporium.cli.up_settings import ignored_settings
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
-from emporium.local.readiness import wait_until_serves
 from emporium.ops.config import settings
 from tests.support.certificates import Authority, needs_openssl
 from tests.support.waiting import eventually
@@ -86,6 +85,11 @@ class Cluster:
         return [each for each in found if each.pid in pids and each.info["status"] != "zombie"]
 
 
+def wait_until_healthy(store):
+    """A frontend serves before it has heard from every process."""
+    eventually(lambda: main(["status", "--url", store.frontends()[0]]) == 0, "a healthy store")
+
+
 @pytest.fixture(scope="module")
 def store():
     """A shop, which needs tokens."""
@@ -94,6 +98,7 @@ def store():
         assert (
             main(["add-item", "mug", "--price=1", "--stock=99", f"--data={made.folder.root}"]) == 0
         )
+        wait_until_healthy(made)
         yield made
 
 
@@ -194,7 +199,7 @@ def test_a_feed_outlives_its_pod_and_no_forwarder_outlives_a_kill(cluster, run):
         finally:
             command.kill()
     cluster.store.launcher.start("frontend-0")
-    wait_until_serves(cluster.store.launcher, "frontend-0", 60, print)
+    wait_until_healthy(cluster.store)
     eventually(lambda: not cluster.forwarders(), "the end of the forwarder")
 
 
