@@ -87,6 +87,8 @@ class Archiver:
             if not isinstance(error, NoLeader) or time.monotonic() - self._succeeded_at >= LATE_S:
                 self._announced = None
                 self._failed(_UPLOAD, error)
+                if isinstance(error, NoLeader) and self.history is None:
+                    self._failures -= 1  # it has started before its store, which needs no alert
                 with contextlib.suppress(Exception):
                     self._report()
             return False

@@ -6,11 +6,13 @@ import threading
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from unittest.mock import Mock
 
 import pytest
 from msgspec.structs import replace
 
 from emporium.admin._archive import bases, layout, source
+from emporium.admin._archive.source import NoLeader
 from emporium.admin._archive.verify import verify_archive
 from emporium.admin._backup.object_store import StorageError, open_target
 from emporium.catalog import _archive_feed
@@ -641,3 +643,17 @@ def test_a_branch_is_continued_after_the_first_is_moved_away(objects, restore):
     layout.History(objects, A).delete()
     assert shop.sell_and_archive(objects).history == branch
     assert contents(restore()) == contents(shop.state)
+
+
+def test_waiting_for_a_new_store_is_no_failure(shop, objects, monkeypatch):
+    """A failure raises an alert for 15 minutes, and archivers usually start before the catalog."""
+    monkeypatch.setattr("emporium.admin._archive.archiver.LATE_S", 0)
+    read = Mock(wraps=shop.read)
+    monkeypatch.setattr(shop, "read", read)
+    archiver = shop.archiver(objects)
+    for failures in (0, 1):
+        read.side_effect = NoLeader("the catalog is down")
+        assert not archiver.sync()
+        assert archiver.problem
+        read.side_effect = None
+        assert shop.maintained(archiver).failures == failures
