@@ -645,9 +645,10 @@ def test_a_branch_is_continued_after_the_first_is_moved_away(objects, restore):
     assert contents(restore()) == contents(shop.state)
 
 
-def test_waiting_for_a_new_store_is_no_failure(shop, objects, monkeypatch):
+def test_waiting_for_a_new_store_is_no_failure(objects, monkeypatch):
     """A failure raises an alert for 15 minutes, and archivers usually start before the catalog."""
     monkeypatch.setattr("emporium.admin._archive.archiver.LATE_S", 0)
+    shop = Shop()
     read = Mock(wraps=shop.read)
     monkeypatch.setattr(shop, "read", read)
     archiver = shop.archiver(objects)
