@@ -12,10 +12,12 @@ locals {
   restores_own      = local.archive && local.restore_if_exists
   # chart_values may be unknown during the plan, so they must not decide which resources exist.
   own_url       = try(coalesce([for values in local.overrides : try(values.archive.url, "")]...), local.archive_url)
-  is_overridden = anytrue([for values in local.overrides : can(values.archive.url) || can(values.image.tag) || can(values.image.tags.client) || can(values.image.digests.client)])
+  is_overridden = anytrue([for values in local.overrides : can(values.archive.url) || can(values.image.tag) || can(values.image.tags.client) || can(values.image.digests.client) || can(values.serviceAccount.existing.catalog)])
   if_exists_values = !local.restore_if_exists ? [] : [yamlencode({
     restore = { ifExists = coalesce(var.restore_if_exists, !local.is_overridden) }
   })]
+  # An account can have only one role, so a user's own account gets this one only on request.
+  restore_account = local.restores_own && var.restore_if_exists == null ? "${local.fullname}-catalog" : local.accounts.catalog
 
   restore_values = var.restore_from == "" ? [] : [yamlencode({
     archive = { region = var.region }
@@ -29,7 +31,7 @@ locals {
   archive_users = toset(compact([local.archive ? "archive" : "", local.restores_own || var.restore_from != "" ? "restore" : ""]))
   archive_access = {
     archive = { account = local.accounts.archive, url = local.archive_url, actions = ["s3:AbortMultipartUpload", "s3:DeleteObject", "s3:GetObject", "s3:PutObject"] }
-    restore = { account = local.accounts.catalog, url = trimsuffix(local.restores_own ? local.own_url : var.restore_from, "/"), actions = ["s3:GetObject"] }
+    restore = { account = local.restore_account, url = trimsuffix(local.restores_own ? local.own_url : var.restore_from, "/"), actions = ["s3:GetObject"] }
   }
 }
 

@@ -344,7 +344,7 @@ variable "backup_bucket" {
 }
 
 variable "restore_if_exists" {
-  description = "Restore the store from its own archive if it loses all volumes. Null means true if the environment has an archive, unless it predates 0.5.0, `image_tag` is set to anything but a version from 0.5.0 on, or `chart_values` pins the client image or sets `archive.url`."
+  description = "Restore the store from its own archive if it loses all volumes. Null means true if the environment has an archive, unless it predates 0.5.0, `image_tag` is set to anything but a version from 0.5.0 on, or `chart_values` pins the client image, or sets `archive.url` or `serviceAccount.existing.catalog`."
   type        = bool
   default     = null
 }

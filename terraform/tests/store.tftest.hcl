@@ -82,6 +82,19 @@ run "another_archive_is_not_restored_by_default" {
   }
 }
 
+run "an_own_account_gets_no_second_role" {
+  command = plan
+
+  variables {
+    chart_values = ["serviceAccount: {existing: {catalog: shared, archive: shared}}"]
+  }
+
+  assert {
+    condition     = aws_eks_pod_identity_association.archive["restore"].service_account != "shared" && !yamldecode(local.if_exists_values[0]).restore.ifExists
+    error_message = "EKS would reject the second association"
+  }
+}
+
 run "an_unknown_image_is_not_asked_to_restore" {
   command = plan
 
