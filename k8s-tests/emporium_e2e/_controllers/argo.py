@@ -16,7 +16,7 @@ import yaml  # type: ignore[import-untyped]
 
 from emporium_e2e._controllers.process import Fabric
 from emporium_e2e.client import ASK_S, Kubectl, wait_until
-from emporium_e2e.cluster import ROOT
+from emporium_e2e.cluster import ROOT, pinned_helm
 from emporium_e2e.steps import report
 from emporium_e2e.workload import CHART, START_S, Shop
 from emporium_tools.errors import ToolError
@@ -114,7 +114,7 @@ def argo_cd(fabric: Fabric, shop: Shop) -> Iterator[Application]:
     with Shop(shop.cluster, f"{shop.namespace}-system").temporary_namespace() as system:
         _configure(system.kubectl)
         try:
-            with _servers(fabric, system.namespace, shop.cluster.helm):
+            with _servers(fabric, system.namespace, pinned_helm("3")):
                 yield Application(system.kubectl, shop, fabric.directory / "repository")
         finally:
             _release_hooks(shop.kubectl)
