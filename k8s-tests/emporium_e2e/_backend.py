@@ -28,8 +28,9 @@ def place_order(url: str, item: str, token: str) -> str:
         )
     except OSError as error:
         return repr(error)
-    created = response.status_code == HTTPStatus.CREATED
-    return "" if created else f"{response.status_code} {response.text.strip()}"
+    # The frontend's own retry after a change of leader can turn a 201 into a 200.
+    placed = response.status_code in (HTTPStatus.CREATED, HTTPStatus.OK)
+    return "" if placed else f"{response.status_code} {response.text.strip()}"
 
 
 def main(url: str, item: str, token_file: str, token: str) -> int:
