@@ -21,7 +21,7 @@ from emporium_e2e.steps import report
 from emporium_e2e.workload import CHART, START_S, Shop
 from emporium_tools.errors import ToolError
 from emporium_tools.install import provide
-from emporium_tools.programs import run
+from emporium_tools.programs import Words, run
 
 API: Final = "argoproj.io/v1alpha1"
 MANUAL: Final = ROOT / "docs" / "operating" / "gitops.md"
@@ -151,7 +151,7 @@ def _servers(fabric: Fabric, namespace: str, helm: Path) -> Iterator[None]:
     }
 
     def server(name: str, *options: str) -> AbstractContextManager[None]:
-        command = (provide("argocd"), f"--redis=127.0.0.1:{redis_port}", *options)
+        command: Words = (provide("argocd"), f"--redis=127.0.0.1:{redis_port}", *options)
         return fabric.running(name, command, env | {"ARGOCD_BINARY_NAME": name})
 
     listen = ("--address=127.0.0.1", f"--port={port}", f"--metrics-port={health_port}")
