@@ -10,7 +10,6 @@ from dataclasses import replace
 from pathlib import Path
 
 from emporium.cli._selection.connection import remote_urls
-from emporium.cli._selection.options import KUBERNETES
 from emporium.cli.console import Console
 from emporium.cli.customers import add_shop, edition_of
 from emporium.cli.options import Commands
@@ -60,7 +59,8 @@ def register(commands: Commands) -> None:
         " differ.",
     )
     add = parser.add_argument
-    add_shop(parser, "start temporary stores", ("url", *KUBERNETES, "ca_file"))
+    # No --namespace: a tunnel would distort the latencies.
+    add_shop(parser, "start temporary stores", ("url", "ca_file"))
     add(
         "--p",
         type=probabilities,
@@ -163,8 +163,8 @@ def _requested(arguments: argparse.Namespace) -> ParameterSweep:
     changes = (arguments.cache, arguments.mode, arguments.store_delay_ms)
     if running and (any(changes) or arguments.kill not in (None, NONE)):
         raise CommandLineError(
-            "--cache, --mode, --store-delay-ms and --kill cannot be combined with --frontends,"
-            " --url or --namespace",
+            "--cache, --mode, --store-delay-ms and --kill cannot be combined with --frontends"
+            " or --url",
             "to test failures in a running store, use `emporium kill` while `emporium client` runs",
         )
     named = arguments.edition
