@@ -207,23 +207,29 @@ class Archiver:
             self.checks += 1
 
     def _compare_branches(self, history: History) -> None:
-        """Report the rows that the store's own group has archived, but no longer has."""
+        """Report the rows that the store's own group has archived, but no longer has. If the store
+        started empty, also report the orders that it should have been restored with."""
         self._compared = history
         with self._doing(_BRANCHES):
             names = ", ".join(
                 each.name
                 for each in History.all(self._objects)
-                if each != history and each.belongs_to(history.name) and self._lacks_rows_of(each)
+                if each != history and self._lacks_rows_of(each, history)
             )
             self._note(
                 _BRANCHES,
-                names and f"{ROLLED_BACK}, because it lacks changes of its history {names}",
+                names and f"{ROLLED_BACK}, because it lacks changes of history {names}",
                 'keep buyers away, and follow "A rolled-back store" in docs/operating/backup.md',
             )
 
-    def _lacks_rows_of(self, history: History) -> bool:
-        tip = find_end(history).tip
-        return tip is not None and self._source(ReadRows(tip.last)).previous != tip.chain
+    def _lacks_rows_of(self, other: History, own: History) -> bool:
+        if (tip := find_end(other).tip) is None:
+            return False
+        if not other.belongs_to(own.name):
+            origin = self._tip and self._tip.origin
+            if not origin or origin.inherited or not tip.orders or tip.origin.time >= origin.time:
+                return False
+        return self._source(ReadRows(tip.last)).previous != tip.chain
 
     @property
     def is_uploading(self) -> bool:

@@ -239,7 +239,7 @@ def test_another_store_leaves_the_history_alone(objects, restore, group, sales):
     for _ in range(5):
         other.now += 25 * HOUR
         own = other.sell_and_archive(objects).history.name
-        assert bool(other.maintained(other.archiver(objects)).problem) is (group == "a")
+        assert A in other.maintained(other.archiver(objects)).problem
     assert everything(objects, A) == before
     with pytest.raises(LocalError, match=f"(?s){A}.*{own}"):
         restore()
@@ -658,3 +658,13 @@ def test_waiting_for_a_new_store_is_no_failure(objects, monkeypatch):
         assert archiver.problem
         read.side_effect = None
         assert shop.maintained(archiver).failures == failures
+
+
+@pytest.mark.parametrize("orders", [0, 1])
+def test_an_empty_store_reports_the_orders_in_its_archive(objects, orders):
+    """After a total loss, the restore was forgotten. The first report already says so."""
+    lost = Shop()
+    assert lost.sell_and_archive(objects, orders).sync()
+    empty = Shop("b", lost.now + 60_000)
+    assert empty.archiver(objects).sync()
+    assert (A in empty.reports[0].problem) == bool(orders)
