@@ -240,7 +240,7 @@ FAULTS: Final[tuple[tuple[str, Series], ...]] = (
     ("VolumeFull", {**LOW_SPACE, volume("available"): "_", volume("capacity"): "_"}),
     ("", shared_disk(free=verdict.LOW_BYTES + 2**30, journal=2**20)),
     ("VolumeFull", shared_disk(free=verdict.LOW_BYTES, journal=2**20)),
-    ("VolumeFull", shared_disk(free=67 * 2**30, journal=60 * 2**30)),
+    ("VolumeFull", shared_disk(free=20 * 2**30, journal=60 * 2**30)),
     ("ArchiveLags", {series("archive_lag_seconds", "catalog", 0): constant(31)}),
     ("", {series("archive_lag_seconds", "catalog", 0): constant(30)}),
     ("", {series("archive_lag_seconds", "catalog", 0): f"1x{MINUTES - 1} 45"}),  # only briefly

@@ -43,7 +43,7 @@ tests:
     asserts:
       - matchRegex:
           path: spec.groups[1].rules[?(@.alert == "EmporiumVolumeFull")].expr
-          pattern: < 0\.5 or .* < 0\.5$
+          pattern: < 0\.5 or .* < 0\.5\) unless
       - matchRegex:
           path: spec.groups[1].rules[?(@.alert == "EmporiumMemoryNearLimit")].expr
           pattern: ^[^/]*-cache-[^/]*/ 1500000000 > 0\.8 or
