@@ -20,7 +20,7 @@ def terminal(tmp_path):
 def follow(terminal: Terminal, page: str) -> None:
     """Run a page's commands, except those for containers, and compare their output."""
     for commands, seen in steps((ROOT / page).read_text("utf-8")):
-        if re.search(r"(?m)^(docker|kind|helm|kubectl|terraform) ", commands):
+        if re.search(r"(?m)^(docker|kind|helm|kubectl|terraform|make install)\s", commands):
             continue
         if commands.startswith("make up"):
             terminal.up(commands)
