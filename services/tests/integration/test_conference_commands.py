@@ -165,7 +165,7 @@ def warnings(root, capsys):
 def follow(run, message, seats):
     """Run the command that a message advises for each room in `seats`."""
     for room, size in seats.items():
-        (advice,) = re.findall(f"`emporium (edit-item {room} .*?) N`", message)
+        (advice,) = re.findall(f"`emporium (edit-item {room} .*?) N --data [^`]+`", message)
         run(*advice.split(), size)
 
 
