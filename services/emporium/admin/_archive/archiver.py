@@ -223,13 +223,15 @@ class Archiver:
             )
 
     def _lacks_rows_of(self, other: History, own: History) -> bool:
-        if (tip := find_end(other).tip) is None:
-            return False
-        if not other.belongs_to(own.name):
-            origin = self._tip and self._tip.origin
-            if not origin or origin.inherited or not tip.orders or tip.origin.time >= origin.time:
-                return False
-        return self._source(ReadRows(tip.last)).previous != tip.chain
+        tip = find_end(other).tip if other.belongs_to(own.name) else self._unrestored_tip(other)
+        return tip is not None and self._source(ReadRows(tip.last)).previous != tip.chain
+
+    def _unrestored_tip(self, other: History) -> Header | None:
+        """The end of an earlier store's history with orders, if this store started empty."""
+        if (own := self._tip) is None or own.origin.inherited:
+            return None
+        tip = find_end(other).tip
+        return tip if tip and tip.orders and tip.origin.time < own.origin.time else None
 
     @property
     def is_uploading(self) -> bool:
