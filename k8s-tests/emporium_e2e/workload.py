@@ -182,6 +182,11 @@ class Shop:
         context = [f"--context={self.kubectl.context}"] if self.kubectl.context else []
         return self.emporium(*words, f"--namespace={self.namespace}", *context)
 
+    def pod_uids(self, selector: str = STORE_SELECTOR) -> set[str]:
+        """The pods' UIDs, which tell a pod from its replacement of the same name."""
+        pods = self.kubectl.items("pods", f"--selector={selector}")
+        return {pod["metadata"]["uid"] for pod in pods}
+
     def ready_pods(self) -> set[str]:
         """The names of the store's ready pods."""
         return {

@@ -17,7 +17,7 @@ from emporium_e2e._manifests import RenderedShop
 from emporium_e2e.cluster import NEWEST_RELEASE, build_release_images
 from emporium_e2e.customers import backend
 from emporium_e2e.steps import Steps
-from emporium_e2e.workload import CHART, FRONTEND_PORT, STORE, STORE_SELECTOR, Shop
+from emporium_e2e.workload import CHART, FRONTEND_PORT, STORE, Shop
 
 pytestmark = pytest.mark.usefixtures("full")
 ITEM = "ticket"
@@ -38,19 +38,13 @@ def application(fabric: Fabric, store: RenderedShop) -> Iterator[Application]:
         yield made
 
 
-def replicas(store: Shop) -> set[str]:
-    """The UIDs of the store's pods."""
-    pods = store.kubectl.items("pods", f"--selector={STORE_SELECTOR}")
-    return {pod["metadata"]["uid"] for pod in pods}
-
-
 def finalize(application: Application, store: RenderedShop) -> None:
     """The value changes only hooks. It then stays on, which later syncs must tolerate."""
-    pods = replicas(store)
+    pods = store.pod_uids()
     assert max(store.group_status("feature_level")) < levels.NEWEST
     application.deploy(upgrade={"finalize": True})
     assert set(store.group_status("feature_level")) == {levels.NEWEST}
-    assert replicas(store) == pods
+    assert store.pod_uids() == pods
 
 
 def rotate(application: Application, store: RenderedShop, give: Callable[[str], None]) -> None:
@@ -61,12 +55,12 @@ def rotate(application: Application, store: RenderedShop, give: Callable[[str], 
     old = store.token("sell")
     application.deploy(secrets=prepare)
     assert store.token("sell") == old
-    pods = replicas(store)
+    pods = store.pod_uids()
     application.expect_failure(secrets=end)
     assert "tokenRotation=switch" in store.sync_log("pre")
     application.deploy(secrets=switch)
     assert store.token("sell") != old
-    assert replicas(store) == pods
+    assert store.pod_uids() == pods
     give(store.token("sell"))
     application.deploy(secrets=end)
     with (

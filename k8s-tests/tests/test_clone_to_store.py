@@ -11,15 +11,9 @@ import pytest
 from emporium.client.http_client import Recorded
 from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium_e2e.cluster import ASK_S, BUILD_S, CONTEXT, ROOT
-from emporium_e2e.workload import OURS, STORE, STORE_SELECTOR, Shop
+from emporium_e2e.workload import OURS, STORE, Shop
 from emporium_tools.errors import ProgramError
 from emporium_tools.programs import run
-
-
-def pods(shop: Shop) -> set[str]:
-    """The UIDs of the store's pods."""
-    found = shop.kubectl.items("pods", f"--selector={STORE_SELECTOR}")
-    return {pod["metadata"]["uid"] for pod in found}
 
 
 @pytest.mark.usefixtures("full")
@@ -44,19 +38,19 @@ def test_make_install(empty: Shop, tmp_path: Path) -> None:
         with pytest.raises(ProgramError):
             install("--set-file items=items.txt --set nodeSelector.absent=label --timeout 10s")
         empty.kubectl.text("label", "namespace", empty.namespace, f"{OURS}=")
-        assert pods(empty)
+        assert empty.pod_uids()
         install("--set nodeSelector.absent=null,frontend.replicas=1")
         assert not (clone / ".venv").exists()
         with empty.open_store() as store:
             assert isinstance(store.buy(LOAD_ITEMS[0]), Recorded)
-        orders, before = empty.orders(), pods(empty)
+        orders, before = empty.orders(), empty.pod_uids()
 
         install("--set upgrade.finalize=true")
-        assert pods(empty) == before
+        assert empty.pod_uids() == before
 
         (clone / "services/emporium/order/changed.py").write_text("print('new')\n", "utf-8")
         install()
-        assert pods(empty).isdisjoint(before)
+        assert empty.pod_uids().isdisjoint(before)
         changed = ("python3", "-m", "emporium.order.changed")
         assert empty.kubectl.execute(f"{STORE}-order-0", *changed) == b"new\n"
         assert empty.orders() == orders

@@ -80,8 +80,7 @@ def leaders(terminal: Terminal, page: str) -> list[str]:
 
 def order_pods(store: Shop) -> set[str]:
     """The uids of the role's pods: their successors have the same names."""
-    found = store.kubectl.items("pods", "--selector=app.kubernetes.io/component=order")
-    return {pod["metadata"]["uid"] for pod in found}
+    return store.pod_uids("app.kubernetes.io/component=order")
 
 
 @pytest.mark.acceptance

@@ -100,14 +100,10 @@ def lose_while_selling(shop: Shop, bucket: Bucket) -> list[tuple[float, Order]]:
 
 def lose_volumes(shop: Shop) -> None:
     """Delete the claims and pods of both groups, and wait until the store is healthy again."""
-    groups, ready = "--selector=app.kubernetes.io/component in (catalog,order)", shop.ready_pods()
-
-    def pods() -> set[str]:
-        return {pod["metadata"]["uid"] for pod in shop.kubectl.items("pods", groups)}
-
-    old = pods()
-    shop.kubectl.text("delete", "pvc,pod", groups, "--wait=false")
-    wait_until("the old pods end", READY_S, lambda: not old & pods())
+    groups, ready = "app.kubernetes.io/component in (catalog,order)", shop.ready_pods()
+    old = shop.pod_uids(groups)
+    shop.kubectl.text("delete", "pvc,pod", f"--selector={groups}", "--wait=false")
+    wait_until("the old pods end", READY_S, lambda: not old & shop.pod_uids(groups))
     wait_until("the pods return", INSTALL_S, lambda: shop.ready_pods() >= ready)
     shop.smoke()
 
