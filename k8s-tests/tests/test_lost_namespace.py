@@ -13,6 +13,8 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
+import pytest
+
 from emporium import Client, Order
 from emporium.admin._backup.in_pod import SUFFIX
 from emporium.lab.checkers._orders import in_full
@@ -99,13 +101,11 @@ def lose_while_selling(shop: Shop, bucket: Bucket) -> list[tuple[float, Order]]:
 
 
 def lose_volumes(shop: Shop) -> None:
-    """Delete the claims and pods of both groups, and wait until the store is healthy again."""
-    groups, ready = "app.kubernetes.io/component in (catalog,order)", shop.ready_pods()
+    """Delete the claims and pods of both groups, and wait until those pods have ended."""
+    groups = "app.kubernetes.io/component in (catalog,order)"
     old = shop.pod_uids(groups)
     shop.kubectl.text("delete", "pvc,pod", f"--selector={groups}", "--wait=false")
     wait_until("the old pods end", READY_S, lambda: not old & shop.pod_uids(groups))
-    wait_until("the pods return", INSTALL_S, lambda: shop.ready_pods() >= ready)
-    shop.smoke()
 
 
 def expect_restored(connect: Connect, sold: list[tuple[float, Order]]) -> None:
@@ -130,18 +130,18 @@ def expect_restored(connect: Connect, sold: list[tuple[float, Order]]) -> None:
         assert client.lookup("ticket").stock == STOCK - len(restored)
 
 
+def archived_rows(bucket: Bucket) -> bytes:
+    """The text of all histories."""
+    objects = bucket.objects("archive/").items()
+    return b"".join(gzip.decompress(data) for key, data in objects if key.endswith(".gz"))
+
+
 def expect_archived_sale(connect: Connect, bucket: Bucket) -> None:
     """A new order succeeds, and its row reaches the bucket."""
     customer = uuid.uuid4().hex
     with connect() as client:
         assert isinstance(client.place_order(CART, customer), Order)
-
-    def archived() -> bool:
-        objects = bucket.objects("archive/")
-        contents = (gzip.decompress(data) for key, data in objects.items() if key.endswith(".gz"))
-        return any(customer.encode() in each for each in contents)
-
-    wait_until("the new order is archived", READY_S, archived)
+    wait_until("it is archived", READY_S, lambda: customer.encode() in archived_rows(bucket))
 
 
 def expect_verified(shop: Shop, directory: Path) -> None:
@@ -180,9 +180,29 @@ def test_orders_survive_the_loss_of_the_namespace(
         with steps.step("lose every volume while the frontend and the archivers run"):
             expect_archived_sale(connect, bucket)
             with connect() as client:
-                before = set(map(in_full, client.orders()))
-                lose_volumes(empty)
-                assert set(map(in_full, client.orders())) == before
+                before, ready = set(map(in_full, client.orders())), empty.ready_pods()
+                with selling(connect) as sales:
+                    wait_until("it sells", READY_S, lambda: len(sales) > 100)
+                    lose_volumes(empty)
+                wait_until("the pods return", INSTALL_S, lambda: empty.ready_pods() >= ready)
+                empty.smoke()
+                acknowledged = before | {in_full(order) for _, order in sales}
+                assert not acknowledged - set(map(in_full, client.orders()))
             expect_archived_sale(connect, bucket)
         with steps.step("verify the restored store"):
             expect_verified(empty, tmp_path / "pulled")
+
+
+@pytest.mark.usefixtures("full")
+def test_a_graceful_deletion_archives_every_order(empty: Shop, bucket: Bucket) -> None:
+    """Kubernetes stops the archivers together with the store."""
+    install(empty, bucket)
+    with clients(empty) as connect:
+        with connect() as staff:
+            staff.create_item("ticket", price=4500, capacity=STOCK)
+        with selling(connect) as sales:
+            wait_until("it sells", READY_S, lambda: len(sales) > 200)
+            empty.remove_namespace()
+    rows = archived_rows(bucket)
+    report(f"{len(sales)} orders were acknowledged")
+    assert not [order for _, order in sales if order.request_id.encode() not in rows]

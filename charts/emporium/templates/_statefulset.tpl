@@ -53,7 +53,8 @@ spec:
       {{- with include "emporium.scopedGenerations" .root }}{{ $_ := set $annotations "emporium/tokens" . }}{{ end }}
       {{- include "emporium.podMetadata" (dict "root" .root "role" .role "annotations" $annotations) | nindent 6 }}
     spec:
-      terminationGracePeriodSeconds: {{ int $v.terminationGracePeriodSeconds }}
+      {{- $delay := include "emporium.stopDelay" . }}
+      terminationGracePeriodSeconds: {{ add $v.terminationGracePeriodSeconds $delay }}
       {{- include "emporium.podSpec" . | nindent 6 }}
       {{- include "emporium.spread" . | nindent 6 }}
       {{- if and (eq .role "catalog") (include "emporium.restoreSource" .root) }}
@@ -77,6 +78,9 @@ spec:
               containerPort: {{ add $own.port $v.ports.internalOffset }}
             - name: health
               containerPort: {{ add $own.port $v.ports.healthOffset }}
+          {{- with $delay }}
+          lifecycle: {preStop: {exec: {command: [sleep, {{ quote . }}]}}}
+          {{- end }}
           startupProbe:
             {{- include "emporium.probe" (dict "path" "/healthz" "times" $v.probes.startup) | nindent 12 }}
           readinessProbe:

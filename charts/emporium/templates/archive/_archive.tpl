@@ -13,6 +13,12 @@ resources:
   {{- include "emporium.resources" . | nindent 2 }}
 {{- end }}
 
+{{/* Seconds by which a role's SIGTERM is delayed. When all pods are deleted at once, the order group
+stops within 2 s, and the archivers then need a catalog with a majority to copy the last orders. */}}
+{{- define "emporium.stopDelay" -}}
+{{- if .root.Values.archive.url }}{{ get (dict "archive" 3 "catalog" 5) .role }}{{ end -}}
+{{- end }}
+
 {{/* The archive that empty volumes are restored from, if any. */}}
 {{- define "emporium.restoreSource" -}}
 {{- .Values.restore.from | default (ternary .Values.archive.url "" .Values.restore.ifExists) -}}

@@ -47,7 +47,8 @@ spec:
       {{- $annotations := dict "kubectl.kubernetes.io/default-container" "archive" "emporium/secrets" (printf "%d %s" (int $v.secrets.operatorTokenGeneration) $v.secrets.tokenRotation) }}
       {{- include "emporium.podMetadata" (dict "root" . "role" "archive" "annotations" $annotations) | nindent 6 }}
     spec:
-      terminationGracePeriodSeconds: {{ int $v.terminationGracePeriodSeconds }}
+      {{- $delay := include "emporium.stopDelay" $archive }}
+      terminationGracePeriodSeconds: {{ add $v.terminationGracePeriodSeconds $delay }}
       {{- include "emporium.podSpec" $archive | nindent 6 }}
       {{- include "emporium.spread" $archive | nindent 6 }}
       initContainers:
@@ -76,6 +77,7 @@ spec:
       containers:
         - name: archive
           {{- include "emporium.archiveContainer" (dict "root" . "role" "archive" "command" $command "env" $env) | nindent 10 }}
+          lifecycle: {preStop: {exec: {command: [sleep, {{ quote $delay }}]}}}
           # Ready after its first write, or once no other archiver works either. So a broken archiver
           # does not replace a working one, and a bucket outage does not block a rollout.
           readinessProbe:
