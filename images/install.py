@@ -20,7 +20,7 @@ import build  # noqa: E402 - checks the Python version and extends the import pa
 
 # isort: split
 from emporium_images._install import helm, loaders  # noqa: E402
-from emporium_images._install.rollout import Rollout  # noqa: E402
+from emporium_images._install.rollout import Rollout, restore_log  # noqa: E402
 from emporium_images._install.target import Target, current_context, node_platforms  # noqa: E402
 from emporium_images.source import REGISTRY, ROLES, Source, content_tag, read_source  # noqa: E402
 from emporium_tools import cache, signals  # noqa: E402
@@ -48,6 +48,8 @@ def _install(
     else:
         _build_and_push(target, registry, source, platforms)
     helm.upgrade(target, plan.command)
+    for line in restore_log(target):
+        print(line, flush=True)
     if plan.has_test:
         helm.smoke_test(target)
         print("\nThe store passed its test.")

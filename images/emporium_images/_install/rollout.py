@@ -8,7 +8,7 @@ from typing import Final
 
 from emporium_images._install.target import QUERY_S, Object, Target
 from emporium_images.source import ROLES
-from emporium_tools.errors import ToolError
+from emporium_tools.errors import ProgramError, ToolError
 from emporium_tools.programs import run
 
 PULL_FAILURES: Final = ("ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull")
@@ -32,6 +32,16 @@ class Pod:
     """Its StatefulSet has a newer revision."""
     failure: str
     """Why it cannot run, as `Reason: message`, or ""."""
+
+
+def restore_log(target: Target) -> list[str]:
+    """The distinct lines of the catalog's `restore` containers; empty if it has none."""
+    pods = f"app.kubernetes.io/instance={target.release},app.kubernetes.io/component=catalog"
+    try:
+        log = run(target.kubectl("logs", f"--selector={pods}", "--container=restore"), QUERY_S)
+    except ProgramError:
+        return []
+    return list(dict.fromkeys(log.decode(errors="replace").splitlines()))
 
 
 class Rollout:

@@ -271,6 +271,14 @@ def test_a_release_without_a_test_is_not_reported_as_tested(tools, capfd):
     assert install.main([]) == 0 and "client.smoke.enabled" in capfd.readouterr().out
 
 
+def test_the_result_of_a_restore_is_shown_once(tools, capfd):
+    """A mistyped prefix and a restore both end with a store that sells."""
+    tools.answer("kubectl *logs *restore*", "History a-1: 7 orders\n" * 3)
+    assert install.main([]) == 0 and capfd.readouterr().out.count("7 orders") == 1
+    tools.answer("kubectl *logs *restore*", "container restore is not valid", 1)
+    assert install.main([]) == 0 and "not valid" not in capfd.readouterr().out
+
+
 def test_an_edit_during_the_build_stops_the_run(tools, monkeypatch):
     """The images would not match their tag."""
     monkeypatch.setattr(install, "content_tag", lambda _: "other" if tools.builds else TAG)

@@ -100,7 +100,7 @@ class Survey:
             return name, f"another store still ran after history {name} began"
         # In an archive of 0.3.0, a restored store replaces its source with its first change.
         if tip.complete is not None or not tip.last > tip.origin.inherited > 0:
-            for other in earlier:
+            for other in sorted(earlier, key=lambda each: -tips[each].orders):
                 if not self._includes(name, other):
                     return name, f"history {name} may lack changes of history {other}"
         return name, ""

@@ -48,6 +48,9 @@ _PENDING: Final = "init-pending"
 _SHUTDOWN_S: Final = 12
 """A peer that answers for this long was not terminating."""
 _REJOINS: Final = "Not restoring: the store is running, and this replica recovers from its peers."
+_RECONCILE: Final = (
+    'later changes are lost; follow "What your backend must reconcile" in docs/operating/backup.md'
+)
 _UNREACHABLE: Final = (
     "The archive may have orders, so keep the restore values. Check that the bucket exists, and"
     " that the catalog's pods may list and read it. The restore is retried."
@@ -184,7 +187,8 @@ def _restore(given: argparse.Namespace) -> str:
         table = found.table.replace(data / f"{RESTORED_ROWS}.new")
         record_decimals(data, given.price_decimals)
         place(data, replace(found.backup.catalog, group=_OWN), table)
-    return "\nWarning: ".join([found.summary(), *broken_rules(found.backup.catalog.head)])
+    warnings = [*broken_rules(found.backup.catalog.head), _RECONCILE]
+    return "\nWarning: ".join([f"Restored. {found.summary()}", *warnings])
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
