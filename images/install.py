@@ -11,6 +11,7 @@ import argparse
 import re
 import sys
 import tempfile
+import time
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -47,8 +48,9 @@ def _install(
         _build_and_load(loader, source, platforms)
     else:
         _build_and_push(target, registry, source, platforms)
+    began = time.monotonic()
     helm.upgrade(target, plan.command)
-    for line in restore_log(target):
+    for line in restore_log(target, time.monotonic() - began):
         print(line, flush=True)
     if plan.has_test:
         helm.smoke_test(target)

@@ -8,7 +8,7 @@ from typing import Final
 
 from emporium_images._install.target import QUERY_S, Object, Target
 from emporium_images.source import ROLES
-from emporium_tools.errors import ProgramError, ToolError
+from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
 PULL_FAILURES: Final = ("ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull")
@@ -34,12 +34,13 @@ class Pod:
     """Why it cannot run, as `Reason: message`, or ""."""
 
 
-def restore_log(target: Target) -> list[str]:
-    """The distinct lines of the catalog's `restore` containers; empty if it has none."""
+def restore_log(target: Target, seconds: float) -> list[str]:
+    """The distinct lines that any `restore` containers have logged within this time."""
     pods = f"app.kubernetes.io/instance={target.release},app.kubernetes.io/component=catalog"
+    options = ("--container=restore", "--tail=-1", f"--since={seconds + 1:.0f}s")
     try:
-        log = run(target.kubectl("logs", f"--selector={pods}", "--container=restore"), QUERY_S)
-    except ProgramError:
+        log = run(target.kubectl("logs", f"--selector={pods}", *options), QUERY_S)
+    except ToolError:
         return []
     return list(dict.fromkeys(log.decode(errors="replace").splitlines()))
 

@@ -156,10 +156,10 @@ def test_the_command_resumes_an_interrupted_placement(archive, tmp_path):
 
 
 def test_a_pod_does_not_wait_for_peers_that_are_terminating(archive, tmp_path, monkeypatch):
-    """When all claims and pods are deleted, old pods may answer for another ten seconds."""
+    """When all claims and pods are deleted, old pods may answer for another 15 seconds."""
     waited = []
     monkeypatch.setattr(restore_replica, "sleep", waited.append)
-    monkeypatch.setattr(restore_replica, "read_status", lambda _: sum(waited) <= 10 and FORMED)
+    monkeypatch.setattr(restore_replica, "read_status", lambda _: sum(waited) <= 15 and FORMED)
     Shop().sell_and_archive(archive)
     assert pod(archive.url, tmp_path / "data") == 2
 

@@ -45,7 +45,7 @@ _OWN: Final = "init-container"
 """The group name in a state that this program has placed, as opposed to `emporium pods place`."""
 _PENDING: Final = "init-pending"
 """A file in a volume that this program found empty, and has not seen in a group since."""
-_SHUTDOWN_S: Final = 12
+_SHUTDOWN_S: Final = 17
 """A peer that answers for this long was not terminating."""
 _REJOINS: Final = "Not restoring: the store is running, and this replica recovers from its peers."
 _RECONCILE: Final = (
