@@ -62,6 +62,7 @@ def load_pair(context: ssl.SSLContext, certificate: str, key: str) -> None:
         raise ValueError("the key must not be encrypted")
 
     context.minimum_version = ssl.TLSVersion.TLSv1_2
+    context.set_ciphers("ECDHE+AESGCM:ECDHE+CHACHA20")  # TLS 1.3 has only AEAD suites anyway
     context.load_cert_chain(certificate, key, password)
 
 
@@ -75,12 +76,16 @@ def refresh() -> dict[str, float]:
 
 
 def _invalid_now(paths: Mapping[str, str], periods: Mapping[str, _Periods]) -> str:
-    """A chain needs a valid first certificate, and a bundle needs any valid CA."""
+    """A bundle needs any valid CA. A chain needs all its certificates, except that the last of
+    three or more may be a cross-signature, which clients ignore once it has expired."""
     now = SYSTEM.stamp_ms() / 1000
     for name, found in periods.items():
-        needed = found if name.endswith("-ca") else found[:1]
-        if not any(start <= now <= end for start, end in needed):
-            return f"{paths[name]} {'has expired' if now > found[0][1] else 'is not valid yet'}"
+        if name.endswith("-ca") and any(start <= now <= end for start, end in found):
+            continue
+        for number, (start, end) in enumerate(found[: max(2, len(found) - 1)], 1):
+            if not start <= now <= end:
+                fault = "has expired" if now > end else "is not valid yet"
+                return f"certificate {number} of {paths[name]} {fault}"
     return ""
 
 

@@ -44,6 +44,7 @@ class HttpsConnection(ClientConnection):
     """The timeouts and budgets apply from the TCP connection on, and count encrypted output."""
 
     secure = True
+    _established = False
     _ended = False  # the client has sent `close_notify`
     _tls: ssl.SSLObject | None = None  # a silent client needs none
 
@@ -91,8 +92,11 @@ class HttpsConnection(ClientConnection):
                     break
                 incoming.write(data[start : start + SLICE_BYTES])
                 try:
+                    if not self._established:
+                        tls.do_handshake()
+                        self._established = True
                     while incoming.pending and not self._ended:
-                        parts.append(tls.read(RECORD_BYTES))  # also advances the handshake
+                        parts.append(tls.read(RECORD_BYTES))
                         self._ended = not parts[-1]
                 except ssl.SSLWantReadError:
                     continue
@@ -105,7 +109,6 @@ class HttpsConnection(ClientConnection):
         if plain := b"".join(parts):
             super().data_received(plain)
         if self._ended and not self.eof_received():
-            self.end_output()
             self.abort()
 
     def _flush(self) -> None:
@@ -124,7 +127,18 @@ class HttpsConnection(ClientConnection):
 
     def end_output(self) -> None:
         """Send `close_notify`, without which a client must assume truncation."""
+        if alert := self._close_notify():
+            super().write(alert)
+
+    def abort(self) -> None:
+        """Between responses, nothing is truncated, so send `close_notify` first. It bypasses the
+        output budget, which may be the caller."""
+        if self._receiving and not self._transport.is_closing():
+            self._transport.write(self._close_notify())
+        super().abort()
+
+    def _close_notify(self) -> bytes:
         if self._tls is not None:
             with contextlib.suppress(ssl.SSLError):
                 self._tls.unwrap()
-            self._flush()
+        return self._outgoing.read()

@@ -2,6 +2,7 @@
 
 import contextlib
 import socket
+import ssl
 
 import pytest
 
@@ -9,7 +10,7 @@ from emporium.http._server import connection_table
 from emporium.http._server.connection_table import HANDSHAKE_GRACE_MS, HTTPS_WEIGHT, Timeouts
 from emporium.http._server.listener import Listener
 from tests.support.certificates import needs_openssl
-from tests.support.loop_server import Client, Server, TlsClient
+from tests.support.loop_server import Client, Server, TlsClient, tls_pair
 
 GET = b"GET / HTTP/1.1\r\nHost: a\r\n\r\n"
 PARTIAL_HELLO = b"\x16\x03\x01\x02\x00\x01"
@@ -47,6 +48,40 @@ def test_a_request_may_come_with_the_end_of_the_handshake(server):
     assert client.responses()[0].status == 200
     client.half_close()
     server.until(lambda: not len(server.table))
+
+
+@pytest.mark.parametrize("data", [b"", GET], ids=["unused", "used"])
+def test_an_idle_connection_ends_with_close_notify(server, data):
+    """Clients otherwise report an unexpected EOF."""
+    client = server.connect(data)
+    client.settle()
+    server.elapse(Timeouts().idle_ms + 1)
+    assert client.closed and client.notified
+
+
+def test_close_notify_leaves_before_a_real_socket_closes(server):
+    """The event loop would drop it if it deferred the write."""
+    sock, _ = server.connect_socket()
+    sock.settimeout(0)
+    options = {"do_handshake_on_connect": False, "suppress_ragged_eofs": False}
+
+    def finishes(step):
+        with contextlib.suppress(ssl.SSLWantReadError):
+            return not step()
+
+    with tls_pair()[1].wrap_socket(sock, server_hostname="127.0.0.1", **options) as client:
+        server.until(lambda: finishes(client.do_handshake))
+        server.until(lambda: finishes(client.recv) or client.session.has_ticket)
+        server.elapse(Timeouts().idle_ms + 1)
+        client.settimeout(30)
+        assert client.recv() == b""
+
+
+def test_only_aead_suites_are_offered():
+    """TLS 1.2 stays available with both kinds of key."""
+    suites = tls_pair()[0].value.get_ciphers()
+    assert all(each["aead"] for each in suites)
+    assert {"auth-rsa", "auth-ecdsa"} <= {each["auth"] for each in suites}
 
 
 def test_a_slow_handshake_times_out(server):
