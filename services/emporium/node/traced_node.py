@@ -28,6 +28,7 @@ from emporium.ledger.records import order_count, places_order
 from emporium.node.node import Node
 from emporium.ops import errors
 from emporium.ops.telemetry import logs
+from emporium.ops.telemetry._key_digests import key_digest
 from emporium.ops.telemetry.tracing import Tracer, context_of, prefixed, sampled
 from emporium.replication import wire
 from emporium.replication.effects import (
@@ -122,7 +123,7 @@ class TracedNode:
         """Begin the span of a request; what follows from a purchase will belong to it."""
         request_id = request_id or getattr(payload, "request_id", "")
         name = f"{self._role}/{type(payload).__name__}"
-        own = {"epoch": self._node.epoch, "request_id": request_id}
+        own = {"epoch": self._node.epoch, "request_id": key_digest(request_id)}
         span = self._tracer.begin(name, "server", context, **own)
         _keep(self._requests, key, span)
         if request_id:

@@ -6,11 +6,11 @@ marked the key as public.
 
 from __future__ import annotations
 
-import hashlib
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
 from emporium.http._web.limits import Limits
+from emporium.ops.telemetry._key_digests import key_digest
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIEnvironment
@@ -28,4 +28,4 @@ def loggable(environ: WSGIEnvironment, key: str, status: int) -> str:
     """The key, or its digest. A key that the request did not settle may belong to a cart."""
     if not key or (environ.get(_PUBLIC) and status in _SETTLING):
         return key
-    return "sha256:" + hashlib.sha256(key.encode()).hexdigest()[:16]
+    return key_digest(key)

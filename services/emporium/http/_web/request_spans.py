@@ -8,10 +8,12 @@ from http import HTTPMethod, HTTPStatus
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote
 
+from emporium.ops.telemetry._key_digests import without_keys
 from emporium.ops.telemetry.tracing import Tracer, context_of
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import StartResponse, WSGIApplication, WSGIEnvironment
+    from opentelemetry.trace import Span
 
 TRACEPARENT: Final = "HTTP_TRACEPARENT"
 ROUTE: Final = "emporium.route"
@@ -57,9 +59,15 @@ def request_span(tracer: Tracer, environ: WSGIEnvironment) -> Iterator[Callable[
         if not known:
             span.set_attribute("http.request.method_original", method)
         span.set_attribute("url.scheme", environ["wsgi.url_scheme"])
-        span.set_attribute("url.path", quote(environ["PATH_INFO"], _IN_A_PATH, encoding="latin-1"))
+        _set_path(span, without_keys(environ["PATH_INFO"]))
         environ[TRACEPARENT] = context_of(span)
         yield responded
         if (route := environ.get(ROUTE)) is not None:
             span.update_name(f"{name} {route}")
             span.set_attribute("http.route", route)
+            if "<" not in route.replace("<item>", ""):  # the route has no place for a key
+                _set_path(span, environ["PATH_INFO"])
+
+
+def _set_path(span: Span, path: str) -> None:
+    span.set_attribute("url.path", quote(path, _IN_A_PATH, encoding="latin-1"))

@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Final
 from emporium.ops.errors import SettingsError
 from emporium.ops.lifecycle import PROCESS
 from emporium.ops.telemetry import logs
+from emporium.ops.telemetry._key_digests import without_keys
 from emporium.ops.telemetry.meanings import VERSION
 
 if TYPE_CHECKING:
@@ -78,7 +79,7 @@ class Tracer:
     def fail(self, span: Span, kind: str, description: str = "") -> None:
         """Mark a span as an error; `kind` is one of few words."""
         span.set_attribute("error.type", kind)
-        span.set_status(self._error, description or None)
+        span.set_status(self._error, without_keys(description) or None)
 
     @contextmanager
     def span(self, name: str, kind: str, parent: str, **attributes: str | int) -> Iterator[Span]:

@@ -11,8 +11,12 @@ from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanE
 from opentelemetry.trace import StatusCode
 from werkzeug.test import EnvironBuilder, run_wsgi_app
 
+from emporium.http._web.logged_keys import loggable
 from emporium.http._web.request_spans import ROUTE, RequestSpans
+from emporium.ops.errors import OutcomeUnknown
 from emporium.ops.telemetry.tracing import Tracer
+
+KEY = "the-key.of:an_order"
 
 
 def span_of(method: str, path: str, status: str, route: str = "") -> ReadableSpan:
@@ -63,3 +67,25 @@ def test_a_server_error_is_marked() -> None:
     assert span.status.status_code is StatusCode.ERROR
     assert span.attributes is not None
     assert span.attributes["error.type"] == "503"
+
+
+@pytest.mark.parametrize(
+    ("path", "route"),
+    [
+        ("/v1/purchases/{}", "/v1/purchases/<request_id>"),
+        ("/v1/orders/{}/cancel", "/v1/orders/<number>/cancel"),
+        ("/shop/v1/orders/1&request_id={}", ""),
+    ],
+)
+def test_a_path_has_only_the_digest_of_a_key(path: str, route: str) -> None:
+    """Also where the caller has put the key in the wrong place."""
+    attributes = span_of("GET", path.format(KEY), "200 OK", route).attributes or {}
+    assert attributes["url.path"] == path.format(loggable({}, KEY, 0))
+
+
+def test_an_error_has_only_the_digest_of_a_key() -> None:
+    """Its message becomes the span's status."""
+    with pytest.raises(OutcomeUnknown), Tracer(TracerProvider()).span("x", "client", "") as span:
+        raise OutcomeUnknown(KEY)
+    assert KEY not in span.to_json()
+    assert loggable({}, KEY, 0) in span.to_json()
