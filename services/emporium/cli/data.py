@@ -253,6 +253,7 @@ def backup_store(arguments: argparse.Namespace, console: Console) -> int:
     backup = store_backup.back_up(
         folder, store, path, lambda text: console.line(text, "yellow"), console.progress
     )
+    _audit.record(folder, "backed_up", to=arguments.file)
     console.line(
         f"{path}: {plural(backup.orders('catalog'), 'sale')} (catalog up to entry"
         f" {backup.catalog.index}), {plural(backup.orders('order'), 'order')} (order up to"

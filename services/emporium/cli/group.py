@@ -13,6 +13,7 @@ from emporium.admin._public_ports import PublicPorts
 from emporium.admin._recovery import force_new, new_group
 from emporium.admin.upgrade import Frontends
 from emporium.admin.voters import Group, VoterChangeError
+from emporium.cli import _audit
 from emporium.cli._selection.connection import frontends_of
 from emporium.cli._selection.options import Use, add_routes, declare, is_remote
 from emporium.cli._stored_data import data_of, description_of
@@ -167,6 +168,7 @@ def run_force_new(arguments: argparse.Namespace, console: Console) -> int:
         console.line("Nothing was changed. To proceed, run:", "bold")
         console.line(f"  {command.strip('`')}")
         return NOT_CONFIRMED
+    _audit.record(folder, "forced_new", group=role)  # first, since the run may be interrupted
     for line in place():
         console.line(f"  {line}")
     by_hand = isinstance(folder, StandaloneFolder)

@@ -193,3 +193,17 @@ def test_a_role_without_a_group(folder: StoreFolder) -> None:
     with pytest.raises(SystemExit) as caught:
         cli.main(["group", "force-new", "cache", "--data", str(folder.root)])
     assert caught.value.code == 2
+
+
+def test_a_backup_and_a_new_group_are_audited(
+    folder: StoreFolder, capsys: pytest.CaptureFixture[str], tmp_path: Path
+) -> None:
+    """The explanation alone is not."""
+    write_store(folder, logs_with(3))
+    folder.output.mkdir(exist_ok=True)
+    assert cli.main(["backup", str(tmp_path / "backup"), "--data", str(folder.root)]) == 0
+    lose(folder, "order-0", "order-2")
+    run(capsys, folder, "order")
+    run(capsys, folder, "order", ACCEPT)
+    cli.main(["logs", "--audit", "--data", str(folder.root)])
+    assert re.findall(r"message=(\w+)", capsys.readouterr().out) == ["backed_up", "forced_new"]
