@@ -23,7 +23,7 @@ def blueprint(own: ReplicaDependencies) -> Blueprint:
         query = ReadRows(**{name: _parse(name, text) for name, text in given.items()})
         page, _ = own.replica.ask(query, own.timeout_ms)
         if isinstance(page, RowPage) and page.rows:
-            audit.export(own.limits, after=query.after, rows=len(page.rows))
+            audit.export(own.limits, routine=len(page.rows), after=query.after, rows=len(page.rows))
         return web.raw_answer(msgspec.json.encode(page), 200, {"Cache-Control": "no-store"})
 
     return routes

@@ -219,6 +219,8 @@ def check_route(rules, endpoint, method, template, policy):
     for (name, token, key), (number, order_key), (body, slow) in product(callers, orders, bodies):
         rank = RANKS["operator"] if rules.faults else RANKS.get(name, 0)
         expected = expected_status(rules, policy, rank, key, order_key)
+        if token and not rank and (body is CART or template.startswith("/v1/purchases/")):
+            expected = 401  # an invalid token with a secret key
         path = template.format(n=number) + "?unknown=1" * (policy in ("manage", "operator"))
         sent = uuid.uuid4().hex if policy == "purchase" and (expected == 200 or not key) else key
         status, text = send(endpoint, method, path, body, token, sent, slow=slow)

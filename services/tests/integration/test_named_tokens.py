@@ -155,11 +155,64 @@ def test_unusual_requests_hide_and_leak_nothing(store):
     new = store.send(till, "POST", "/v1/orders", cart | {"replaces": number}).json()
     for _ in range(2):
         assert store.send(
-            "revoked", "POST", f"/v1/orders/{new['number']}/cancel", key=new["request_id"]
+            "", "POST", f"/v1/orders/{new['number']}/cancel", key=new["request_id"]
         ).ok
     assert len(store.audit(name="anonymous", order=str(new["number"]), outcome="ok")) == 1
     exported, replaced = store.audit(name="till")
     assert exported["order"] == replaced["field.replaces"] == str(number)
+
+
+def hold(store, **fields):
+    """A new hold, placed with the operator token."""
+    token = store.cluster.operator_token()
+    store.send(token, "POST", "/v1/items", {"item": "held", "price": 1, "stock": 99})
+    cart = {"item": "held", "quantity": 1, "customer": CUSTOMER, "hold_seconds": 600}
+    return store.send(token, "POST", "/v1/orders", cart | fields).json()
+
+
+def test_a_key_does_not_help_a_revoked_token(store):
+    """The log names its former holder, once per route."""
+    token, order = store.add("former", "manage"), hold(store)
+    store.cli("token", "revoke", "former")
+    eventually(lambda: store.audit(holder="former", message="revoked", role="frontend"), "applied")
+    path, key = f"/v1/orders/{order['number']}", order["request_id"]
+    routes = [("GET", path), ("GET", f"/v1/purchases/{key}")]
+    routes += [("POST", f"{path}/{verb}") for verb in ("confirm", "cancel")]
+    assert {store.send(token, *each, key=key).status_code for each in routes * 3} == {401}
+    assert len(store.audit(name="former", message="denied")) == len(routes)
+    url = f"http://{store.frontend.address}{path}?request_id={key}"
+    assert requests.get(url, auth=("proxy", "password"), timeout=25).json()["state"] == "held"
+    assert key not in store.cli("logs", "--audit")
+
+
+@pytest.mark.parametrize("verb", ["confirm", "cancel"])
+def test_a_write_by_key_alone_has_one_line(store, verb):
+    """Wrong keys and repetitions add none."""
+    order, before = hold(store), len(store.audit(method="POST"))
+    path, keys = f"/v1/orders/{order['number']}/{verb}", ("w" * 16, *[order["request_id"]] * 2)
+    assert [store.send("", "POST", path, key=key).status_code for key in keys] == [401, 200, 200]
+    (line,) = store.audit(method="POST")[before:]
+    assert (line["name"], line["order"]) == ("anonymous", str(order["number"]))
+
+
+@pytest.mark.parametrize(("customer", "changed"), [(CUSTOMER, "no"), ("heir", "yes")])
+def test_a_transfer_differs_from_other_replacements(store, customer, changed):
+    """Both requests name a customer."""
+    new = hold(store, replaces=hold(store)["number"], customer=customer)
+    assert store.audit(order=str(new["number"]), customer_changed=changed)
+
+
+def test_only_a_backends_bulk_reads_have_a_line_each(store):
+    """Of its routine reads, only the first on each route has a line at once."""
+    token, number = store.add("backend", "sell"), hold(store)["number"]
+    for path in (f"/{number}", f"?customer={CUSTOMER}", "?customer=nobody", "") * 3:
+        assert store.send(token, "GET", f"/v1/orders{path}").ok
+    assert len(store.audit(name="backend")) == 2 + 3
+
+
+def test_a_frontend_records_its_shared_tokens(store):
+    """This is its first start."""
+    assert store.audit(message="loaded", holder="sell")
 
 
 def test_no_line_is_sampled_and_queued_writes_count_once(store):

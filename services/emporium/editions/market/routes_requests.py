@@ -19,7 +19,7 @@ from emporium.contracts.order_requests import (
     PurchaseRefused,
 )
 from emporium.editions.market.dialects import ORDER, Dialect, Reply, with_lines
-from emporium.http._web import request_ids, web
+from emporium.http._web import access, request_ids, web
 from emporium.http._web.nulls import without_nulls
 from emporium.http._web.web import JSON, KEY_HEADER
 from emporium.ops import errors
@@ -139,7 +139,9 @@ def purchased(
 
 def order_found(forms: Dialect, limits: web.Limits, answer: object, shown: str) -> Response:
     """The answer to the question for an order by a caller who has `shown` this request id. Raises
-    NotServing."""
+    NotServing, Unauthorized."""
+    if shown and limits.orders_private:
+        access.reject_invalid_token(limits)
     match answer:
         case OrderFound(sale=sale) if request_ids.may_read(limits, shown, sale.request_id):
             return reply((200, with_lines(forms.order(sale), sale)))

@@ -12,6 +12,7 @@ paths:
         - $ref: "#/components/parameters/MaybeIdempotencyKey"
       responses: &found
         "200": {$ref: "#/components/responses/OrderShown"}
+        "401": {$ref: "#/components/responses/RefusedToOthers"}
         "404": &wrong {$ref: "#/components/responses/Error"}
         "503": &busy {$ref: "#/components/responses/RefusedForNow"}
     post: &place

@@ -194,8 +194,8 @@ def _orders() -> Document:
         description=f"{_OPEN_TEXT}\n\n{_REPLACES_TEXT}",
     )
     page = answers({200: body("At most `limit` orders", "OrderPage")}, 401, 409)
-    found = answers({200: body("The order", "Order")}, 404)
-    asked = answers({200: body("The outcome", "PurchaseState")})
+    found = answers({200: body("The order", "Order")}, 401, 404)
+    asked = answers({200: body("The outcome", "PurchaseState")}, 401)
     return {
         "/v1/orders": {
             "post": place,

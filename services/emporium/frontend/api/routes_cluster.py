@@ -9,7 +9,7 @@ from emporium.frontend.api import cluster_document
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.api.responses import Access
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.http._web import web
+from emporium.http._web import audit, web
 from emporium.http._web.access import caller, caller_token
 from emporium.http._web.current import header
 from emporium.http._web.loop_routes import async_route
@@ -44,6 +44,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     def show_access() -> Response:
         web.parameters()
         token, name = caller_token(dependencies.limits), caller(dependencies.limits).name
+        audit.denied()
         return web.answer(Access(token or None, name or None), 200, NO_STORE)
 
     @routes.get("/v1/cluster/events")

@@ -53,8 +53,10 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         with access.required_throughout(limits, access.READ):
             cursor, wait_ms = parse_query(web.parameters(AFTER.name, WAIT.name))
             page = await feed.respond(cursor, wait_ms)
-        if b'"customer":"' in page:  # encoded once for all polls
-            audit.export(limits, after=cursor.position)
+        if records := page.count(b'"customer":"'):  # encoded once for all polls
+            audit.export(
+                limits, routine=records if cursor.position else None, after=cursor.position
+            )
         return encoded_reply(page, NO_STORE)
 
     return routes

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import partial
 from typing import Any, Literal
 
@@ -114,13 +115,18 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         request_id = id_of(header(KEY_HEADER))
         body = write_requests.batch_document(limits, "lines", *FIELDS)
         purchase = purchase_of(request_id, body, dependencies.edition.sides)
-        if "replaces" in body:  # an order's key must not extend its own hold
+        has_secret_key = limits.keys_private or isinstance(purchase, PlaceOrder)
+        if has_secret_key and not limits.ordering_needs_token:  # a retry reads the order by its key
+            access.reject_invalid_token(limits)
+        if replaces := "replaces" in body:  # an order's key must not extend its own hold
             access.require(limits, access.SELL)
             audit.begin_write(limits, cancels=True)
         del body  # thousands of requests may wait below
         web.allow_purchase(limits, purchase.request_id)
         order, repeated, headers = await _place(dependencies, purchase, started)
         public_keys.note_outcome(limits, order, repeated=repeated)
+        if replaces and not repeated and isinstance(purchase, PlaceOrder):
+            audit.note("ok", customer_changed=await _customer_changed(orders, purchase))
         encoded = documents.encode_struct(order_of(order))
         return encoded_reply(encoded, headers, 200 if repeated else 201)
 
@@ -134,13 +140,21 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     async def cancel_order(number: str) -> Reply:
         return await _settle_route(dependencies, number, CANCELLED)
 
+    _add_reads(routes, dependencies, orders)
+    return routes
+
+
+def _add_reads(routes: Blueprint, dependencies: FrontendDependencies, orders: OrderReader) -> None:
+    limits = dependencies.limits
+
     @routes.get("/v1/orders/<number>")
     @async_route
     async def get_order(number: str) -> Reply:
         query = web.parameters("request_id", "read")
         wanted = fields.ORDER_NUMBER.parse(number)
         level = fields.READ.read(query)
-        key = request_ids.given(query)
+        if key := request_ids.given(query):
+            access.reject_invalid_token(limits)
         async with single_permit():
             sale = await orders.find(wanted, level)
             if sale is None or not request_ids.may_read(limits, key, sale.request_id):
@@ -150,7 +164,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         viewer = Viewer.current(limits, key)
         order = viewer.view(sale)
         if order.customer and not viewer.owns(sale):
-            audit.export(limits, order=wanted)
+            audit.export(limits, routine=1, order=wanted)
         return json_reply(order, 200, NO_STORE)
 
     @routes.get("/v1/orders")
@@ -164,12 +178,14 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             page = await lister.oldest(after, limit, level)
         viewer = Viewer.current(limits)
         listed = [viewer.view(sale) for sale in page.orders]
-        audit.export_orders(limits, [order.number for order in listed])
+        of_customer = bool(query.get(fields.CUSTOMER.name))
+        audit.export_orders(limits, [order.number for order in listed], of_customer=of_customer)
         return json_reply(responses.OrderPage(listed, page.watermark, page.next), 200, NO_STORE)
 
     @routes.get("/v1/purchases/<request_id>")
     @async_route
     async def find_purchase(request_id: str) -> Reply:
+        access.reject_invalid_token(limits)
         web.parameters()
         wanted = fields.KEY_IN_PATH.parse(request_id)
         found = await dependencies.reader.ask_async(ORDER, FindPurchase(wanted), LINEARIZABLE)
@@ -179,8 +195,6 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             wanted, found.state, found.number or UNSET, found.reason or UNSET
         )
         return json_reply(state, 200, NO_STORE)
-
-    return routes
 
 
 def place(
@@ -220,6 +234,17 @@ async def _place(
     return order, repeated, headers
 
 
+async def _customer_changed(orders: OrderReader, cart: PlaceOrder) -> str:
+    """Whether a replacement was a transfer. It has succeeded, so a failed read is no error."""
+    if not (cart.customer and (number := later_of(cart).replaces)):
+        return "no"
+    with suppress(errors.EmporiumError):
+        async with single_permit():
+            if old := await orders.find(number, recent=True):
+                return "no" if order_of(old).customer == cart.customer else "yes"
+    return "unknown"
+
+
 async def _settle_route(
     dependencies: FrontendDependencies, number: str, state: Literal["confirmed", "cancelled"]
 ) -> Reply:
@@ -236,6 +261,8 @@ async def _settle_route(
                     change.request_id, change.number, state, if_state=required
                 )
     viewer = Viewer.current(dependencies.limits, key, proof)
+    if viewer.scope < access.SELL:
+        access.reject_invalid_token(dependencies.limits)
     await next_pass()
     result, timings = await _settle(dependencies, viewer, change, proof)
     headers = write_headers(timings, dependencies.clock.now_ms() - started)
@@ -243,9 +270,9 @@ async def _settle_route(
     if result.repeated:
         audit.note("unchanged")
         if order.customer and not viewer.owns(result.order):
-            audit.export(dependencies.limits, order=order.number)
-    elif state == CANCELLED:
-        audit.cancelled_with_key(dependencies.limits)
+            audit.export(dependencies.limits, routine=1, order=order.number)
+    elif viewer.scope < access.SELL:
+        audit.written_with_key(dependencies.limits)
     headers["Emporium-Changed"] = "false" if result.repeated else "true"
     return encoded_reply(documents.encode_struct(order), headers)
 
@@ -268,8 +295,9 @@ async def _settle(
             raise _key_error(change.number, authorized=viewer.scope >= access.SELL)
         raise errors.NotFound(f"order {change.number} does not exist")
     if not isinstance(outcome, OrderResult):
-        if change.state == CANCELLED:
-            audit.cancelled_with_key(dependencies.limits)
+        if viewer.scope < access.SELL:
+            verified = not isinstance(change, KeyedConfirmation)
+            audit.written_with_key(dependencies.limits, verified=verified)
         detail = f"the outcome for order {change.number} is unknown; repeat the request"
         raise errors.OutcomeUnknown(change.request_id, detail)
     order = outcome.order

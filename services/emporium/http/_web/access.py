@@ -42,6 +42,7 @@ OPERATOR: Final = Scope.OPERATOR
 _CHECKED: Final = "emporium.token"  # in a request's environment
 _SHARED: Final = {role: Holder(role, role) for role in ROLES}
 _NOBODY: Final = Holder("", "")
+_INVALID: Final = Holder(ANONYMOUS, "")
 _ANYBODY: Final = Holder(ANONYMOUS, "operator")
 _ACCEPTED: Final = {
     READ: "read, sell, manage or operator",
@@ -68,9 +69,14 @@ def token_of(limits: Limits, authorization: str | None) -> str:
     return "operator" if limits.faults else _holder_of(limits, authorization).role
 
 
-def _holder_of(limits: Limits, authorization: str | None) -> Holder:
+def _bearer(authorization: str | None) -> str:
+    """Empty for another scheme, such as the Basic credentials that a proxy passes on."""
     scheme, _, token = (authorization or "").partition(" ")
-    if scheme.lower() == "bearer" and (token := token.strip()):
+    return token.strip() if scheme.lower() == "bearer" else ""
+
+
+def _holder_of(limits: Limits, authorization: str | None) -> Holder:
+    if token := _bearer(authorization):
         given = token.encode()
         for role, expected in (
             ("read", limits.read_token),
@@ -117,6 +123,22 @@ def require(limits: Limits, scope: Scope) -> None:
     """Raises Unauthorized unless the current request has `scope`."""
     if not has(limits, scope):
         raise _unauthorized("this route", scope)
+
+
+def invalid_token(environ: WSGIEnvironment) -> tuple[Limits, Holder] | None:
+    """If `caller` has found a request's token invalid, its limits and the token's former holder."""
+    limits, holder = environ.get(_CHECKED, (None, None))
+    if holder is not _NOBODY or not (token := _bearer(environ.get("HTTP_AUTHORIZATION"))):
+        return None
+    revoked = limits.named.revoked if limits.named else {}
+    return limits, revoked.get(digest_of(token), _INVALID)
+
+
+def reject_invalid_token(limits: Limits) -> None:
+    """For routes that accept an order's key instead of a token. Raises Unauthorized."""
+    environ = current_request().environ
+    if caller(limits, environ) is _NOBODY and _bearer(environ.get("HTTP_AUTHORIZATION")):
+        raise errors.OrderKeyRequired("the bearer token is invalid or has been revoked")
 
 
 @contextmanager

@@ -1,7 +1,7 @@
 """Decides which requests enter the audit log, and with which outcome.
 
 A write is recorded before its route runs, so that a crash cannot hide it, and again with its
-outcome. An export is recorded before it is sent.
+outcome. An export is recorded before it is sent. Routine reads and invalid tokens are summed.
 """
 
 from __future__ import annotations
@@ -11,13 +11,14 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
-from emporium.http._web import access, audit_fields, logged_keys
+from emporium.http._web import access, audit_fields
 from emporium.http._web.current import current_request
 from emporium.http._web.limits import Limits
 from emporium.http._web.request_spans import ROUTE
 from emporium.ops import errors
 from emporium.ops.config._named_tokens import ANONYMOUS, Holder
 from emporium.ops.telemetry._audit_log import FINISHED, STARTED, AuditLog
+from emporium.ops.telemetry._key_digests import key_digest
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIEnvironment
@@ -25,6 +26,8 @@ if TYPE_CHECKING:
 LIMITS: Final = "emporium.limits"
 """The key of an app's `Limits` in its extensions."""
 _WRITE: Final = "emporium.audited_write"  # in a request's environment
+_STAFF: Final = ("manage", "operator")
+_UNWRITABLE: Final = "the audit log cannot be written"
 _SELLING: Final = frozenset(
     {"/v1/orders", "/v1/orders/<number>/confirm", "/buy", "/buy/<number>"}
     | {"/order", "/orders", "/orders/", "/orders/<number_or_name>"}
@@ -50,22 +53,35 @@ def begin_write(limits: Limits, *, cancels: bool = False) -> None:
         return
     common = {"request": secrets.token_hex(8), **audit_fields.origin(environ, holder)}
     if key := environ.get("HTTP_IDEMPOTENCY_KEY"):
-        common["key_digest"] = logged_keys.loggable({}, key, 0)
-    is_staff = access.caller_token(limits, environ) in ("manage", "operator")
+        common["key_digest"] = key_digest(key)
+    is_staff = access.caller_token(limits, environ) in _STAFF
     subjects = audit_fields.subjects(environ, with_fields=is_staff or cancels)
     write = _Write(limits.audit, [common | each for each in subjects])
     _record(write.log, STARTED, [each | {"outcome": "unknown"} for each in write.lines])
     environ[_WRITE] = write
 
 
-def cancelled_with_key(limits: Limits) -> None:
-    """Record a cancellation that needed no token. It has no line before it runs, and none if it
-    changes nothing, since anyone with an order could otherwise fill the log."""
+def written_with_key(limits: Limits, *, verified: bool = True) -> None:
+    """Record a write that needed no token. It has no line before it runs, and none if it changes
+    nothing, since anyone could otherwise fill the log. For the same reason, unknown outcomes are
+    summed unless the key was `verified`."""
     environ = current_request().environ
     if limits.audit and _WRITE not in environ:
         (subject,) = audit_fields.subjects(environ, with_fields=False)
-        origin = audit_fields.origin(environ, Holder(ANONYMOUS, ""))
-        environ[_WRITE] = _Write(limits.audit, [origin | subject])
+        line = audit_fields.origin(environ, Holder(ANONYMOUS, "")) | subject
+        if verified:
+            environ[_WRITE] = _Write(limits.audit, [line])
+        else:
+            limits.audit.count(FINISHED, line | {"outcome": "unknown"})
+
+
+def denied() -> None:
+    """Count the current request if its token was found invalid."""
+    environ = current_request().environ
+    if found := access.invalid_token(environ):
+        limits, holder = found
+        if limits.audit:
+            limits.audit.count("denied", audit_fields.origin(environ, holder))
 
 
 def note(outcome: str, **result: object) -> None:
@@ -88,20 +104,26 @@ def requeue_write(environ: WSGIEnvironment) -> None:
         write.log.write(FINISHED, (each | {"outcome": "queued"} for each in write.lines))
 
 
-def export(limits: Limits, **extent: object) -> None:
-    """Record that the current response has customer ids. Raises NotServing."""
+def export(limits: Limits, *, routine: int | None = None, **extent: object) -> None:
+    """Record that the current response has customer ids. For a read that programs make all day,
+    `routine` is its number of records, which is summed unless staff read them. Raises NotServing.
+    """
     environ = current_request().environ
     if limits.audit and _WRITE not in environ:
-        origin = audit_fields.origin(environ, access.caller(limits, environ))
-        _record(limits.audit, "exported", [origin | extent | {"outcome": "ok"}])
+        holder = access.caller(limits, environ)
+        line = audit_fields.origin(environ, holder) | {"outcome": "ok"}
+        if routine is None or (holder.role in _STAFF and holder.name != ANONYMOUS):
+            _record(limits.audit, "exported", [line | extent])
+        elif routine and not limits.audit.count("exported", line, routine, **extent):
+            raise errors.NotServing(_UNWRITABLE)
 
 
-def export_orders(limits: Limits, numbers: list[int]) -> None:
+def export_orders(limits: Limits, numbers: list[int], *, of_customer: bool = False) -> None:
     """`export` for a page of orders."""
     span = {"first": min(numbers), "last": max(numbers)} if numbers else {}
-    export(limits, orders=len(numbers), **span)
+    export(limits, routine=len(numbers) if of_customer else None, orders=len(numbers), **span)
 
 
 def _record(log: AuditLog, message: str, lines: list[dict[str, object]]) -> None:
     if not log.write(message, lines):
-        raise errors.NotServing("the audit log cannot be written")
+        raise errors.NotServing(_UNWRITABLE)

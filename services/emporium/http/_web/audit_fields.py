@@ -42,7 +42,7 @@ def origin(environ: WSGIEnvironment, holder: Holder) -> dict[str, object]:
         "address": environ.get("REMOTE_ADDR") or "-",
         **({"forwarded_for": forwarded} if _ADDRESSES.fullmatch(forwarded) else {}),
         "method": environ["REQUEST_METHOD"],
-        "route": environ[ROUTE],
+        "route": environ.get(ROUTE, "other"),
     }
 
 

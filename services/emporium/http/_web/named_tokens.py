@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Final
 
 from emporium.http._web.long_polls import LongPoll
 from emporium.ops._watched_files import WatchedFiles
@@ -10,6 +11,8 @@ from emporium.ops.config import _named_tokens
 from emporium.ops.config._named_tokens import RELOAD_MS, Holder
 from emporium.ops.telemetry._audit_log import AuditLog
 from emporium.ops.ticker import Ticker
+
+_MAX_REVOKED: Final = 1_000
 
 
 class NamedTokens:
@@ -20,6 +23,7 @@ class NamedTokens:
         self._path, self._audit = Path(path), audit
         self._polls: dict[LongPoll, Holder] = {}
         self.holders: dict[str, Holder] = {}
+        self.revoked: dict[str, Holder] = {}  # the latest, to name them in the audit log
         self._file = WatchedFiles(_named_tokens.FILE_NAME, [path], self._load, self.holders)
         self.ticker = Ticker("tokens", self.reload)
 
@@ -47,7 +51,9 @@ class NamedTokens:
         text = _named_tokens.read_text(self._path)
         valid, problem = _named_tokens.parse(text)
         kept = self.holders.keys() & _named_tokens.digests_in(text)
-        self.holders = {digest: self.holders[digest] for digest in kept} | valid
+        holders = {digest: self.holders[digest] for digest in kept} | valid
+        gone = [each for each in (self.revoked | self.holders).items() if each[0] not in holders]
+        self.revoked, self.holders = dict(gone[-_MAX_REVOKED:]), holders
         if problem:
             raise ValueError(problem)
         return self.holders

@@ -33,6 +33,8 @@ def reply_to(error: Exception) -> Reply:
         return problem_reply(errors.EmporiumError("an internal error occurred; see the server log"))
     if error.status == HTTPStatus.INTERNAL_SERVER_ERROR:
         _log.error("a request failed", exc_info=error)
+    elif error.status == HTTPStatus.UNAUTHORIZED:
+        audit.denied()
     audit.note("rejected" if error.definite else "unknown", error=error.slug)
     return problem_reply(error)
 

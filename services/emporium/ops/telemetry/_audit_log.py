@@ -7,6 +7,7 @@ import logging
 import re
 import sys
 import threading
+from collections import Counter
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Final
@@ -19,6 +20,11 @@ FINISHED: Final = "finished"
 LINE: Final = re.compile(
     r"time=\S+ level=info role=\w+ id=\d+ trace_id=- logger=audit message=(\w+)(?: request=(\w+))?"
 )
+SUM_MS: Final = 600_000.0
+MAX_SUMS: Final = 32
+"""For each message and name. Further events share a sum that has only the name."""
+BULK_RECORDS: Final = 1_000
+_Fields = tuple[tuple[str, object], ...]
 _log = logs.logger("web")
 
 
@@ -27,9 +33,42 @@ class AuditLog:
 
     def __init__(self, role: str, replica: int, output_dir: str) -> None:
         """Lines go to a file in `output_dir`, or without one to standard error."""
-        self._path = Path(output_dir, DIRECTORY, f"{role}-{replica}.log") if output_dir else None
+        self.path = Path(output_dir, DIRECTORY, f"{role}-{replica}.log") if output_dir else None
         self._format = logs.LineFormatter(role, replica).format
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()
+        self._sums: dict[tuple[str, object], dict[_Fields, Counter[str]]] = {}
+
+    def count(
+        self, message: str, fields: Mapping[str, object], records: int = 0, **details: object
+    ) -> bool:
+        """Like `write`, for a frequent event. The first with these `fields` is written at once,
+        with its `details`. Later events are summed until `flush`, or up to `BULK_RECORDS`."""
+        name, kind = fields["name"], tuple(fields.items())
+        amounts = +Counter(requests=1, records=records)
+        with self._lock:
+            sums = self._sums.setdefault((message, name), {})
+            if kind not in sums and len(sums) >= MAX_SUMS:
+                kind = (("name", name),)
+            if kind not in sums:
+                line = {**fields, **details, **amounts}
+            elif (total := sums[kind] + amounts)["records"] >= BULK_RECORDS:
+                line = {**dict(kind), **total}
+            else:
+                sums[kind] = total
+                return True
+            if written := self.write(message, [line]):
+                sums[kind] = Counter()
+            return written
+
+    def flush(self) -> float:
+        """Write the sums, and forget those without events. Returns the time until the next call."""
+        with self._lock:
+            for (message, name), sums in list(self._sums.items()):
+                if not (active := [kind for kind, total in sums.items() if total]):
+                    del self._sums[message, name]
+                elif self.write(message, ({**dict(kind), **sums[kind]} for kind in active)):
+                    self._sums[message, name] = {kind: Counter() for kind in active}
+        return SUM_MS
 
     def write(self, message: str, lines: Iterable[Mapping[str, object]]) -> bool:
         """Hand the lines to the operating system, and return whether it took them."""
@@ -38,9 +77,9 @@ class AuditLog:
             records = (logging.makeLogRecord({**record, "fields": each}) for each in lines)
             text = "".join(f"{self._format(each)}\n" for each in records)
         with self._lock:
-            if self._path:
+            if self.path:
                 try:
-                    _append(self._path, text)
+                    _append(self.path, text)
                 except OSError as error:
                     _log.error("cannot write the audit file, so its lines follow here: %s", error)
                 else:

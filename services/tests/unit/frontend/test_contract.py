@@ -126,8 +126,10 @@ def everything_that_the_app_promises(edition: str) -> None:
     ask(plain.client, "placeOrder", json=PURCHASE | {"quantity": 2})
     ask(plain.client, "placeOrder", json=PURCHASE | {"quantity": 9}, headers=OTHER_KEY)
     ask(plain.client, "changeItem", json={"restock": -9})
-    ask(make_frontend(edition=edition, private=True).client, "showLedger", operator=False)
-    ask(make_frontend(edition=edition, private=True).client, "showAudit", operator=False)
+    private = make_frontend(edition=edition, private=True)
+    for name in names:
+        if name.startswith(("showLedger", "showAudit", "getOrder", "findPurchase")):
+            ask(private.client, name, headers={"Authorization": "Bearer revoked"})
     ask(plain.client, "changeFaults", json={"action": "kill", "target": "order-2"})
     ask(plain.client, "chooseLeader", json={"id": 1})
     for name in ("changeLoad", "playScenario"):

@@ -42,3 +42,23 @@ def test_retries_do_not_use_up_the_purchase_rate() -> None:
     """They are served above the rate, too; a rejected key earns no free retry."""
     shop = make_frontend(purchases=2)
     assert [buy(shop, key) for key in "aaabcca"] == [201, 200, 200, 201, 429, 429, 200]
+
+
+@pytest.mark.parametrize("path", ["/orders/1", "/orders?order_number=1", "/v1/orders/1"])
+def test_an_invalid_token_cannot_read_with_a_key(path: str) -> None:
+    """The response does not depend on whether the order exists."""
+    client = make_frontend(private=True, edition="toys").client
+    for scheme, status in (("Bearer", 401), ("Basic", 404)):
+        headers = {"Authorization": f"{scheme} stale", "Idempotency-Key": "k" * 16}
+        assert client.get(path, headers=headers).status_code == status
+
+
+@pytest.mark.parametrize(("more", "status"), [({}, 201), ({"hold_seconds": 60}, 401)])
+def test_open_ordering_rejects_an_invalid_token_if_the_key_is_secret(
+    more: dict[str, int], status: int
+) -> None:
+    """Its caller could not confirm the hold."""
+    headers = {"Authorization": "Bearer stale", "Idempotency-Key": "k" * 16}
+    body = {"item": "1", "quantity": 1} | more
+    response = make_frontend().client.post("/v1/orders", json=body, headers=headers)
+    assert response.status_code == status

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
@@ -10,13 +11,13 @@ import pytest
 from emporium.admin._token_stores import TokenFile
 from emporium.cli.main import main
 from emporium.frontend.api import fields
-from emporium.http._web import audit_fields
+from emporium.http._web import audit_fields, shared_tokens
 from emporium.http._web.application import make_app
 from emporium.http._web.limits import Limits
 from emporium.http._web.named_tokens import NamedTokens
 from emporium.http._web.validation import field_names
 from emporium.ops import _watched_files
-from emporium.ops.telemetry._audit_log import LINE, AuditLog
+from emporium.ops.telemetry._audit_log import BULK_RECORDS, LINE, MAX_SUMS, AuditLog
 
 ANN, BOB = f"ann manage {'a' * 64}\n", f"bob read {'b' * 64}\n"
 
@@ -172,3 +173,38 @@ def test_a_write_that_cannot_be_logged_is_refused(path, capsys, monkeypatch):
     with path.open() as unwritable, monkeypatch.context() as patch:
         patch.setattr(sys, "stderr", unwritable)
         assert (client.post("/w", headers=headers).status_code, writes) == (503, [1])
+
+
+def values(log, field):
+    """A field of every line that has it."""
+    return re.findall(rf" {field}=(\S+)", log.path.read_text())
+
+
+def test_many_addresses_neither_fill_the_log_nor_hide_a_name(tmp_path):
+    """Every request is counted, and a quiet period frees the table."""
+    log = AuditLog("x", 0, str(tmp_path))
+    for address in range(500):
+        log.count("denied", {"name": "anonymous", "address": address})
+    log.count("denied", {"name": "ann", "address": 1})
+    assert values(log, "name") == ["anonymous"] * (MAX_SUMS + 1) + ["ann"]
+    log.flush()
+    assert sum(map(int, values(log, "requests"))) == 501
+    log.count("denied", {"name": "anonymous", "address": "new"})
+    assert values(log, "address")[-1] == "new"
+
+
+def test_small_reads_that_add_up_to_a_bulk_read_are_written_at_once(tmp_path):
+    """A crash must not hide them."""
+    log = AuditLog("x", 0, str(tmp_path))
+    for _ in range(BULK_RECORDS + 5):
+        log.count("exported", {"name": "web"}, 1)
+    assert values(log, "records") == ["1", str(BULK_RECORDS)]
+
+
+def test_only_a_changed_shared_token_has_another_line(tmp_path):
+    """A restart alone adds none."""
+    log = AuditLog("x", 0, str(tmp_path))
+    for sell in (["old-secret"], ["old-secret"], ["new-secret", "old-secret"], []):
+        shared_tokens.record(log, {"read": ["same-secret"], "sell": sell})
+    assert values(log, "message=changed holder") == ["sell", "sell"]
+    assert not any("secret" in each.read_text() for each in log.path.parent.iterdir())

@@ -63,6 +63,7 @@ export async function send(purchase) {
   } catch (error) {
     if (rejectsKey(error, key, item)) return { state: "refused", rejection: rejectionOf(error.problem) };
     if (purchase.lines && isProblem(error, "feature-not-enabled")) return withoutCart(purchase);
+    if (error.state === "token-invalid") throw error; // the next attempt has no token
     // The key stays open, because an earlier attempt may have bought.
     if (PERMANENT.includes(error.problem?.status) && mayOrder()) return { blocked: error.message };
     throw error;
