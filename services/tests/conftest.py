@@ -12,6 +12,9 @@ import pytest
 from hypothesis import settings as hypothesis_settings
 from werkzeug.routing import Rule
 
+# The entry point is missing where the package is only on the path.
+from emporium._testing.plugin import emporium_store  # noqa: F401
+
 TESTS = Path(__file__).parent
 MARK_OF_FOLDER = {"integration": "local", "simulation": "simulation"}
 

@@ -16,7 +16,7 @@ import subprocess
 import sys
 import threading
 import weakref
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
@@ -92,12 +92,12 @@ class Fork:
 class ForkServer:
     """A running fork server."""
 
-    def __init__(self, inherited: Mapping[str, str]) -> None:
+    def __init__(self, inherited: Mapping[str, str], command: Sequence[str] = ()) -> None:
         """Start it in this environment. Raises OSError."""
         self._requests, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
         with theirs:
             self._process = subprocess.Popen(
-                COMMAND,
+                command or COMMAND,
                 stdin=theirs.fileno(),
                 stdout=subprocess.DEVNULL,
                 stderr=subprocess.DEVNULL,  # the executed role will report the same error
@@ -134,20 +134,20 @@ class ForkServer:
         self._process.wait()
 
 
-_servers: dict[frozenset[tuple[str, str]], ForkServer] = {}
+_servers: dict[object, ForkServer] = {}
 _mutex = threading.Lock()
 
 
-def server_for(environ: Mapping[str, str]) -> ForkServer | None:
+def server_for(environ: Mapping[str, str], command: Sequence[str] = ()) -> ForkServer | None:
     """A ready server for processes whose environment differs from this one only in its settings.
     None if there can be no such server."""
     if not processes.LINUX:  # the system libraries of macOS do not support a fork without exec
         return None
     inherited = {name: text for name, text in environ.items() if not name.startswith(PREFIX)}
-    key = frozenset(inherited.items())
+    key = (frozenset(inherited.items()), *command)
     with _mutex, contextlib.suppress(OSError):
         if key not in _servers:
-            _servers[key] = ForkServer(inherited)
+            _servers[key] = ForkServer(inherited, command)
         if _servers[key].ready():
             return _servers[key]
         _servers.pop(key).close()

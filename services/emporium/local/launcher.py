@@ -301,13 +301,14 @@ class Launcher:
         add_event(self.folder.events_file, "start", endpoint.name)
         return key
 
-    def start_all(self, *, fork: bool = False) -> None:
+    def start_all(self, *, fork: bool = False, fork_command: Sequence[str] = ()) -> None:
         """Start every process of the plan, after `prepare`. With `fork`, they share their imports
         where possible. A process that starts later is executed, so that it runs the code that is
-        installed then."""
+        installed then. A custom `command` forks only from its own server, `fork_command`."""
         forks = None
-        if fork and self.command == (sys.executable, "-m", _SERVE_MODULE) and self.plan.endpoints:
-            forks = _forks.server_for(self.environment(self.plan.endpoints[0]))
+        can_fork = fork_command or self.command == (sys.executable, "-m", _SERVE_MODULE)
+        if fork and can_fork and self.plan.endpoints:
+            forks = _forks.server_for(self.environment(self.plan.endpoints[0]), fork_command)
         for endpoint in self.plan.endpoints:
             if forks is None:
                 self.start(endpoint.name)

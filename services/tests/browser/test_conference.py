@@ -38,7 +38,7 @@ def backend(store: RunningStore, tmp_path: Path) -> Iterator[TicketShop]:
     """The guide's backend."""
     urls = [each.rstrip("/") for each in store.addresses]
     cluster = SimpleNamespace(frontends=lambda: urls, folder=StoreFolder(store.data))
-    with TicketShop(cluster, tmp_path) as shop:
+    with TicketShop.replicated(cluster, tmp_path) as shop:
         shop.start()
         yield shop
 

@@ -19,7 +19,7 @@ def test_every_buyer_is_refunded_once_despite_failovers(tmp_path, monkeypatch, c
     with (
         LocalCluster.fresh(counts, edition="shop", cache_mode="off", faults=False) as cluster,
         Client(cluster.frontends(), token=cluster.operator_token(), deadline_s=120) as store,
-        TicketShop(cluster, tmp_path) as shop,
+        TicketShop.replicated(cluster, tmp_path) as shop,
     ):
         store.create_item("hall", price=0, capacity=9)
         for item, price in ("show", 3000), ("talk", 500):

@@ -63,7 +63,7 @@ def store(cluster):
 def shop(cluster, tmp_path, monkeypatch):
     """The backend, not yet started, and the fake."""
     monkeypatch.setenv("no_proxy", "127.0.0.1")
-    with TicketShop(cluster, tmp_path) as made:
+    with TicketShop.replicated(cluster, tmp_path) as made:
         yield made
 
 

@@ -3,36 +3,34 @@
 import pytest
 
 from emporium import Client, Refused
-from emporium.lab.cluster.local import LocalCluster
+from emporium.testing import TemporaryStore
 from tests.support.ticket_shop import TicketShop, tickets
-from tests.support.waiting import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 
 @pytest.fixture
-def cluster():
-    """A small shop that shows euros."""
-    counts, settings = {"frontend": 1, "catalog": 1, "order": 1}, (("CURRENCY", "€"),)
-    with LocalCluster.fresh(counts, edition="shop", cache_mode="off", settings=settings) as made:
+def emporium_store():
+    """A shop that shows euros."""
+    with TemporaryStore(settings={"EMPORIUM_CURRENCY": "€"}) as made:
         yield made
 
 
 @pytest.fixture
-def store(cluster):
-    """The operator's client. Staff have left the hall on sale."""
-    with Client(cluster.frontends(), token=cluster.operator_token(), deadline_s=120) as client:
-        client.create_item("hall", price=0, capacity=50)
-        for item in "early", "regular":
-            client.create_item(item, price=29900, stock=50, uses={"hall": 1})
-        yield client
+def store(emporium_store):
+    """The staff's client. They have left the hall on sale."""
+    client = emporium_store.client
+    client.create_item("hall", price=0, capacity=50)
+    for item in "early", "regular":
+        client.create_item(item, price=29900, stock=50, uses={"hall": 1})
+    return client
 
 
 @pytest.fixture
-def shop(cluster, tmp_path, monkeypatch):
+def shop(emporium_store, tmp_path, monkeypatch):
     """The backend, not yet started, and the fake."""
     monkeypatch.setenv("no_proxy", "127.0.0.1")
-    with TicketShop(cluster, tmp_path) as made:
+    with TicketShop(emporium_store, tmp_path) as made:
         yield made
 
 
@@ -70,12 +68,13 @@ def test_a_throttled_checkout_keeps_its_hold_for_the_retry(store, shop, monkeypa
     assert [order.state for order in store.orders()] == ["held"]
 
 
-def test_a_late_payment_for_a_closed_item_is_refunded(store, shop):
+def test_a_late_payment_for_a_closed_item_is_refunded(emporium_store, store, shop):
     """The end of a sale window is no reason for a refund, and the first decision is final."""
-    shop.start(HOLD_SECONDS="1")
-    ended = shop.pay(shop.checkout_briefly("ended", early=1))
-    closed = shop.pay(shop.checkout_briefly("closed", early=1, regular=1))
-    eventually(lambda: store.lookup("hall").held == 0, "the holds expire")
+    shop.start()
+    ended = shop.pay(shop.checkout("ended", early=1))
+    closed = shop.pay(shop.checkout("closed", early=1, regular=1))
+    for hold in store.orders():
+        emporium_store.expire_hold(hold.number)
     store.change("early", sale_ends_at="2020-01-01T00:00:00Z")
     store.change("regular", on_sale=False)
     shop.deliver_until_accepted(shop.event_of(ended))
@@ -90,11 +89,11 @@ def test_a_late_payment_for_a_closed_item_is_refunded(store, shop):
     assert (tickets(store, "closed"), shop.refunds(closed)) == ({}, [59800])
 
 
-def test_a_store_below_level_7_causes_no_refund(store, shop, monkeypatch):
+def test_a_store_below_level_7_causes_no_refund(emporium_store, store, shop, monkeypatch):
     """The late payment waits until the store can check that its items are on sale."""
-    shop.start(HOLD_SECONDS="1")
-    late = shop.pay(shop.checkout_briefly("ada", early=1))
-    eventually(lambda: store.lookup("hall").held == 0, "the hold expires")
+    shop.start()
+    late = shop.pay(shop.checkout("ada", early=1))
+    emporium_store.expire_hold(store.orders()[0].number)
     with monkeypatch.context() as patch:
         patch.setattr(Client, "place_order", lambda *_, **__: Refused("", "feature_not_enabled"))
         run(shop, "reconcile", status=1)

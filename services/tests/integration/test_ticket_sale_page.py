@@ -10,32 +10,30 @@ from unittest import mock
 import pytest
 
 from emporium import Client, StoreError
-from emporium.lab.cluster.local import LocalCluster
+from emporium.testing import TemporaryStore
 from tests.support.ticket_shop import TicketShop
 
 pytestmark = pytest.mark.acceptance
 
 
 @pytest.fixture(scope="module")
-def cluster():
-    """A small shop."""
-    counts = {"frontend": 1, "catalog": 1, "order": 1}
-    with LocalCluster.fresh(counts, edition="shop", cache_mode="frontend") as made:
+def emporium_store():
+    """One shop for all tests."""
+    with TemporaryStore() as made:
         yield made
 
 
 @pytest.fixture
-def store(cluster):
-    """The operator's client."""
-    with Client(cluster.frontends(), token=cluster.operator_token(), deadline_s=120) as client:
-        yield client
+def store(emporium_store):
+    """The staff's client."""
+    return emporium_store.client
 
 
 @pytest.fixture
-def shop(cluster, tmp_path, monkeypatch):
+def shop(emporium_store, tmp_path, monkeypatch):
     """The fake of Stripe."""
     monkeypatch.setenv("no_proxy", "127.0.0.1")
-    with TicketShop(cluster, tmp_path) as made:
+    with TicketShop(emporium_store, tmp_path) as made:
         yield made
 
 

@@ -63,7 +63,7 @@ def test_seats_sales_and_payments_agree(tmp_path, monkeypatch):
     def staff(*words):
         return run_here(*words, "--data", str(tmp_path / "data"))
 
-    with running(tmp_path) as (cluster, store), TicketShop(cluster, tmp_path) as shop:
+    with running(tmp_path) as (cluster, store), TicketShop.replicated(cluster, tmp_path) as shop:
         staff("upgrade", "finalize", "--wait", "60")
         staff("import", str(workbook))
         shop.start(HOLD_SECONDS="1")

@@ -9,6 +9,7 @@ import threading
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
+from types import SimpleNamespace
 from unittest import mock
 
 import requests
@@ -54,7 +55,7 @@ def seats_over_time(store):
 class TicketShop(ExitStack):
     """The fake runs in this process and sends no webhooks itself: the test calls `deliver`."""
 
-    def __init__(self, cluster, directory):
+    def __init__(self, store, directory):
         super().__init__()
         self.log = directory / "backend.log"
         self.port = free_base(HOST, [0])
@@ -66,9 +67,9 @@ class TicketShop(ExitStack):
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.callback(server.shutdown)
         self.environment = {
-            "FRONTENDS": ",".join(cluster.frontends()),
-            "SELL_TOKEN": cluster.folder.sell_token_file.read_text().strip(),
-            "READ_TOKEN": cluster.folder.read_token_file.read_text().strip(),
+            "FRONTENDS": store.url,
+            "SELL_TOKEN": store.sell_token,
+            "READ_TOKEN": store.read_token,
             "CURRENCY": "eur",
             "KEY_SECRET": "key secret",
             "SHOP_URL": self.url,
@@ -78,6 +79,16 @@ class TicketShop(ExitStack):
         }
         self.stripe = self.load("fake_stripe")
         self.deliver, self.stripe.deliver = self.stripe.deliver, lambda _: 0
+
+    @classmethod
+    def replicated(cls, cluster, directory):
+        """Use a cluster that can fail over, instead of `emporium_store`."""
+        store = SimpleNamespace(
+            url=",".join(cluster.frontends()),
+            sell_token=cluster.folder.sell_token_file.read_text().strip(),
+            read_token=cluster.folder.read_token_file.read_text().strip(),
+        )
+        return cls(store, directory)
 
     def load(self, name, **settings):
         """Import one of the guide's programs into this process."""

@@ -1,0 +1,1 @@
+"""The parts of `emporium.testing`, and its pytest plugin."""

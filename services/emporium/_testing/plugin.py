@@ -1,0 +1,20 @@
+"""The pytest plugin. Every pytest run loads it, so the store is imported only on first use."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+import pytest
+
+if TYPE_CHECKING:
+    from emporium.testing import TemporaryStore
+
+
+@pytest.fixture
+def emporium_store() -> Iterator[TemporaryStore]:
+    """A real, empty shop for this test: an `emporium.testing.TemporaryStore`."""
+    from emporium.testing import TemporaryStore  # noqa: PLC0415
+
+    with TemporaryStore() as store:
+        yield store

@@ -1,0 +1,91 @@
+"""The processes of a temporary shop. As a program, it removes the shop in a given directory."""
+
+from __future__ import annotations
+
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Final
+
+from emporium._testing import serve
+from emporium.contracts.edition import SHOP
+from emporium.local import ports
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.layout import HOST, INTERNAL_OFFSET, Endpoint, Plan
+from emporium.local.readiness import wait_until_answers
+
+TIMEOUT_S: Final = 60.0
+_ROLES: Final = ("frontend", "catalog", "order")
+_PYTHON: Final = (sys.executable, "-P", "-m")
+_VARIABLES: Final = ("EMPORIUM_", "PYTHON", "PATH", "HOME", "LANG", "LC_", "LD_", "DYLD_")
+_WATCHDOG: Final = ("/bin/sh", "-c", 'read -r _ || exec "$@"', "emporium-watchdog")
+"""Runs a command if its input ends without a line, which means that the owner has died."""
+
+
+class _IsolatedLauncher(Launcher):
+    def environment(self, endpoint: Endpoint) -> dict[str, str]:
+        """Omit the tests' variables: each distinct environment would start a fork server."""
+        variables = super().environment(endpoint)
+        return {name: text for name, text in variables.items() if name.startswith(_VARIABLES)}
+
+
+@contextmanager
+def running(settings: Mapping[str, str]) -> Iterator[Launcher]:
+    """A ready shop, which ends with the block or with this process. Raises LocalError."""
+    with ExitStack() as stack:
+        endpoints = stack.enter_context(_reserved_endpoints())
+        root = stack.enter_context(tempfile.TemporaryDirectory(prefix="emporium-test-"))
+        # A frontend's cache would compare sale windows with the time before `advance_time`.
+        plan = Plan(SHOP, "off", endpoints, settings=tuple(settings.items()))
+        launcher = _IsolatedLauncher(StoreFolder(Path(root)), plan, (*_PYTHON, serve.__name__))
+        watchdog = subprocess.Popen(  # noqa: S603
+            [*_WATCHDOG, *_PYTHON, __name__, root],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            env=launcher.environment(endpoints[0]),
+            start_new_session=True,
+        )
+        stack.callback(watchdog.communicate, b"\n")
+        stack.callback(launcher.stop, grace_s=0)
+        launcher.prepare()
+        launcher.start_all(fork=True, fork_command=launcher.command)
+        wait_until_answers(launcher, TIMEOUT_S)
+        yield launcher
+
+
+def advance_time(launcher: Launcher, stamp_ms: int) -> None:
+    """Advance cluster time to `stamp_ms` at the catalog's next step."""
+    draft = launcher.folder.root / serve.TIME_FILE
+    draft.write_text(str(stamp_ms), "ascii")
+    draft.replace(launcher.folder.replica("catalog-0") / serve.TIME_FILE)
+
+
+@contextmanager
+def _reserved_endpoints() -> Iterator[tuple[Endpoint, ...]]:
+    """Free ports, locked by binding the port below them. `ports.free_base` has ranges for only 12
+    processes, and xdist starts one per core."""
+    for base in range(ports.LAST, ports.LAST + INTERNAL_OFFSET, len(_ROLES) + 1):
+        found = tuple(Endpoint(role, 0, HOST, port) for port, role in enumerate(_ROLES, base + 1))
+        with socket.socket() as lock:
+            try:
+                lock.bind((HOST, base))
+            except OSError:
+                continue
+            if all(ports.is_free(HOST, port) for each in found for port in each.ports):
+                yield found
+                return
+    raise LocalError(f"no free ports for a temporary store from port {ports.LAST} on")
+
+
+if __name__ == "__main__":
+    orphan = Launcher.recorded(StoreFolder(Path(sys.argv[1])))
+    if orphan and serve.__name__ in orphan.command:
+        orphan.stop(grace_s=0)
+        shutil.rmtree(orphan.folder.root)
