@@ -12,12 +12,14 @@ from emporium.compat import importer
 
 if TYPE_CHECKING:
     from emporium.client.http_client import (
+        AsyncClient,
         Availability,
         CertificateError,
         Client,
         CursorInvalidError,
         Event,
         EventPage,
+        ItemNotFoundError,
         Line,
         NoAnswerError,
         Order,
@@ -27,15 +29,18 @@ if TYPE_CHECKING:
         RejectedError,
         StoreError,
         Unknown,
+        request_id_of,
     )
 
 __all__ = [
+    "AsyncClient",
     "Availability",
     "CertificateError",
     "Client",
     "CursorInvalidError",
     "Event",
     "EventPage",
+    "ItemNotFoundError",
     "Line",
     "NoAnswerError",
     "Order",
@@ -45,6 +50,7 @@ __all__ = [
     "RejectedError",
     "StoreError",
     "Unknown",
+    "request_id_of",
 ]
 
 importer.install()

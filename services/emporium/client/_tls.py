@@ -30,6 +30,14 @@ def verifying_context(ca_file: str | os.PathLike[str]) -> ssl.SSLContext:
     return context
 
 
+def connection_context(ca_file: str | os.PathLike[str]) -> ssl.SSLContext:
+    """`verifying_context` during a call. Raises Unverified."""
+    try:
+        return verifying_context(ca_file)
+    except ValueError as error:
+        raise Unverified(1, str(error)) from None
+
+
 @contextlib.contextmanager
 def trusting(ca_file: str) -> Iterator[None]:
     """Set the default CA file of all threads, so that no client of a command can lack it."""
@@ -50,15 +58,20 @@ def handshake() -> Iterator[None]:
     """Raises Unverified, with the remedy, if connecting in the block fails for a lasting reason."""
     try:
         yield
-    except ssl.SSLCertVerificationError as error:
+    except ssl.SSLError as error:
+        raise lasting_failure(error) or error from None
+
+
+def lasting_failure(error: BaseException) -> Unverified | None:
+    """A handshake's error with its remedy, or None if a retry may help."""
+    if isinstance(error, ssl.SSLCertVerificationError):
         remedy = "pass the CA that signed it with --ca-file, or ca_file= in Python"
         if error.verify_code in _NAME_MISMATCH:
             remedy = "use a host name that it lists, or reissue it"
         elif error.verify_code in _OUT_OF_DATE:
             remedy = "renew it, or correct this machine's clock"
         cause = error.verify_message.rstrip(".")
-        raise Unverified(1, f"cannot verify the certificate ({cause}); {remedy}") from None
-    except ssl.SSLError as error:
-        if getattr(error, "reason", "") in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE"):
-            raise Unverified(1, "no HTTPS on this port; the default HTTPS port is 8443") from None
-        raise
+        return Unverified(1, f"cannot verify the certificate ({cause}); {remedy}")
+    if getattr(error, "reason", "") in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE"):
+        return Unverified(1, "no HTTPS on this port; the default HTTPS port is 8443")
+    return None

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from emporium.client._attribute_fields import received, sent, with_fields
+from emporium.client._types import Unavailability
 from emporium.client.errors import StoreError
 from emporium.contracts._attributes import (
     ITEM_ATTRIBUTES,
@@ -31,6 +32,15 @@ class ReadItem:
     held: int = 0
     on_sale: bool = True
     limit_per_customer: int | None = None
+    if TYPE_CHECKING:  # the fields that the decorator adds
+        uses: dict[str, int] | None = None
+        sale_starts_at: str | None = None
+        sale_ends_at: str | None = None
+        deduct_earlier_sales: bool = False
+        uncounted_units: int | None = None
+        deducted_units: int | None = None
+        capacity: int | None = None
+        occupied: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +52,7 @@ class Availability:
     item: str
     available: int
     price: int
-    reason: str | None = None
+    reason: Unavailability | None = None
     may_return: bool = False
     sale_starts_at: str | None = None
     sale_ends_at: str | None = None

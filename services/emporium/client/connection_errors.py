@@ -5,12 +5,16 @@ from __future__ import annotations
 from urllib.parse import urlsplit
 
 import requests
-from urllib3.exceptions import ConnectTimeoutError, NewConnectionError
+from urllib3.exceptions import ConnectTimeoutError, NewConnectionError, ProxyError
 
 from emporium.client._tls import Unverified
 
 TIME_OUT, BROKEN = "time-out", "broken connection"
 TLS_FAILED = "TLS failed"
+
+
+class NotConnected(requests.ConnectionError):
+    """A transport other than urllib3 could not connect."""
 
 
 def describe(error: requests.RequestException) -> str:
@@ -25,15 +29,20 @@ def describe(error: requests.RequestException) -> str:
 def never_sent(error: requests.RequestException) -> bool:
     """Whether no connection was made, so that nobody has seen the request."""
     cause = getattr(error.args[0], "reason", None) if error.args else None
+    if isinstance(cause, ProxyError):
+        cause = cause.original_error
     unreached = isinstance(cause, ConnectTimeoutError | NewConnectionError)
+    unreached |= isinstance(error, NotConnected | requests.ConnectTimeout)
     return error.response is None and (unreached or isinstance(_cause(error), Unverified))
 
 
 def _cause(error: BaseException) -> OSError | None:
-    """The system call's error below an error of the HTTP client."""
+    """The system call's error below an error of the HTTP client. It ignores `__context__`, which
+    may be an exception that the caller is handling."""
     cause: BaseException | None = error
     while cause is not None:
         if isinstance(cause, OSError) and cause.strerror:
             return cause
-        cause = cause.__cause__ or cause.__context__
+        wrapped = (each for each in cause.args if isinstance(each, BaseException))
+        cause = cause.__cause__ or next(wrapped, None)
     return None

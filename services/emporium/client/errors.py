@@ -1,9 +1,10 @@
-"""The errors that `Client` raises.
+"""The errors that the clients raise.
 
 StoreError
 ├── NoAnswerError       no frontend responded within the deadline
 ├── CertificateError    no frontend could be verified
-├── RejectedError       the store rejected an item write
+├── ItemNotFoundError   a read named an unknown item
+├── RejectedError       the store rejected a write
 └── CursorInvalidError  a restore has invalidated the feed cursor
 """
 
@@ -18,15 +19,19 @@ class NoAnswerError(StoreError):
     """No frontend answered within the deadline; the text has the last reason."""
 
     request_id = ""
-    """The idempotency key of an item write whose outcome is unknown."""
+    """The idempotency key of a write whose outcome is unknown."""
 
 
 class CertificateError(StoreError):
     """No frontend could be verified, so this call changed nothing. The text has the remedy."""
 
 
+class ItemNotFoundError(StoreError):
+    """A read named an item that the store does not have."""
+
+
 class RejectedError(StoreError):
-    """An item write changed nothing. `item` is the offending item, if the store names one."""
+    """A write changed nothing. `item` is the offending item, if the store names one."""
 
     def __init__(self, message: str, reason: str = "", item: str = "", status: int = 0) -> None:
         super().__init__(message)
@@ -35,3 +40,9 @@ class RejectedError(StoreError):
 
 class CursorInvalidError(StoreError):
     """The cursor belongs to another history. Discard derived state and read from the start."""
+
+
+def request_id_of(error: BaseException) -> str:
+    """The key with which to repeat a cancelled or interrupted write, also from the TimeoutError of
+    `asyncio.timeout` and `wait_for`. Empty if the exception did not pass through a write."""
+    return str(getattr(error, "request_id", "") or getattr(error.__cause__, "request_id", ""))

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import Any, Generic, NamedTuple, TypeVar
 
+from emporium.client._types import EventType, OrderState
 from emporium.client.catalog import ReadItem, item_from
 from emporium.client.orders import Order, order_from
 
 FOLLOW_WAIT_S = 10
+_Page = TypeVar("_Page")
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,11 +21,11 @@ class Event:
     the change, or None for a new order."""
 
     id: str
-    type: str
+    type: EventType
     at: str | None
     order: Order | None = None
     item: ReadItem | None = None
-    previous_state: str | None = None
+    previous_state: OrderState | None = None
 
 
 class EventPage(NamedTuple):
@@ -45,26 +47,50 @@ def event_from(fields: Mapping[str, Any]) -> Event:
     )
 
 
-class EventIterator(Iterator[Event]):
+class _Position(Generic[_Page]):
+    """An iterator's place in the feed."""
+
+    def __init__(self, read: Callable[[str, int], _Page], after: str, *, follow: bool) -> None:
+        self.cursor = self._page_end = after
+        self._read, self._follow = read, follow
+        self._pending: deque[Event] = deque()
+
+    def _next_page(self) -> _Page:
+        return self._read(self.cursor, FOLLOW_WAIT_S if self._follow else 0)
+
+    def _add(self, page: EventPage) -> bool:
+        """Returns whether the iteration continues."""
+        events, self._page_end = page
+        self._pending.extend(events)
+        if not events:
+            self.cursor = self._page_end
+        return bool(events) or self._follow
+
+    def _pop(self) -> Event:
+        if len(self._pending) == 1:
+            self.cursor = self._page_end
+        return self._pending.popleft()
+
+
+class EventIterator(_Position[EventPage], Iterator[Event]):
     """Yields events in order. It can continue after an error or after the end of the feed.
 
     `cursor` advances with the last event of each page. A consumer that saves it after handling an
     event misses nothing when it resumes, but may receive part of a page again.
     """
 
-    def __init__(self, read: Callable[[str, int], EventPage], after: str, *, follow: bool) -> None:
-        self.cursor = self._page_end = after
-        self._read, self._follow = read, follow
-        self._pending: deque[Event] = deque()
-
     def __next__(self) -> Event:
         while not self._pending:
-            events, self._page_end = self._read(self.cursor, FOLLOW_WAIT_S if self._follow else 0)
-            self._pending.extend(events)
-            if not events:
-                self.cursor = self._page_end
-                if not self._follow:
-                    raise StopIteration
-        if len(self._pending) == 1:
-            self.cursor = self._page_end
-        return self._pending.popleft()
+            if not self._add(self._next_page()):
+                raise StopIteration
+        return self._pop()
+
+
+class AsyncEventIterator(_Position[Awaitable[EventPage]], AsyncIterator[Event]):
+    """Like `EventIterator`. It can also continue after a cancellation."""
+
+    async def __anext__(self) -> Event:
+        while not self._pending:
+            if not self._add(await self._next_page()):
+                raise StopAsyncIteration
+        return self._pop()

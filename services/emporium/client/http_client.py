@@ -1,33 +1,33 @@
 """A client of the store over HTTP: `emporium.Client`.
 
 It knows all frontends, stays with one, and goes on to the next when that one doesn't answer or
-can't serve. A purchase keeps its request id over all tries, so that a retry never buys twice. Use
-one client in each thread.
+can't serve. A purchase keeps its request id over all tries, so that a retry never buys twice.
 """
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
-from http import HTTPStatus
-from itertools import islice
-from typing import Any, Literal, TypeVar
-from urllib.parse import quote, urlencode
 
-import msgspec
-
-from emporium.client import outcomes, responses
-from emporium.client._attribute_fields import keywords, sent
-from emporium.client.catalog import Availability, ReadItem, item_from, request_item
+from emporium.client._async_client import AsyncClient
+from emporium.client._operations import (
+    MAX_PAGE_ITEMS,
+    Decision,
+    Judge,
+    Operations,
+    ReadLevel,
+    blocking,
+)
+from emporium.client.catalog import Availability, ReadItem
 from emporium.client.errors import (
     CertificateError,
     CursorInvalidError,
+    ItemNotFoundError,
     NoAnswerError,
     RejectedError,
     StoreError,
+    request_id_of,
 )
-from emporium.client.feed import Event, EventIterator, EventPage, event_from
+from emporium.client.feed import Event, EventIterator, EventPage
 from emporium.client.frontends import (
     ANSWER_TIMEOUT_S,
     CONNECT_TIMEOUT_S,
@@ -37,14 +37,8 @@ from emporium.client.frontends import (
     FrontendPool,
 )
 from emporium.client.orders import (
-    BUY,
-    CANCELLED,
-    CONFIRMED,
-    Cart,
     Line,
     Order,
-    order_from,
-    request_lines,
 )
 from emporium.client.outcomes import (
     MALFORMED,
@@ -56,8 +50,6 @@ from emporium.client.outcomes import (
     Unknown,
 )
 from emporium.client.responses import KEY_HEADER, HttpAnswer
-from emporium.contracts._attributes import CART_ATTRIBUTES, EDIT_ATTRIBUTES, ITEM_ATTRIBUTES
-from emporium.ops.random_ids import new_request_id
 
 __all__ = [
     "ANSWER_TIMEOUT_S",
@@ -65,16 +57,21 @@ __all__ = [
     "DEADLINE_S",
     "KEY_HEADER",
     "MALFORMED",
+    "MAX_PAGE_ITEMS",
     "MAX_RETRY_AFTER_S",
     "PAUSE_S",
     "REASONS",
+    "AsyncClient",
     "Availability",
     "CertificateError",
     "Client",
     "CursorInvalidError",
+    "Decision",
     "Event",
     "EventPage",
     "HttpAnswer",
+    "ItemNotFoundError",
+    "Judge",
     "Line",
     "NoAnswerError",
     "Order",
@@ -87,252 +84,32 @@ __all__ = [
     "RejectedError",
     "StoreError",
     "Unknown",
+    "request_id_of",
 ]
-
-ReadLevel = Literal["linearizable", "primary", "local"]
-"""Whose state a read shows: docs/reference/http.md, "Read levels"."""
-
-
-Judge = Callable[[HttpAnswer, str], PurchaseOutcome | None]
-"""What an answer says about the purchase of a request id; None: try again under it."""
-Decision = TypeVar("Decision")
-MAX_PAGE_ITEMS = 1_000
-_MAX_NAMED_ITEMS = 25
 
 
 class Client(FrontendPool):
-    """One client of the store. Calls take at most `deadline_s`, which each can set for itself."""
+    """A client of the store, which threads and forked processes can share. Calls take at most
+    `deadline_s`, which each can set for itself."""
 
-    # --- purchases ---
-
-    def buy(
-        self,
-        item: str,
-        quantity: int = 1,
-        side: str = BUY,
-        request_id: str = "",
-        deadline_s: float | None = None,
-    ) -> PurchaseOutcome:
-        """Buy, or sell (`side="sell"`), with retries under one request id. Without one a new id is
-        made; the outcome has it. A given one may have bought before, so `malformed` doesn't settle
-        it."""
-        body = {"item": item, "quantity": quantity, "side": side}
-        judge = partial(outcomes.of_purchase, body)
-        return self._purchase("POST", "/v1/orders", body, judge, request_id, deadline_s)
-
-    def place_order(
-        self,
-        lines: Cart,
-        customer: str = "",
-        hold_seconds: int | None = None,
-        request_id: str = "",
-        deadline_s: float | None = None,
-        **attributes: Any,
-    ) -> OrderOutcome:
-        """Buy all lines or none, or hold them for `hold_seconds`. Keys and retries work as in
-        `buy`. A retry returns the order in its current state, which may be `expired`.
-        `replaces=NUMBER` cancels that order in the same step; pass its key as
-        `replaces_request_id`."""
-        named = None if customer == "" else customer  # the store rejects an id such as 0
-        body = _given(lines=request_lines(lines), customer=named, hold_seconds=hold_seconds)
-        body |= sent(keywords(attributes, CART_ATTRIBUTES), CART_ATTRIBUTES)
-        judge, key = partial(outcomes.of_cart, body), request_id or new_request_id()
-        return self._decide(
-            "POST", "/v1/orders", body, judge, key, deadline_s, is_open=bool(request_id)
-        )
-
-    def confirm(
-        self, number: int, request_id: str = "", deadline_s: float | None = None
-    ) -> OrderOutcome:
-        """Confirm a held order; safe to repeat. Pass the order's own key as `request_id`: after a
-        restore, the number alone may name another order. Without the key, it needs the sell,
-        manage or operator token."""
-        return self._transition(number, "confirm", CONFIRMED, request_id, deadline_s)
-
-    def cancel(
-        self,
-        number: int,
-        request_id: str = "",
-        deadline_s: float | None = None,
-        *,
-        if_state: Literal["held", "confirmed"] | None = None,
-    ) -> OrderOutcome:
-        """Cancel a held or confirmed order and return its stock; with `if_state`, only an order in
-        that state. Otherwise like `confirm`."""
-        return self._transition(
-            number, "cancel", CANCELLED, request_id, deadline_s, if_state=if_state
-        )
-
-    def _transition(
-        self,
-        number: int,
-        action: str,
-        state: str,
-        request_id: str,
-        deadline_s: float | None,
-        **body: object,
-    ) -> OrderOutcome:
-        path = f"/v1/orders/{number}/{action}{_naming(request_id)}"
-        judge = partial(outcomes.of_transition, number, state)
-        return self._decide("POST", path, _given(**body), judge, request_id, deadline_s)
-
-    def _purchase(
-        self,
-        method: str,
-        path: str,
-        body: Mapping[str, Any] | None,
-        judge: Judge,
-        request_id: str,
-        deadline_s: float | None,
-    ) -> PurchaseOutcome:
-        key = request_id or new_request_id()
-        return self._decide(method, path, body, judge, key, deadline_s, is_open=bool(request_id))
-
-    def _decide(
-        self,
-        method: str,
-        path: str,
-        body: Mapping[str, Any] | None,
-        judge: Callable[[HttpAnswer, str], Decision | None],
-        request_id: str,
-        deadline_s: float | None,
-        *,
-        is_open: bool = False,
-    ) -> Decision | Refused | Unknown:
-        """Retry an order write until the store decides it. `is_open` means that an earlier attempt
-        may have taken effect, so that an invalid request settles nothing."""
-
-        def settle(answer: HttpAnswer | None) -> Decision | Refused | Unknown | None:
-            nonlocal is_open
-            is_open = is_open or not self._had_no_effect
-            if answer is None:
-                return None
-            if not responses.is_invalid(answer):
-                return judge(answer, request_id.strip())
-            if is_open and answer.body.get("request_id") != request_id.strip():
-                return Unknown(request_id, responses.describe(answer))
-            return outcomes.refused(answer, request_id)
-
-        outcome: Decision | Refused | Unknown | None
-        with self._within(deadline_s):
-            outcome, reason = self._repeat(settle, method, path, request_id, body)
-        return Unknown(request_id, reason) if outcome is None else outcome
-
-    def purchase(self, request_id: str, deadline_s: float | None = None) -> PurchaseOutcome:
-        """What the store knows of a request id. `Unknown`: no decision is known yet, and a purchase
-        under way may still happen. Raises StoreError."""
-        with self._within(deadline_s):
-            unroutable = "/" in request_id or not request_id
-            found = self._answer_to(f"/v1/purchases/{quote(request_id)}", any_route=unroutable).body
-            if found.get("state") == "refused":
-                return Refused(request_id, str(found.get("reason")))
-            if found.get("state") != "recorded":
-                return Unknown(request_id, str(found.get("detail", "no decision is known")))
-            order, _ = self._read(f"/v1/orders/{found['number']}{_naming(request_id)}")
-        if order.get("request_id") != request_id:
-            raise StoreError(f"order {order['number']} does not belong to {request_id}")
-        return outcomes.recorded(order, repeated=True)
-
-    # --- reads ---
-
-    def lookup(
-        self, item: str, read: ReadLevel = "linearizable", deadline_s: float | None = None
-    ) -> ReadItem:
-        """One item. Raises StoreError (no such item), and NoAnswerError."""
-        with self._within(deadline_s):
-            fields, cached = self._read(f"/v1/items/{quote(item)}?read={read}")
-        return item_from(fields, cached=cached)
-
-    def availability(
-        self, items: str | Iterable[str], deadline_s: float | None = None
-    ) -> list[Availability]:
-        """How many units of each item can be bought now. Nothing is reserved. Never skip the retry
-        of an order because of a 0: its first attempt may have taken the last unit. Raises
-        StoreError, also for an unknown item."""
-        names = [items] if isinstance(items, str) else list(items)
-        found: dict[str, object] = {}
-        with self._within(deadline_s):
-            for first in range(0, len(names), _MAX_NAMED_ITEMS):
-                named = quote(",".join(names[first : first + _MAX_NAMED_ITEMS]), safe=",")
-                page, _ = self._read(f"/v1/availability?items={named}")
-                found |= {each["item"]: each for each in page["items"]}
-        try:
-            return msgspec.convert([found[name] for name in names], list[Availability])
-        except KeyError as error:
-            raise StoreError(f"there is no item {error}") from None
-        except msgspec.ValidationError as error:
-            raise StoreError(f"invalid availability in the response: {error}") from None
-
-    def items(
-        self, topic: str = "", read: ReadLevel = "linearizable", deadline_s: float | None = None
-    ) -> list[ReadItem]:
-        """All items, or those of a topic, page by page. Raises StoreError."""
-        with self._within(deadline_s):
-            return list(self._items(_given(read=read, topic=topic or None)))
-
-    def search(
-        self,
-        text: str,
-        topic: str = "",
-        limit: int | None = None,
-        read: ReadLevel = "linearizable",
-        deadline_s: float | None = None,
-    ) -> list[ReadItem]:
-        """Up to `limit` items whose id, title or topic contain every word of `text`, ignoring
-        case and accents. Raises StoreError."""
-        page_size = min(limit, MAX_PAGE_ITEMS) if limit else None
-        query = _given(read=read, q=text.strip() or None, topic=topic or None, limit=page_size)
-        with self._within(deadline_s):
-            return list(islice(self._items(query), limit))
-
-    def _items(self, query: dict[str, Any]) -> Iterator[ReadItem]:
-        while True:
-            page, cached = self._read(f"/v1/items?{urlencode(query)}")
-            yield from (item_from(each, cached=cached) for each in page["items"])
-            if not page["next"]:
-                return
-            if page["next"] == query.get("after"):
-                raise StoreError("/v1/items: received the same page twice")
-            query["after"] = page["next"]
-
-    def order(
-        self, number: int, deadline_s: float | None = None, request_id: str = ""
-    ) -> Order | None:
-        """The order of that number; None when the store says there is none. A private order needs
-        its `request_id` or a token. Raises StoreError."""
-        with self._within(deadline_s):
-            answer = self._answer_to(f"/v1/orders/{number}{_naming(request_id)}")
-        if answer.status == HTTPStatus.OK:
-            return order_from(answer.body)
-        if responses.problem_of(answer) == "not-found" or answer.body.get("field") == "number":
-            return None
-        raise StoreError(f"order {number}: {responses.describe(answer)}")
-
-    def orders(
-        self,
-        deadline_s: float | None = None,
-        *,
-        customer: str | None = None,
-        after: int = 0,
-        item: str | Iterable[str] | None = None,
-        state: Literal["held", "confirmed", "cancelled", "expired"] | None = None,
-    ) -> list[Order]:
-        """The orders with numbers above `after`, optionally of one customer, in one state, or with
-        a line of an item (or of any of up to 25). It needs a token. Raises StoreError."""
-        items = item if item is None or isinstance(item, str) else ",".join(item)
-        filters = _given(customer=customer, item=items, state=state)
-        found: list[Order] = []
-        with self._within(deadline_s):
-            while True:
-                page, _ = self._read(f"/v1/orders?{urlencode({'after': after} | filters)}")
-                found += map(order_from, page["orders"])
-                # Earlier releases have no `next`; their list ends with an empty page.
-                following = page.get("next", found[-1].number if page["orders"] else None)
-                if following is None:
-                    return found
-                if following <= after:
-                    raise StoreError("/v1/orders: received the same page twice")
-                after = following
+    buy = blocking(Operations.buy)
+    place_order = blocking(Operations.place_order)
+    confirm = blocking(Operations.confirm)
+    cancel = blocking(Operations.cancel)
+    purchase = blocking(Operations.purchase)
+    lookup = blocking(Operations.lookup)
+    revision = blocking(Operations.revision)
+    availability = blocking(Operations.availability)
+    items = blocking(Operations.items)
+    search = blocking(Operations.search)
+    order = blocking(Operations.order)
+    orders = blocking(Operations.orders)
+    read_events = blocking(Operations.read_events)
+    get = blocking(Operations.get)
+    create_item = blocking(Operations.create_item)
+    create_items = blocking(Operations.create_items)
+    change_items = blocking(Operations.change_items)
+    change = blocking(Operations.change)
 
     def events(
         self, after: str = "", *, follow: bool = False, deadline_s: float | None = None
@@ -340,204 +117,3 @@ class Client(FrontendPool):
         """Iterate from the cursor `after` to the end of the feed, or indefinitely with `follow`.
         The deadline and the errors are those of `read_events`, for each page."""
         return EventIterator(partial(self.read_events, deadline_s=deadline_s), after, follow=follow)
-
-    def read_events(
-        self, after: str = "", wait_s: float = 0, deadline_s: float | None = None
-    ) -> EventPage:
-        """The next page of the feed. It waits up to `wait_s` for an event, in addition to the
-        deadline, and needs a token. Raises CursorInvalidError and other StoreErrors."""
-        query, answer = _given(after=after or None), None
-        with self._within(deadline_s):
-            if wait_s:
-                path = f"/v1/events?{urlencode(query | {'wait': wait_s})}"
-                answer = self._long_poll(path, wait_s)
-                if answer is None or _is_transient(answer) or not responses.is_about(answer, path):
-                    self.next_frontend(answer)
-                    answer = None
-            # Retries do not wait again, which could exceed the deadline in a healthy store.
-            answer = answer or self._answer_to(f"/v1/events?{urlencode(query)}")
-        if answer.status == HTTPStatus.GONE:
-            raise CursorInvalidError(responses.detail_of(answer))
-        if answer.status != HTTPStatus.OK:
-            raise StoreError(f"/v1/events: {responses.describe(answer)}")
-        return EventPage(list(map(event_from, answer.body["events"])), answer.body["next"])
-
-    def get(self, path: str, deadline_s: float | None = None) -> dict[str, Any]:
-        """The JSON object at a route, or the store's 4xx error document about it, with retries
-        after 5xx. Raises StoreError for any other response."""
-        with self._within(deadline_s):
-            return self._answer_to(path, any_route=True).body
-
-    def _read(self, path: str) -> tuple[dict[str, Any], bool]:
-        """The object at a path, and whether it came from a copy. Raises StoreError."""
-        answer = self._answer_to(path)
-        if answer.status != HTTPStatus.OK:
-            raise StoreError(f"{_without_key(path)}: {responses.describe(answer)}")
-        return answer.body, answer.cached
-
-    def _answer_to(self, path: str, *, any_route: bool = False) -> HttpAnswer:
-        """The store's own response. Raises NoAnswerError, and StoreError as soon as every frontend
-        has sent something else that is not a transient failure."""
-        unexpected: set[int] = set()
-
-        def take(answer: HttpAnswer | None) -> HttpAnswer | None:
-            if answer is None or _is_transient(answer):
-                return None
-            if responses.is_about(answer, path, any_route=any_route):
-                return answer
-            unexpected.add(self._current)
-            if len(unexpected) == len(self._frontends):
-                raise StoreError(
-                    f"{_without_key(path)}: unexpected response: {responses.describe(answer)}"
-                )
-            return None
-
-        answer, reason = self._repeat(take, "GET", path)
-        if answer is None:
-            raise NoAnswerError(
-                f"the request to {_without_key(path)} timed out; last attempt: {reason}"
-            )
-        return answer
-
-    # --- item writes, which need the manage or operator token ---
-
-    def create_item(
-        self,
-        item: str,
-        *,
-        price: int,
-        stock: int | None = None,
-        title: str | None = None,
-        topic: str | None = None,
-        on_sale: bool | None = None,
-        limit_per_customer: int | None = None,
-        request_id: str = "",
-        deadline_s: float | None = None,
-        **attributes: Any,
-    ) -> ReadItem:
-        """Add an item (price in cents) with either a `stock` or a `capacity`. Retries and errors
-        are as in `change`."""
-        fields = _given(item=item, price=price, stock=stock, title=title, topic=topic)
-        attributes |= {"on_sale": on_sale, "limit_per_customer": limit_per_customer}
-        body = request_item(fields | keywords(attributes, ITEM_ATTRIBUTES))
-        return item_from(
-            self._write("POST", "/v1/items", body, f"item {item}", request_id, deadline_s)
-        )
-
-    def create_items(
-        self,
-        items: Iterable[Mapping[str, Any]],
-        request_id: str = "",
-        deadline_s: float | None = None,
-    ) -> list[ReadItem]:
-        """Add all items or none. Each has the item fields of `create_item`."""
-        return self._write_batch("POST", items, request_id, deadline_s)
-
-    def change_items(
-        self,
-        items: Iterable[Mapping[str, Any]],
-        request_id: str = "",
-        deadline_s: float | None = None,
-    ) -> list[ReadItem]:
-        """Change all items or none. Each has `item` and the fields of `change` to set."""
-        return self._write_batch("PATCH", items, request_id, deadline_s)
-
-    def change(
-        self,
-        item: str,
-        price: int | None = None,
-        restock: int | None = None,
-        request_id: str = "",
-        deadline_s: float | None = None,
-        *,
-        stock: int | None = None,
-        title: str | None = None,
-        topic: str | None = None,
-        on_sale: bool | None = None,
-        limit_per_customer: int | None = None,
-        **attributes: Any,
-    ) -> dict[str, Any]:
-        """Change an item (price in cents), with retries under one request id. `restock` adds to the
-        available stock and `stock` replaces it. A `limit_per_customer` of 0 removes the limit.
-        `capacity` sets the total units instead, and `restock` then changes that; "" removes it.
-        Returns the item after the change. Raises RejectedError if the store rejects it, and
-        NoAnswerError, which has the request id, if the outcome is unknown."""
-        fields = _given(price=price, restock=restock, stock=stock, title=title, topic=topic)
-        attributes |= {"on_sale": on_sale, "limit_per_customer": limit_per_customer}
-        body = request_item(fields | keywords(attributes, EDIT_ATTRIBUTES))
-        path = f"/v1/items/{quote(item)}"
-        return self._write("PATCH", path, body, f"item {item}", request_id, deadline_s)
-
-    def _write_batch(
-        self,
-        method: str,
-        items: Iterable[Mapping[str, Any]],
-        request_id: str,
-        deadline_s: float | None,
-    ) -> list[ReadItem]:
-        body = {"items": [request_item(each) for each in items]}
-        written = self._write(
-            method, "/v1/items", body, "the batch of items", request_id, deadline_s
-        )
-        return [item_from(each) for each in written["items"]]
-
-    def _write(
-        self,
-        method: str,
-        path: str,
-        body: Mapping[str, Any],
-        subject: str,
-        request_id: str,
-        deadline_s: float | None,
-    ) -> dict[str, Any]:
-        key, is_open = request_id or new_request_id(), bool(request_id)
-        verb = "created" if method == "POST" else "changed"
-
-        def take(answer: HttpAnswer | None) -> HttpAnswer | None:
-            nonlocal is_open
-            is_open = is_open or not self._had_no_effect
-            if answer is None or _is_transient(answer):
-                return None
-            if responses.is_invalid(answer):
-                return answer
-            named = answer.headers.get(KEY_HEADER, answer.body.get("request_id"))
-            if answer.status in responses.SUCCESS:  # a GET has the same body, but not the key
-                return answer if named == key and responses.has_items(answer, path, body) else None
-            decided = answer.status in REASONS and responses.is_about(answer, path)
-            return answer if not is_open or (decided and named in (key, None)) else None
-
-        with self._within(deadline_s):
-            answer, reason = self._repeat(take, method, path, key, body)
-        if answer is None and not is_open:
-            raise NoAnswerError(f"{subject} was not {verb}: {reason}")
-        is_open = is_open and not (answer and answer.body.get("request_id") == key)
-        if answer is None or (is_open and responses.is_invalid(answer)):
-            error = NoAnswerError(
-                f"{subject} may or may not have been {verb} (idempotency key {key}): {reason}"
-            )
-            error.request_id = key
-            raise error
-        if answer.status not in responses.SUCCESS:
-            cause = outcomes.refused(answer, key)
-            message = f"{subject} was not {verb}: {cause.detail}"
-            raise RejectedError(message, cause.reason, cause.item, answer.status)
-        return answer.body
-
-
-def _is_transient(answer: HttpAnswer) -> bool:
-    busy = (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS)
-    return answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR or answer.status in busy
-
-
-def _naming(request_id: str) -> str:
-    """The query that names an order by its key. HTTP strips a key that is sent as a header."""
-    return f"?request_id={quote(request_id.strip())}" if request_id else ""
-
-
-def _without_key(path: str) -> str:
-    """The path for an error message. An order's key is a credential."""
-    return re.sub(r"(\?request_id=|^/v1/purchases/).*", r"\1...", path)
-
-
-def _given(**fields: object) -> dict[str, Any]:
-    return {name: value for name, value in fields.items() if value is not None}

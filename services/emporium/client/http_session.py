@@ -64,10 +64,7 @@ class _AbortableAdapter(HTTPAdapter):
 
             def connect(connection: Any) -> None:
                 if ca_file:
-                    try:
-                        connection.ssl_context = _tls.verifying_context(ca_file)
-                    except ValueError as error:
-                        raise _tls.Unverified(1, str(error)) from None
+                    connection.ssl_context = _tls.connection_context(ca_file)
                 with _tls.handshake():
                     base.connect(connection)
                 sockets.add(connection.sock)

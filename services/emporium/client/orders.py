@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Self
 
 from emporium.client._attribute_fields import received, with_fields
+from emporium.client._types import OrderState
 from emporium.contracts._attributes import LATER_ORDER_ATTRIBUTES
 
 READ, BUY, SELL, RESTOCK = "read", "buy", "sell", "restock"
-CONFIRMED, CANCELLED = "confirmed", "cancelled"
+CONFIRMED: Final = "confirmed"
+CANCELLED: Final = "cancelled"
 
 
 class Line(NamedTuple):
@@ -36,12 +38,12 @@ class Order:
     `uses`."""
 
     number: int
-    request_id: str
+    request_id: str = field(repr=False)  # a credential, which must stay out of logs
     item: str
     quantity: int
     side: str
     # Not compared, so that an order still equals one built from the first five fields.
-    state: str = field(default=CONFIRMED, compare=False)
+    state: OrderState = field(default=CONFIRMED, compare=False)
     customer: str = field(default="", compare=False)
     lines: tuple[Line, ...] = field(default=(), compare=False)
     total: int = field(default=0, compare=False)
@@ -49,6 +51,13 @@ class Order:
     committed_at: str = field(default="", compare=False)
     repeated: bool = field(default=False, compare=False)
     used: tuple[Line, ...] = field(default=(), compare=False)
+    if TYPE_CHECKING:  # the fields that the decorator adds
+        replaces: int | None = None
+        replaced_by: int | None = None
+
+    def unwrap(self) -> Self:
+        """This order. The other outcomes raise an error."""
+        return self
 
 
 def order_from(fields: Mapping[str, Any], *, repeated: bool = False) -> Order:

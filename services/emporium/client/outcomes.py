@@ -6,13 +6,15 @@ import dataclasses
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from http import HTTPStatus
-from typing import Any
+from typing import Any, Final, NoReturn, Self, cast
 
 from emporium.client import responses
+from emporium.client._types import OrderState, Reason, RefusedState
+from emporium.client.errors import NoAnswerError, RejectedError
 from emporium.client.orders import CANCELLED, CONFIRMED, Order, order_from
 from emporium.client.responses import HttpAnswer
 
-MALFORMED = "malformed"
+MALFORMED: Final = "malformed"
 REASONS = {404: "unknown_item", 409: "out_of_stock", 422: "conflict"}
 
 
@@ -21,14 +23,18 @@ class Recorded:
     """A purchase that happened. `repeated`: the store had it already under this request id. `price`
     is that of one piece, in cents."""
 
-    request_id: str
+    request_id: str = field(repr=False)
     number: int  # 0 where the answer has none (the bookstore's /buy), as the price
     item: str
     quantity: int
     side: str
     repeated: bool
     price: int = 0
-    state: str = field(default=CONFIRMED, compare=False)  # a retry can find the order cancelled
+    state: OrderState = field(default=CONFIRMED, compare=False)  # a retry can find it cancelled
+
+    def unwrap(self) -> Self:
+        """This order. The other outcomes raise an error."""
+        return self
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,18 +42,22 @@ class Refused:
     """A write that changed nothing; docs/selling/python-client.md lists the reasons. The fields
     after `detail` are set where they apply. `line` is the position in the request, from 0."""
 
-    request_id: str
-    reason: str
+    request_id: str = field(repr=False)
+    reason: Reason
     detail: str = field(default="", compare=False)
     line: int | None = field(default=None, compare=False)
     item: str = field(default="", compare=False)
     available: int | None = field(default=None, compare=False)
     price: int | None = field(default=None, compare=False)
     limit: int | None = field(default=None, compare=False)
-    state: str = field(default="", compare=False)
+    state: RefusedState = field(default="", compare=False)
     replaced_by: int | None = field(default=None, compare=False)
     sale_starts_at: str | None = field(default=None, compare=False)
     sale_ends_at: str | None = field(default=None, compare=False)
+
+    def unwrap(self) -> NoReturn:
+        """Raises RejectedError."""
+        raise RejectedError(self.detail or self.reason, self.reason, self.item)
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +67,12 @@ class Unknown:
 
     request_id: str
     reason: str
+
+    def unwrap(self) -> NoReturn:
+        """Raises NoAnswerError, which has the key."""
+        error = NoAnswerError(f"the write may or may not have succeeded: {self.reason}")
+        error.request_id = self.request_id
+        raise error
 
 
 PurchaseOutcome = Recorded | Refused | Unknown
@@ -119,4 +135,4 @@ def refused(answer: HttpAnswer, key: str) -> Refused:
         reason = answer.body.get("reason", REASONS[answer.status])
     names = [each.name for each in dataclasses.fields(Refused)[3:]]
     members = {name: answer.body[name] for name in names if answer.body.get(name) is not None}
-    return Refused(key, reason, responses.detail_of(answer), **members)
+    return Refused(key, cast("Reason", reason), responses.detail_of(answer), **members)

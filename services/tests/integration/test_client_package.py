@@ -43,7 +43,9 @@ def distribution(site: Path) -> importlib.metadata.Distribution:
 def test_the_client_has_the_products_version_and_ranges(site: Path) -> None:
     """It also has type information, and no dependency of the server."""
     client = distribution(site)
-    required = {Requirement(each) for each in client.requires}
+    required = {Requirement(each) for each in client.requires if ";" not in each}
+    optional = {Requirement(each.partition(";")[0]) for each in client.requires} - required
+    assert optional == set(map(Requirement, PROJECT["optional-dependencies"]["async"]))
     assert client.version == PROJECT["version"]
     assert client.metadata["Requires-Python"] == PROJECT["requires-python"]
     assert required <= {Requirement(each) for each in PROJECT["dependencies"]}

@@ -1,10 +1,11 @@
 """The SDK, the shop commands and the import against a store of the edition `shop`."""
 
+import asyncio
 import json
 
 import pytest
 
-from emporium import Client, Line, RejectedError
+from emporium import AsyncClient, Client, Line, Refused, RejectedError
 from emporium.admin._importing.item_import import MAX_BATCH_ITEMS, ItemImport
 from emporium.cli.main import main
 from emporium.editions.item_files import reader
@@ -218,3 +219,21 @@ def test_an_invalid_request_is_not_worth_repeating(run, client):
     """The store rejects the sum of these lines, and a customer id that is a number."""
     assert "repeat" not in run(f"buy poster:600000 poster:600000 --key {'k' * 16}", 1)
     assert client.place_order({"poster": 1}, customer=0).reason == "malformed"
+
+
+@pytest.mark.acceptance
+def test_a_thousand_async_orders_sell_exactly_the_stock(store, client):
+    """The feed has each order once."""
+    client.create_item("rush", price=1, stock=700)
+
+    async def rush():
+        async with AsyncClient(
+            store.frontends(), token=store.operator_token(), deadline_s=120
+        ) as shop:
+            outcomes = await asyncio.gather(*(shop.place_order({"rush": 1}) for _ in range(1000)))
+            return outcomes, [each.order async for each in shop.events() if each.order]
+
+    outcomes, feed = asyncio.run(rush())
+    sold = sorted(each.number for each in outcomes if not isinstance(each, Refused))
+    assert len(sold) == 700
+    assert sold == [each.number for each in feed if each.item == "rush"]

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from emporium.admin._inspect.findings import Finding
+from emporium.client._types import OrderState
 from emporium.client.http_client import Order, ReadItem
 from emporium.contracts.catalog_requests import OUT_OF_STOCK
 from emporium.contracts.events import CONFIRMED, EXPIRED
@@ -51,7 +52,7 @@ def _wrong_outcomes(customers: Sequence[Customer], orders: Sequence[Order]) -> I
                 yield f"{customer.name} got {rejection}"
         if customer.order is None:
             continue
-        state = EXPIRED if customer.abandons else CONFIRMED
+        state: OrderState = EXPIRED if customer.abandons else CONFIRMED
         expected = replace(customer.order, state=state, customer=customer.name)
         if in_full(stored := unclaimed.pop(expected.number, None)) != in_full(expected):
             yield f"expected {expected}, found {stored}"

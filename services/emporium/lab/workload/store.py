@@ -16,6 +16,7 @@ import msgspec
 import requests
 
 from emporium.client import connection_errors, responses
+from emporium.client._operations import run
 from emporium.client.http_client import (
     DEADLINE_S,
     Client,
@@ -104,7 +105,7 @@ class Store(Client):
 
         invoked = history.now_ns()
         path = f"/buy?item_number={quote(item)}"
-        outcome = self._purchase("GET", path, None, judge, request_id, deadline_s)
+        outcome = run(self._new_call().buy_at("GET", path, None, judge, request_id, deadline_s))
         self._record_purchase(outcome, invoked, item, 1, BUY)
         return outcome
 
@@ -128,8 +129,9 @@ class Store(Client):
 
     def lookup_book(self, item: str, deadline_s: float | None = None) -> ReadItem:
         """Read an item through the bookstore's `/lookup`. Raises as `lookup`."""
-        with self._within(deadline_s):
-            body, cached = self._read(f"/lookup?item_number={quote(item)}")
+        call = self._new_call()
+        call.limit(deadline_s)
+        body, cached = run(call.read(f"/lookup?item_number={quote(item)}"))
         try:
             book = body["result"]
             number, title, topic = (str(book[name]) for name in ("item_number", "title", "type"))

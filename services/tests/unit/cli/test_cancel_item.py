@@ -31,7 +31,7 @@ class Shop(Client):
         is_write = method == "POST" and "/orders" in url
         if is_write and self.before:
             self.before.pop()()
-        headers = {"Authorization": self._authorization, **headers}
+        headers = {"Authorization": self._shared.authorization, **headers}
         response = self.wired.client.open(url, method=method, headers=headers, json=body)
         if is_write and self.after:
             self.after.pop()()

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from werkzeug import Request, Response
 
-from emporium import Client, Recorded
+from emporium import Client, NoAnswerError, Recorded
 from emporium.admin import smoke
 from emporium.client.addresses import direct_request, frontends, is_local
 from tests.support.frontend import OPERATOR, TOKEN, Frontend
@@ -55,6 +55,17 @@ def test_a_remote_store_is_reached_through_the_proxy(proxied: list[str]) -> None
         with Client("http://shop.invalid", token=token) as client:
             client.lookup("1")
     assert proxied == [f"Bearer {TOKEN}", "Basic YTpi"]
+
+
+@pytest.mark.usefixtures("proxied")
+def test_an_unreachable_proxy_has_seen_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    """So there is no key to repeat."""
+    with socket.socket() as closed, Client("http://shop.invalid", deadline_s=0) as client:
+        closed.bind(("127.0.0.1", 0))
+        monkeypatch.setenv("http_proxy", f"127.0.0.1:{closed.getsockname()[1]}")
+        with pytest.raises(NoAnswerError, match="refused") as raised:
+            client.change("1", price=1)
+    assert not raised.value.request_id
 
 
 def test_redirects_keep_the_token_on_the_same_host(shop: Frontend, proxied: list[str]) -> None:

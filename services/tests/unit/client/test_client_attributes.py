@@ -3,6 +3,7 @@
 import pytest
 
 from emporium import Client
+from emporium.client._calls import Call
 
 
 @pytest.mark.parametrize(
@@ -15,6 +16,6 @@ from emporium import Client
 )
 def test_an_undeclared_attribute_is_an_error_before_any_request(call, monkeypatch):
     """As for any unknown keyword argument."""
-    monkeypatch.setattr(Client, "_repeat", lambda *_, **__: pytest.fail("a request was sent"))
+    monkeypatch.setattr(Call, "repeat", lambda *_, **__: pytest.fail("a request was sent"))
     with Client(["http://127.0.0.1:1"]) as client, pytest.raises(TypeError, match="'on_sa"):
         call(client)

@@ -11,9 +11,9 @@ import pytest
 from werkzeug import Request, Response
 
 from emporium import Client, NoAnswerError, Recorded, StoreError, Unknown
-from emporium.client import frontends
+from emporium.client import _calls
 from tests.support.fake_server import json_response, serve
-from tests.support.frontend import Frontend
+from tests.support.frontend import TOKEN, Frontend
 from tests.support.gateway import forward, gateway, respond
 from tests.support.waiting import eventually
 
@@ -52,7 +52,7 @@ def test_a_trickling_response_is_abandoned(start: bytes) -> None:
 def test_a_hanging_name_lookup_is_abandoned(monkeypatch: pytest.MonkeyPatch) -> None:
     """No socket timeout covers it."""
     released = threading.Event()
-    with gateway(respond(502)) as address, Client(address, answer_timeout_s=HOUR_S) as client:
+    with Client("shop.localhost", answer_timeout_s=HOUR_S) as client:
         monkeypatch.setattr(socket, "getaddrinfo", lambda *_: released.wait() and [])
         assert isinstance(client.buy("1", deadline_s=0.2), Unknown)
         released.set()
@@ -77,15 +77,16 @@ def test_default_limits_grow_for_a_slow_store(
     shop: Frontend, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The purchase takes longer than both the attempt timeout and the retry period."""
-    monkeypatch.setattr(frontends, "ANSWER_TIMEOUT_S", 3.0)
+    monkeypatch.setattr(_calls, "ANSWER_TIMEOUT_S", 3.0)
 
     def slow(request: Request) -> Response:
         if request.path == "/v1/cluster":
+            assert request.authorization.token == TOKEN  # a private shop requires it
             return respond(200, {"request_timeout_ms": 50_000})(request)
         threading.Event().wait(3.2)
         return forward(shop)(request)
 
-    with gateway(slow) as address, Client(address, retry_s=3.0) as client:
+    with gateway(slow) as address, Client(address, retry_s=3.0, token=TOKEN) as client:
         assert isinstance(client.buy("1"), Recorded)
 
 

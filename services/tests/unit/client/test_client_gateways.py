@@ -59,12 +59,16 @@ def test_another_response_leaves_the_key_open(shop: Frontend, response: tuple[in
 @pytest.mark.parametrize("response", FOREIGN)
 def test_no_call_takes_a_foreign_response_for_a_result(response: tuple[int, Any]) -> None:
     """Reads and changes raise, and a purchase is unknown even at its first attempt."""
-    with gateway(respond(*response)) as address, Store([f"http://{address}"]) as client:
+    with (
+        gateway(respond(*response)) as address,
+        Client(address) as client,
+        Store([address]) as books,
+    ):
         calls: list[Callable[[], object]] = [
             lambda: client.order(1),
             lambda: client.purchase(KEY),
             lambda: client.lookup("1"),
-            lambda: client.lookup_book("1"),
+            lambda: books.lookup_book("1"),
             lambda: client.change("1", price=1, deadline_s=0),
             client.items,
             client.orders,
@@ -75,7 +79,7 @@ def test_no_call_takes_a_foreign_response_for_a_result(response: tuple[int, Any]
             with pytest.raises(StoreError):
                 call()
         assert isinstance(client.buy("1", deadline_s=0), Unknown)
-        assert isinstance(client.buy_book("1", deadline_s=0), Unknown)
+        assert isinstance(books.buy_book("1", deadline_s=0), Unknown)
 
 
 @pytest.mark.parametrize("names_key", [True, False], ids=["current", "earlier release"])

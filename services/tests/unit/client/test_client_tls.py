@@ -98,6 +98,31 @@ def test_only_the_given_file_is_trusted(serve, ours, other, monkeypatch):
     assert not server.tokens
 
 
+def test_the_callers_exception_does_not_hide_a_bad_certificate(serve, ours, other):
+    """Python makes it the context of the client's own errors."""
+    with Client(serve(other).url, ca_file=ours.ca, deadline_s=0) as shop:
+        try:
+            raise FileNotFoundError(2, "the caller's problem")
+        except OSError:
+            with pytest.raises(emporium.CertificateError):
+                shop.lookup("1")
+
+
+def test_a_client_follows_its_ca_file_or_else_the_bundle(serve, ours, other, monkeypatch):
+    """It keeps its connection while the file is unchanged."""
+    server = serve(ours)
+    with Client(server.url, ca_file=other.ca) as shop:
+        with pytest.raises(emporium.CertificateError):
+            shop.get("/anything")
+        shutil.copy(ours.ca, other.ca)
+        assert shop.get("/anything") == shop.get("/anything")
+    assert len(server.peers) == 1
+    with Client(server.url, deadline_s=FOREVER) as shop:
+        assert isinstance(shop.buy("1"), Unknown)
+        monkeypatch.setenv("REQUESTS_CA_BUNDLE", str(ours.ca))
+        assert shop.get("/anything")
+
+
 def test_the_trusted_frontend_is_still_retried(serve, ours, other):
     """One bad certificate does not end the retries at another frontend."""
     addresses = [str(each.address) for each in (serve(other), serve(ours, 503, 503))]

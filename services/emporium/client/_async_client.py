@@ -1,0 +1,71 @@
+"""`emporium.AsyncClient`. Only its constructor needs the extra `async`."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Self
+
+from emporium.client._base_client import BaseClient
+from emporium.client._operations import Operations, awaitable
+from emporium.client.feed import AsyncEventIterator
+
+if TYPE_CHECKING:
+    from emporium.client._async_transport import AsyncTransport
+
+
+class AsyncClient(BaseClient["AsyncTransport"]):
+    """`Client` for asyncio, which tasks and event loops can share. A cancelled write may have
+    taken effect: repeat it with its key, which `request_id_of` finds in the exception."""
+
+    buy = awaitable(Operations.buy)
+    place_order = awaitable(Operations.place_order)
+    confirm = awaitable(Operations.confirm)
+    cancel = awaitable(Operations.cancel)
+    purchase = awaitable(Operations.purchase)
+    lookup = awaitable(Operations.lookup)
+    revision = awaitable(Operations.revision)
+    availability = awaitable(Operations.availability)
+    items = awaitable(Operations.items)
+    search = awaitable(Operations.search)
+    order = awaitable(Operations.order)
+    orders = awaitable(Operations.orders)
+    read_events = awaitable(Operations.read_events)
+    get = awaitable(Operations.get)
+    create_item = awaitable(Operations.create_item)
+    create_items = awaitable(Operations.create_items)
+    change_items = awaitable(Operations.change_items)
+    change = awaitable(Operations.change)
+    attempt = awaitable(Operations.attempt)
+    next_frontend = awaitable(Operations.next_frontend)
+
+    def events(
+        self, after: str = "", *, follow: bool = False, deadline_s: float | None = None
+    ) -> AsyncEventIterator:
+        """Like `Client.events`, for `async for`."""
+        return AsyncEventIterator(
+            partial(self.read_events, deadline_s=deadline_s), after, follow=follow
+        )
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Close the connections of the running event loop. The client stays usable."""
+        await self._transport.close()
+
+    def _new_call(self) -> Operations:
+        return Operations(self._shared, self._transport)
+
+    def _new_transport(self, ca_file: str) -> AsyncTransport:
+        try:
+            from emporium.client._async_transport import AsyncTransport  # noqa: PLC0415 (optional)
+        except ModuleNotFoundError as error:
+            raise ModuleNotFoundError(
+                f"AsyncClient needs {error.name}: install your Emporium package with its extra,"
+                " as emporium[async] or emporium-client[async]",
+                name=error.name,
+            ) from error
+        return AsyncTransport(ca_file)

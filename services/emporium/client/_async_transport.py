@@ -1,0 +1,165 @@
+"""The transport of `AsyncClient`.
+
+aiohttp only moves the bytes. `requests` still prepares each request and reads the environment, so
+both clients agree on quoting, credentials, proxies and trusted CAs.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import functools
+import io
+import os
+import ssl
+from collections.abc import AsyncGenerator, Iterator, Sequence
+from pathlib import Path
+from typing import Any, Final
+
+import aiohttp
+import requests
+from requests import utils
+
+from emporium.client import _tls
+from emporium.client._calls import Pending
+from emporium.client.connection_errors import NotConnected
+from emporium.client.http_session import new_session
+
+MAX_CONNECTIONS: Final = 100
+"""For each frontend. More requests queue, because a process often has only 1,024 descriptors."""
+
+
+class _Pool:
+    """A session for each event loop, because a connection belongs to its loop."""
+
+    def __init__(self) -> None:
+        self._open: dict[object, tuple[aiohttp.ClientSession, AsyncGenerator[object]]] = {}
+
+    async def session(self) -> aiohttp.ClientSession:
+        if (loop := asyncio.get_running_loop()) not in self._open:
+            owner = self._own(loop)
+            self._open[loop] = await anext(owner), owner
+        return self._open[loop][0]
+
+    async def _own(self, loop: object) -> AsyncGenerator[aiohttp.ClientSession]:
+        """A generator, so that `asyncio.run` closes the session when its loop ends."""
+        async with aiohttp.ClientSession(
+            connector=aiohttp.TCPConnector(limit=0, limit_per_host=MAX_CONNECTIONS),
+            cookie_jar=aiohttp.CookieJar(unsafe=True),  # also for IP addresses, as in requests
+            middlewares=[_send_once],
+        ) as session:
+            try:
+                yield session
+            finally:
+                del self._open[loop]
+
+    async def close(self) -> None:
+        if found := self._open.get(asyncio.get_running_loop()):
+            await found[1].aclose()
+
+
+class AsyncTransport:
+    """A `Transport` that runs each request as a task."""
+
+    def __init__(self, ca_file: str) -> None:
+        self._ca_file, self._pools = ca_file, (_Pool(), _Pool())
+        self.request, self.probe = (functools.partial(self._start, each) for each in self._pools)
+        self._preparer = new_session("")
+        self._preparer.headers.clear()  # aiohttp knows which encodings it accepts
+
+    async def wait(self, pending: Sequence[Any], seconds: float) -> None:
+        await asyncio.wait(pending, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
+
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    async def close(self) -> None:
+        for pool in self._pools:
+            await pool.close()
+
+    @contextlib.contextmanager
+    def _start(self, pool: _Pool, method: str, url: str, **options: Any) -> Iterator[Pending]:
+        task = asyncio.create_task(self._send(pool, method, url, options))
+        # Otherwise asyncio logs the error of an abandoned request.
+        task.add_done_callback(lambda done: done.cancelled() or done.exception())
+        try:
+            yield task
+        finally:
+            task.cancel()
+
+    async def _send(
+        self, pool: _Pool, method: str, url: str, options: dict[str, Any]
+    ) -> requests.Response:
+        parts = {name: options.get(name) for name in ("headers", "json", "auth")}
+        request = self._preparer.prepare_request(requests.Request(method, url, **parts))
+        response = requests.Response()
+        response.request, response.url = request, str(request.url)
+        url = utils.urldefragauth(response.url)  # a login is now in the headers
+        proxy = utils.select_proxy(url, options.get("proxies") or utils.get_environ_proxies(url))
+        try:
+            async with (await pool.session()).request(
+                method,
+                url,
+                data=request.body,
+                headers=dict(request.headers),
+                allow_redirects=False,
+                proxy=utils.prepend_scheme_if_needed(proxy, "http") if proxy else None,  # type: ignore[no-untyped-call]
+                ssl=self._context() if url.startswith("https:") else True,
+                timeout=aiohttp.ClientTimeout(sock_connect=options["timeout"][0]),
+            ) as received:
+                response.status_code, response.raw = (
+                    received.status,
+                    io.BytesIO(await received.read()),
+                )
+        except (aiohttp.ClientError, OSError) as error:
+            raise _error_type(error)(request=request) from _reason(error)
+        headers = received.headers
+        response.headers.update({name: ", ".join(headers.getall(name)) for name in headers})
+        return response
+
+    def _context(self) -> ssl.SSLContext:
+        bundle = os.environ.get("REQUESTS_CA_BUNDLE") or os.environ.get("CURL_CA_BUNDLE")
+        path = Path(self._ca_file or bundle or utils.DEFAULT_CA_BUNDLE_PATH)
+        version = None
+        with contextlib.suppress(OSError):  # loading reports it
+            status = path.stat()
+            version = status.st_ino, status.st_size, status.st_ctime_ns
+        return _load_context(path, version, is_bundle=not self._ca_file)
+
+
+@functools.lru_cache(maxsize=16)
+def _load_context(path: Path, _version: object, *, is_bundle: bool) -> ssl.SSLContext:
+    """aiohttp reuses a connection only for the same context object."""
+    if not is_bundle:
+        return _tls.connection_context(path)
+    if path.is_dir():
+        return ssl.create_default_context(capath=path)
+    return ssl.create_default_context(cafile=path)
+
+
+async def _send_once(
+    request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType
+) -> aiohttp.ClientResponse:
+    """Hides the errors after which aiohttp would repeat a GET or a PUT. If its second connection
+    failed, a delivered request would seem never sent."""
+    try:
+        return await send(request)
+    except aiohttp.ClientConnectorError:
+        raise
+    except (aiohttp.ClientOSError, aiohttp.ServerDisconnectedError) as error:
+        raise aiohttp.ClientError from error
+
+
+def _error_type(error: Exception) -> type[requests.RequestException]:
+    if isinstance(error, aiohttp.ConnectionTimeoutError):
+        return requests.ConnectTimeout
+    unreached = isinstance(error, aiohttp.ClientConnectorError)
+    return NotConnected if unreached else requests.ConnectionError
+
+
+def _reason(error: Exception) -> BaseException:
+    if isinstance(error, aiohttp.ClientConnectorError) and error.__cause__:
+        if isinstance(error.__cause__, ConnectionError) and error.errno:
+            return OSError(error.errno, os.strerror(error.errno))  # asyncio's text omits it
+        return _tls.lasting_failure(error.__cause__) or error.__cause__
+    return error

@@ -1,0 +1,64 @@
+"""The transport of `Client`: a pool of sessions, each of which serves one request at a time.
+
+The pool has no lock, which a fork could copy while it is held. It relies on the atomic operations
+of a deque, and a session replaces its thread and connections after a fork.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from collections import deque
+from collections.abc import Iterator, Sequence
+from concurrent import futures
+from typing import Any, Final
+
+from emporium.client._calls import Pending
+from emporium.client.http_session import AbortableSession
+
+MAX_IDLE: Final = 40
+"""The number of threads on which FastAPI runs handlers by default."""
+
+
+class BlockingTransport:
+    """A `Transport` whose coroutines never suspend."""
+
+    def __init__(self, ca_file: str) -> None:
+        self._ca_file = ca_file
+        self._idle: deque[AbortableSession] = deque()
+
+    @contextlib.contextmanager
+    def request(self, method: str, url: str, **options: Any) -> Iterator[Pending]:
+        idle = self._idle
+        try:
+            session = idle.pop()
+        except IndexError:
+            session = AbortableSession(self._ca_file)
+        pending = session.start(method, url, **options)
+        try:
+            yield pending
+        finally:
+            if pending.done():
+                idle.append(session)
+                _trim(idle, MAX_IDLE if idle is self._idle else 0)
+            else:
+                session.close()
+
+    probe = request
+
+    async def wait(self, pending: Sequence[Any], seconds: float) -> None:
+        futures.wait(pending, seconds, futures.FIRST_COMPLETED)
+
+    async def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)  # noqa: ASYNC251 (there is no event loop)
+
+    def close(self) -> None:
+        """Requests in flight return their sessions to the old pool, which keeps none."""
+        idle, self._idle = self._idle, deque()
+        _trim(idle, 0)
+
+
+def _trim(idle: deque[AbortableSession], size: int) -> None:
+    with contextlib.suppress(IndexError):  # another thread took the last session
+        while len(idle) > size:
+            idle.popleft().close()

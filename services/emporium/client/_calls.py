@@ -1,0 +1,333 @@
+"""One call of a client: its attempts, time limits, redirects and failover.
+
+The coroutines here await only their `Transport`. That of `AsyncClient` suspends them. That of
+`Client` blocks instead, so they run to their end without an event loop.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import time
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC
+from email.utils import parsedate_to_datetime
+from http import HTTPStatus
+from typing import Any, Protocol, Self, TypeVar
+from urllib.parse import urljoin, urlsplit
+
+import requests
+from requests.sessions import SessionRedirectMixin
+
+from emporium.client import _start_frontend, addresses, connection_errors, responses
+from emporium.client.errors import CertificateError
+from emporium.client.responses import KEY_HEADER, HttpAnswer
+from emporium.ops.clock import SYSTEM
+
+CONNECT_TIMEOUT_S = 1.0
+ANSWER_TIMEOUT_S = 6.0
+"""Above the frontends' default limit of 5 s, so that their "unknown" arrives."""
+MARGIN_S = 1.0
+"""Added to the limit that a frontend reports, for the same reason."""
+MAX_ANSWER_TIMEOUT_S = 600.0
+DEADLINE_S = 30.0
+PAUSE_S = 0.02
+"""Between two rounds over all frontends, to spare a store that is down."""
+MAX_RETRY_AFTER_S = 1.0
+PROBE_INTERVAL_S = 0.5
+MAX_REDIRECTS = 5
+KEEP_METHOD = (HTTPStatus.TEMPORARY_REDIRECT, HTTPStatus.PERMANENT_REDIRECT)
+
+Taken = TypeVar("Taken")
+
+
+class Pending(Protocol):
+    """The future of a request."""
+
+    def done(self) -> bool: ...
+    def cancelled(self) -> bool: ...
+    def result(self) -> requests.Response: ...
+
+
+class Transport(Protocol):
+    """Sends single requests, with the options, responses and errors of `requests`."""
+
+    def request(
+        self, method: str, url: str, **options: Any
+    ) -> contextlib.AbstractContextManager[Pending]:
+        """Start a request. Leaving the block abandons it, and affects no other request."""
+
+    def probe(
+        self, method: str, url: str, **options: Any
+    ) -> contextlib.AbstractContextManager[Pending]:
+        """Like `request`, but it does not queue behind requests."""
+
+    async def wait(self, pending: Sequence[Any], seconds: float) -> None:
+        """Wait until one of this transport's futures is done, or the time is over."""
+
+    async def sleep(self, seconds: float) -> None: ...
+
+
+@dataclass(slots=True, repr=False)
+class Shared:
+    """A client's settings, and what its calls have learned. It has no lock, which a fork could
+    copy while it is held; a race between threads costs one attempt."""
+
+    urls: Sequence[str]
+    current: int  # the frontend at which a call starts
+    authorization: str
+    deadline_s: float | None
+    answer_timeout_s: float | None
+    retry_s: float
+    direct: bool
+    ca_file: str
+    extra_s: float = 0.0  # how much longer than usual the store may take
+    next_probe: dict[int, float] = field(default_factory=dict)  # by frontend
+
+
+class Call:
+    """The state of one call, which no other thread or task sees."""
+
+    def __init__(
+        self,
+        shared: Shared,
+        transport: Transport,
+        fetch: Callable[..., Awaitable[HttpAnswer]] | None = None,
+    ) -> None:
+        """`fetch` replaces `Call.fetch` in each attempt."""
+        self._shared, self._transport, self._fetch = shared, transport, fetch or Call.fetch
+        self.current, self.frontend_count = shared.current, len(shared.urls)
+        self.request_id = ""  # of the latest attempt
+        self.had_no_effect = False  # whether that is certain of the latest attempt
+        self._poll_s = 0.0  # how long the current request asks the frontend to wait
+        self._call_ends = math.inf  # by `deadline_s`
+        self._request_ends = math.inf  # by `retry_s`, before `_extra_s` is added
+        self._has_deadline = self._single_attempt = False
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        """A cancellation or an interrupt takes the key along, for `request_id_of`."""
+        if error is not None and not isinstance(error, Exception):
+            vars(error)["request_id"] = self.request_id
+
+    def limit(self, deadline_s: float | None) -> None:
+        """Start the deadline that all requests of the call share. None is the client's."""
+        limit_s = self._shared.deadline_s if deadline_s is None else deadline_s
+        if limit_s is not None and limit_s > 0:
+            self._call_ends = time.monotonic() + limit_s
+        self._single_attempt = limit_s is not None and not limit_s > 0
+        self._has_deadline = limit_s is not None
+
+    async def attempt(
+        self, method: str, path: str, request_id: str = "", body: Mapping[str, Any] | None = None
+    ) -> tuple[HttpAnswer | None, str]:
+        """Send one request to the current frontend and never repeat it. Returns the response,
+        whoever sent it, or None, and a text that begins with the status or the kind of failure."""
+        self.limit(None)
+        return await self._attempt(method, path, request_id, body)
+
+    async def next_frontend(self, answer: HttpAnswer | None) -> None:
+        """Go on to the next frontend, with a pause after a whole round or where the answer asks for
+        one. A pause that would outlast the deadline is skipped."""
+        self._advance()
+        if self._asks_too_much(answer):
+            return
+        asked = answer is not None and "Retry-After" in answer.headers
+        if (self.current == 0 or asked) and not self._single_attempt:
+            await self._transport.sleep(min(_pause_s(answer), self._left_s()))
+
+    def _advance(self) -> None:
+        """Calls that fail together move the client on only once."""
+        failed, self.current = self.current, (self.current + 1) % self.frontend_count
+        if self._shared.current == failed:
+            self._shared.current = self.current
+
+    def _left_s(self) -> float:
+        ends = min(self._call_ends, self._request_ends + self._shared.extra_s)
+        return max(0.0, ends - time.monotonic())
+
+    def _asks_too_much(self, answer: HttpAnswer | None) -> bool:
+        return (_retry_after_s(answer) or 0.0) > self._left_s()
+
+    async def repeat(
+        self,
+        take: Callable[[HttpAnswer | None], Taken | None],
+        method: str,
+        path: str,
+        request_id: str = "",
+        body: Mapping[str, Any] | None = None,
+    ) -> tuple[Taken | None, str]:
+        """Ask one frontend after the other until `take` makes something of an answer, or the time
+        is over. Returns that, or None and the last failure in words.
+
+        A frontend whose `Retry-After` exceeds the remaining time is not asked again. Queues and
+        rate limits are per frontend, so the others are still asked, but from then on only a
+        `Retry-After` that fits is a reason to repeat an attempt.
+
+        Nor is a frontend that fails verification asked again. With a CA file, raises
+        CertificateError if no other has responded, unless an attempt may have taken effect."""
+        if not self._has_deadline:
+            self._request_ends = time.monotonic() + self._shared.retry_s
+        failure = ""
+        given_up: set[int] = set()
+        unverified: dict[int, str] = {}
+        reached = False
+        while self._left_s() and len(skipped := {*given_up, *unverified}) < self.frontend_count:
+            while self.current in skipped:
+                self._advance()
+            answer, reason = await self._attempt(method, path, request_id, body)
+            if (taken := take(answer)) is not None:
+                return taken, reason
+            reached = reached or answer is not None or not self.had_no_effect
+            if reason.startswith(connection_errors.TLS_FAILED):
+                unverified[self.current] = reason
+            elif self._asks_too_much(answer):
+                given_up.add(self.current)
+                failure = f"{reason} (Retry-After exceeds the remaining time)"
+            elif given_up and _retry_after_s(answer) is None:
+                given_up.add(self.current)
+            elif answer is not None or self._left_s() or not failure:
+                failure = reason  # an attempt that the deadline cut short explains nothing
+            await self.next_frontend(answer)
+            if self._single_attempt:
+                break
+        failure = "; ".join(filter(None, (failure, *list(unverified.values())[:1])))
+        if unverified and not reached and self._shared.ca_file:
+            raise CertificateError(failure)
+        return None, failure or connection_errors.TIME_OUT
+
+    async def long_poll(self, path: str, wait_s: float) -> HttpAnswer | None:
+        """One GET that the frontend may hold for `wait_s`, which extends the time limits."""
+        self._poll_s = max(0.0, wait_s)
+        self._call_ends += self._poll_s
+        try:
+            return (await self._attempt("GET", path, "", None))[0]
+        finally:
+            self._poll_s = 0.0
+
+    async def _attempt(
+        self, method: str, path: str, request_id: str, body: Mapping[str, Any] | None
+    ) -> tuple[HttpAnswer | None, str]:
+        self.request_id = request_id
+        headers = {KEY_HEADER: request_id} if request_id else {}
+        frontend = self._shared.urls[self.current]
+        try:
+            answer = await self._fetch(self, method, frontend + path, headers, body)
+        except requests.RequestException as error:
+            _start_frontend.PROCESS.record(frontend, responded=False)
+            self.had_no_effect = connection_errors.never_sent(error)
+            return None, connection_errors.describe(error)
+        _start_frontend.PROCESS.record(frontend, responded=True)
+        self.had_no_effect = responses.did_nothing(answer)
+        return answer, responses.describe(answer)
+
+    async def fetch(
+        self,
+        method: str,
+        url: str,
+        headers: Mapping[str, str] | None = None,
+        body: Mapping[str, Any] | None = None,
+    ) -> HttpAnswer:
+        """Follows the redirects that keep the method and HTTPS. Raises RequestException."""
+        authorization, redirect = self._shared.authorization, None
+        for _ in range(1 + MAX_REDIRECTS):
+            try:
+                response = await self._send(
+                    method, url, body, self._options(url, authorization, headers)
+                )
+                if not response.is_redirect or (
+                    method != "GET" and response.status_code not in KEEP_METHOD
+                ):
+                    break
+                url = urljoin(response.url, response.headers["Location"])
+                if urlsplit(response.url).scheme == "https" != urlsplit(url).scheme:
+                    break
+                elsewhere = SessionRedirectMixin().should_strip_auth(response.url, url)  # type: ignore[no-untyped-call]
+            except requests.RequestException as error:
+                error.response = redirect  # whoever redirected has seen the request
+                raise
+            except ValueError as error:  # a malformed Location
+                raise requests.exceptions.InvalidURL(error) from error
+            sent = str(response.request.headers.get("Authorization", ""))
+            authorization, redirect = "" if elsewhere else sent, response
+        try:
+            content = response.json()
+        except (ValueError, RecursionError):
+            content = {}
+        return HttpAnswer(response.status_code, content, response.headers)
+
+    async def _send(
+        self, method: str, url: str, body: object, options: Mapping[str, Any]
+    ) -> requests.Response:
+        with self._transport.request(method, url, json=body, **options) as pending:
+            if not await self._await(pending):
+                raise requests.Timeout(request=requests.Request(method, url))
+            if pending.cancelled():  # the transport was closed
+                raise requests.ConnectionError(request=requests.Request(method, url))
+            return pending.result()
+
+    def _options(
+        self, url: str, authorization: str, headers: Mapping[str, str] | None = None
+    ) -> dict[str, Any]:
+        token = {"Authorization": authorization} if authorization else {}
+        direct = self._shared.direct or addresses.is_local(url)
+        return addresses.request_options(direct=direct, has_token=bool(token)) | {
+            "headers": {**(headers or {}), **token},
+            "timeout": (CONNECT_TIMEOUT_S, None),  # `_await` limits the rest
+        }
+
+    async def _await(self, pending: Pending) -> bool:
+        """Wait until the request is done or its time is over. Returns whether it is done."""
+        began = time.monotonic()
+
+        async def done_within(seconds: float) -> bool:
+            left_s = min(began + self._poll_s + seconds - time.monotonic(), self._left_s())
+            await self._transport.wait([pending], max(0.0, left_s))
+            return pending.done()
+
+        if self._shared.answer_timeout_s is not None:
+            return await done_within(self._shared.answer_timeout_s)
+        if await done_within(ANSWER_TIMEOUT_S / 2):
+            return True
+        await self._read_request_timeout(pending, min(ANSWER_TIMEOUT_S / 2, self._left_s()))
+        # In two steps, because another call may still be reading the limit.
+        return await done_within(ANSWER_TIMEOUT_S) or await done_within(
+            ANSWER_TIMEOUT_S + self._shared.extra_s
+        )
+
+    async def _read_request_timeout(self, pending: Pending, seconds: float) -> None:
+        """While a slow request is pending, ask the frontend how long it may take. A store with a
+        simulated delay responds to this at once; a frozen frontend does not. Concurrent calls
+        share a probe, so that they do not double the load of a slow store."""
+        shared, now = self._shared, time.monotonic()
+        if not seconds or now < shared.next_probe.get(self.current, now):
+            return
+        shared.next_probe[self.current] = now + PROBE_INTERVAL_S
+        url = f"{shared.urls[self.current]}/v1/cluster"
+        options = self._options(url, shared.authorization)
+        with (
+            self._transport.probe("GET", url, **options) as query,
+            contextlib.suppress(OSError, ValueError, LookupError, TypeError),
+        ):
+            await self._transport.wait([query, pending], seconds)
+            if query.done() and not query.cancelled():
+                limit_s = query.result().json()["request_timeout_ms"] / 1000 + MARGIN_S
+                shared.extra_s = max(0.0, min(limit_s, MAX_ANSWER_TIMEOUT_S) - ANSWER_TIMEOUT_S)
+
+
+def _retry_after_s(answer: HttpAnswer | None) -> float | None:
+    """None without a valid `Retry-After`. A proxy may send a date instead of seconds."""
+    text = "" if answer is None else answer.headers.get("Retry-After", "")
+    with contextlib.suppress(ValueError):
+        return seconds if math.isfinite(seconds := float(text)) else None
+    with contextlib.suppress(ValueError, OverflowError):
+        date = parsedate_to_datetime(text)
+        return date.replace(tzinfo=date.tzinfo or UTC).timestamp() - SYSTEM.stamp_ms() / 1000
+    return None
+
+
+def _pause_s(answer: HttpAnswer | None) -> float:
+    return max(PAUSE_S, min(_retry_after_s(answer) or 0.0, MAX_RETRY_AFTER_S))

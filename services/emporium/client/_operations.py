@@ -1,0 +1,563 @@
+"""The methods of both clients, and the decorators that make them blocking or awaitable."""
+
+from __future__ import annotations
+
+import inspect
+import re
+from collections.abc import Callable, Coroutine, Iterable, Mapping
+from functools import partial, update_wrapper
+from http import HTTPStatus
+from typing import Any, Concatenate, Literal, ParamSpec, TypeVar, Unpack, cast
+from urllib.parse import quote, urlencode
+
+import msgspec
+
+from emporium.client import outcomes, responses
+from emporium.client._attribute_fields import keywords, sent
+from emporium.client._calls import Call
+from emporium.client._types import CartKeywords, EditKeywords, ItemKeywords, Reason
+from emporium.client.catalog import Availability, ReadItem, item_from, request_item
+from emporium.client.errors import (
+    CursorInvalidError,
+    ItemNotFoundError,
+    NoAnswerError,
+    RejectedError,
+    StoreError,
+)
+from emporium.client.feed import EventPage, event_from
+from emporium.client.orders import (
+    BUY,
+    CANCELLED,
+    CONFIRMED,
+    Cart,
+    Order,
+    order_from,
+    request_lines,
+)
+from emporium.client.outcomes import (
+    REASONS,
+    OrderOutcome,
+    PurchaseOutcome,
+    Refused,
+    Unknown,
+)
+from emporium.client.responses import KEY_HEADER, HttpAnswer
+from emporium.contracts._attributes import CART_ATTRIBUTES, EDIT_ATTRIBUTES, ITEM_ATTRIBUTES
+from emporium.ops.random_ids import new_request_id
+
+ReadLevel = Literal["linearizable", "primary", "local"]
+"""Whose state a read shows: docs/reference/http.md, "Read levels"."""
+
+
+Judge = Callable[[HttpAnswer, str], PurchaseOutcome | None]
+"""What an answer says about the purchase of a request id; None: try again under it."""
+Decision = TypeVar("Decision")
+MAX_PAGE_ITEMS = 1_000
+_MAX_NAMED_ITEMS = 25
+P = ParamSpec("P")
+R = TypeVar("R")
+
+
+class Operations(Call):
+    """A call that can perform any one operation."""
+
+    # --- purchases ---
+
+    async def buy(
+        self,
+        item: str,
+        quantity: int = 1,
+        side: str = BUY,
+        request_id: str = "",
+        deadline_s: float | None = None,
+    ) -> PurchaseOutcome:
+        """Buy, or sell (`side="sell"`), with retries under one request id. Without one a new id is
+        made; the outcome has it. A given one may have bought before, so `malformed` doesn't settle
+        it."""
+        body = {"item": item, "quantity": quantity, "side": side}
+        judge = partial(outcomes.of_purchase, body)
+        return await self.buy_at("POST", "/v1/orders", body, judge, request_id, deadline_s)
+
+    async def place_order(
+        self,
+        lines: Cart,
+        customer: str = "",
+        hold_seconds: int | None = None,
+        request_id: str = "",
+        deadline_s: float | None = None,
+        **attributes: Unpack[CartKeywords],
+    ) -> OrderOutcome:
+        """Buy all lines or none, or hold them for `hold_seconds`. Keys and retries work as in
+        `buy`. A retry returns the order in its current state, which may be `expired`.
+        `replaces=NUMBER` cancels that order in the same step; pass its key as
+        `replaces_request_id`."""
+        named = None if customer == "" else customer  # the store rejects an id such as 0
+        body = _given(lines=request_lines(lines), customer=named, hold_seconds=hold_seconds)
+        body |= sent(keywords(attributes, CART_ATTRIBUTES), CART_ATTRIBUTES)
+        judge, key = partial(outcomes.of_cart, body), request_id or new_request_id()
+        return await self._decide(
+            "POST", "/v1/orders", body, judge, key, deadline_s, is_open=bool(request_id)
+        )
+
+    async def confirm(
+        self, number: int, request_id: str = "", deadline_s: float | None = None
+    ) -> OrderOutcome:
+        """Confirm a held order; safe to repeat. Pass the order's own key as `request_id`: after a
+        restore, the number alone may name another order. Without the key, it needs the sell,
+        manage or operator token."""
+        return await self._transition(number, "confirm", CONFIRMED, request_id, deadline_s)
+
+    async def cancel(
+        self,
+        number: int,
+        request_id: str = "",
+        deadline_s: float | None = None,
+        *,
+        if_state: Literal["held", "confirmed"] | None = None,
+    ) -> OrderOutcome:
+        """Cancel a held or confirmed order and return its stock; with `if_state`, only an order in
+        that state. Otherwise like `confirm`."""
+        return await self._transition(
+            number, "cancel", CANCELLED, request_id, deadline_s, if_state=if_state
+        )
+
+    async def _transition(
+        self,
+        number: int,
+        action: str,
+        state: str,
+        request_id: str,
+        deadline_s: float | None,
+        **body: object,
+    ) -> OrderOutcome:
+        path = f"/v1/orders/{number}/{action}{_naming(request_id)}"
+        judge = partial(outcomes.of_transition, number, state)
+        return await self._decide("POST", path, _given(**body), judge, request_id, deadline_s)
+
+    async def buy_at(
+        self,
+        method: str,
+        path: str,
+        body: Mapping[str, Any] | None,
+        judge: Judge,
+        request_id: str,
+        deadline_s: float | None,
+    ) -> PurchaseOutcome:
+        """A purchase through any route."""
+        key = request_id or new_request_id()
+        return await self._decide(
+            method, path, body, judge, key, deadline_s, is_open=bool(request_id)
+        )
+
+    async def _decide(
+        self,
+        method: str,
+        path: str,
+        body: Mapping[str, Any] | None,
+        judge: Callable[[HttpAnswer, str], Decision | None],
+        request_id: str,
+        deadline_s: float | None,
+        *,
+        is_open: bool = False,
+    ) -> Decision | Refused | Unknown:
+        """Retry an order write until the store decides it. `is_open` means that an earlier attempt
+        may have taken effect, so that an invalid request settles nothing."""
+
+        def settle(answer: HttpAnswer | None) -> Decision | Refused | Unknown | None:
+            nonlocal is_open
+            is_open = is_open or not self.had_no_effect
+            if answer is None:
+                return None
+            if not responses.is_invalid(answer):
+                return judge(answer, request_id.strip())
+            if is_open and answer.body.get("request_id") != request_id.strip():
+                return Unknown(request_id, responses.describe(answer))
+            return outcomes.refused(answer, request_id)
+
+        outcome: Decision | Refused | Unknown | None
+        self.limit(deadline_s)
+        outcome, reason = await self.repeat(settle, method, path, request_id, body)
+        return Unknown(request_id, reason) if outcome is None else outcome
+
+    async def purchase(self, request_id: str, deadline_s: float | None = None) -> PurchaseOutcome:
+        """What the store knows of a request id. `Unknown`: no decision is known yet, and a purchase
+        under way may still happen. Raises StoreError."""
+        self.limit(deadline_s)
+        unroutable = "/" in request_id or not request_id
+        found = (
+            await self._answer_to(f"/v1/purchases/{quote(request_id)}", any_route=unroutable)
+        ).body
+        if found.get("state") == "refused":
+            return Refused(request_id, cast("Reason", str(found.get("reason"))))
+        if found.get("state") != "recorded":
+            return Unknown(request_id, str(found.get("detail", "no decision is known")))
+        order, _ = await self.read(f"/v1/orders/{found['number']}{_naming(request_id)}")
+        if order.get("request_id") != request_id:
+            raise StoreError(f"order {order['number']} does not belong to {request_id}")
+        return outcomes.recorded(order, repeated=True)
+
+    # --- reads ---
+
+    async def lookup(
+        self, item: str, read: ReadLevel = "linearizable", deadline_s: float | None = None
+    ) -> ReadItem:
+        """One item. Raises ItemNotFoundError and other StoreErrors."""
+        self.limit(deadline_s)
+        fields, cached = await self.read(f"/v1/items/{quote(item)}?read={read}", ItemNotFoundError)
+        return item_from(fields, cached=cached)
+
+    async def revision(self, item: str, deadline_s: float | None = None) -> str:
+        """The item's revision, for `change(if_revision=...)`. Read it before the values that the
+        change depends on. It needs a token. Raises ItemNotFoundError and other StoreErrors."""
+        self.limit(deadline_s)
+        sales, _ = await self.read(f"/v1/sales?items={quote(item)}", ItemNotFoundError)
+        try:
+            revisions = {each["item"]["item"]: each.get("revision") for each in sales["items"]}
+        except (KeyError, TypeError) as error:
+            raise StoreError(f"/v1/sales: invalid response: {error}") from None
+        if item not in revisions:
+            raise ItemNotFoundError(f"there is no item {item!r}")
+        if not revisions[item]:
+            raise StoreError("revisions need feature level 6; run `emporium upgrade finalize`")
+        return str(revisions[item])
+
+    async def availability(
+        self, items: str | Iterable[str], deadline_s: float | None = None
+    ) -> list[Availability]:
+        """How many units of each item can be bought now. Nothing is reserved. Never skip the retry
+        of an order because of a 0: its first attempt may have taken the last unit. Raises
+        ItemNotFoundError and other StoreErrors."""
+        names = [items] if isinstance(items, str) else list(items)
+        found: dict[str, object] = {}
+        self.limit(deadline_s)
+        for first in range(0, len(names), _MAX_NAMED_ITEMS):
+            named = quote(",".join(names[first : first + _MAX_NAMED_ITEMS]), safe=",")
+            page, _ = await self.read(f"/v1/availability?items={named}", ItemNotFoundError)
+            found |= {each["item"]: each for each in page["items"]}
+        try:
+            return msgspec.convert([found[name] for name in names], list[Availability])
+        except KeyError as error:
+            raise ItemNotFoundError(f"there is no item {error}") from None
+        except msgspec.ValidationError as error:
+            raise StoreError(f"invalid availability in the response: {error}") from None
+
+    async def items(
+        self, topic: str = "", read: ReadLevel = "linearizable", deadline_s: float | None = None
+    ) -> list[ReadItem]:
+        """All items, or those of a topic, page by page. Raises StoreError."""
+        self.limit(deadline_s)
+        return await self._items(_given(read=read, topic=topic or None))
+
+    async def search(
+        self,
+        text: str,
+        topic: str = "",
+        limit: int | None = None,
+        read: ReadLevel = "linearizable",
+        deadline_s: float | None = None,
+    ) -> list[ReadItem]:
+        """Up to `limit` items whose id, title or topic contain every word of `text`, ignoring
+        case and accents. Raises StoreError."""
+        if limit is not None and limit < 0:
+            raise ValueError(f"limit must be at least 0, not {limit}")
+        page_size = min(limit, MAX_PAGE_ITEMS) if limit else None
+        query = _given(read=read, q=text.strip() or None, topic=topic or None, limit=page_size)
+        self.limit(deadline_s)
+        return await self._items(query, limit)
+
+    async def _items(self, query: dict[str, Any], limit: int | None = None) -> list[ReadItem]:
+        found: list[ReadItem] = []
+        while limit is None or len(found) < limit:
+            page, cached = await self.read(f"/v1/items?{urlencode(query)}")
+            found += (item_from(each, cached=cached) for each in page["items"])
+            if not page["next"]:
+                break
+            if page["next"] == query.get("after"):
+                raise StoreError("/v1/items: received the same page twice")
+            query["after"] = page["next"]
+        return found[:limit]
+
+    async def order(
+        self, number: int, deadline_s: float | None = None, request_id: str = ""
+    ) -> Order | None:
+        """The order of that number; None when the store says there is none. A private order needs
+        its `request_id` or a token. Raises StoreError."""
+        self.limit(deadline_s)
+        answer = await self._answer_to(f"/v1/orders/{number}{_naming(request_id)}")
+        if answer.status == HTTPStatus.OK:
+            return order_from(answer.body)
+        if responses.problem_of(answer) == "not-found" or answer.body.get("field") == "number":
+            return None
+        raise StoreError(f"order {number}: {responses.describe(answer)}")
+
+    async def orders(
+        self,
+        deadline_s: float | None = None,
+        *,
+        customer: str | None = None,
+        after: int = 0,
+        item: str | Iterable[str] | None = None,
+        state: Literal["held", "confirmed", "cancelled", "expired"] | None = None,
+    ) -> list[Order]:
+        """The orders with numbers above `after`, optionally of one customer, in one state, or with
+        a line of an item (or of any of up to 25). It needs a token. Raises StoreError."""
+        items = item if item is None or isinstance(item, str) else ",".join(item)
+        filters = _given(customer=customer, item=items, state=state)
+        found: list[Order] = []
+        self.limit(deadline_s)
+        while True:
+            page, _ = await self.read(f"/v1/orders?{urlencode({'after': after} | filters)}")
+            found += map(order_from, page["orders"])
+            # Earlier releases have no `next`; their list ends with an empty page.
+            following = page.get("next", found[-1].number if page["orders"] else None)
+            if following is None:
+                return found
+            if following <= after:
+                raise StoreError("/v1/orders: received the same page twice")
+            after = following
+
+    async def read_events(
+        self, after: str = "", wait_s: float = 0, deadline_s: float | None = None
+    ) -> EventPage:
+        """The next page of the feed. It waits up to `wait_s` for an event, in addition to the
+        deadline, and needs a token. Raises CursorInvalidError and other StoreErrors."""
+        query, answer = _given(after=after or None), None
+        self.limit(deadline_s)
+        if wait_s:
+            path = f"/v1/events?{urlencode(query | {'wait': wait_s})}"
+            answer = await self.long_poll(path, wait_s)
+            if answer is None or _is_transient(answer) or not responses.is_about(answer, path):
+                await self.next_frontend(answer)
+                answer = None
+        # Retries do not wait again, which could exceed the deadline in a healthy store.
+        answer = answer or await self._answer_to(f"/v1/events?{urlencode(query)}")
+        if answer.status == HTTPStatus.GONE:
+            raise CursorInvalidError(responses.detail_of(answer))
+        if answer.status != HTTPStatus.OK:
+            raise StoreError(f"/v1/events: {responses.describe(answer)}")
+        return EventPage(list(map(event_from, answer.body["events"])), answer.body["next"])
+
+    async def get(self, path: str, deadline_s: float | None = None) -> dict[str, Any]:
+        """The JSON object at a route, or the store's 4xx error document about it, with retries
+        after 5xx. Raises StoreError for any other response."""
+        self.limit(deadline_s)
+        return (await self._answer_to(path, any_route=True)).body
+
+    async def read(
+        self, path: str, not_found: type[StoreError] = StoreError
+    ) -> tuple[dict[str, Any], bool]:
+        """The object at a path, and whether it came from a copy. Raises StoreError."""
+        answer = await self._answer_to(path)
+        if answer.status != HTTPStatus.OK:
+            error = not_found if answer.status == HTTPStatus.NOT_FOUND else StoreError
+            raise error(f"{_without_key(path)}: {responses.describe(answer)}")
+        return answer.body, answer.cached
+
+    async def _answer_to(self, path: str, *, any_route: bool = False) -> HttpAnswer:
+        """The store's own response. Raises NoAnswerError, and StoreError as soon as every frontend
+        has sent something else that is not a transient failure."""
+        unexpected: set[int] = set()
+
+        def take(answer: HttpAnswer | None) -> HttpAnswer | None:
+            if answer is None or _is_transient(answer):
+                return None
+            if responses.is_about(answer, path, any_route=any_route):
+                return answer
+            unexpected.add(self.current)
+            if len(unexpected) == self.frontend_count:
+                raise StoreError(
+                    f"{_without_key(path)}: unexpected response: {responses.describe(answer)}"
+                )
+            return None
+
+        answer, reason = await self.repeat(take, "GET", path)
+        if answer is None:
+            raise NoAnswerError(
+                f"the request to {_without_key(path)} timed out; last attempt: {reason}"
+            )
+        return answer
+
+    # --- item writes, which need the manage or operator token ---
+
+    async def create_item(
+        self,
+        item: str,
+        *,
+        price: int,
+        stock: int | None = None,
+        title: str | None = None,
+        topic: str | None = None,
+        on_sale: bool | None = None,
+        limit_per_customer: int | None = None,
+        request_id: str = "",
+        deadline_s: float | None = None,
+        **attributes: Unpack[ItemKeywords],
+    ) -> ReadItem:
+        """Add an item (price in cents) with either a `stock` or a `capacity`. Retries and errors
+        are as in `change`."""
+        fields = _given(item=item, price=price, stock=stock, title=title, topic=topic)
+        named = {**attributes, "on_sale": on_sale, "limit_per_customer": limit_per_customer}
+        body = request_item(fields | keywords(named, ITEM_ATTRIBUTES))
+        return item_from(
+            await self._write("POST", "/v1/items", body, f"item {item}", request_id, deadline_s)
+        )
+
+    async def create_items(
+        self,
+        items: Iterable[Mapping[str, Any]],
+        request_id: str = "",
+        deadline_s: float | None = None,
+    ) -> list[ReadItem]:
+        """Add all items or none. Each has the item fields of `create_item`."""
+        return await self._write_batch("POST", items, request_id, deadline_s)
+
+    async def change_items(
+        self,
+        items: Iterable[Mapping[str, Any]],
+        request_id: str = "",
+        deadline_s: float | None = None,
+    ) -> list[ReadItem]:
+        """Change all items or none. Each has `item` and the fields of `change` to set."""
+        return await self._write_batch("PATCH", items, request_id, deadline_s)
+
+    async def change(
+        self,
+        item: str,
+        price: int | None = None,
+        restock: int | None = None,
+        request_id: str = "",
+        deadline_s: float | None = None,
+        *,
+        stock: int | None = None,
+        title: str | None = None,
+        topic: str | None = None,
+        on_sale: bool | None = None,
+        limit_per_customer: int | None = None,
+        **attributes: Unpack[EditKeywords],
+    ) -> dict[str, Any]:
+        """Change an item (price in cents), with retries under one request id. `restock` adds to the
+        available stock and `stock` replaces it. A `limit_per_customer` of 0 removes the limit.
+        `capacity` sets the total units instead, and `restock` then changes that; "" removes it.
+        Returns the item after the change. Raises RejectedError if the store rejects it, and
+        NoAnswerError, which has the request id, if the outcome is unknown."""
+        fields = _given(price=price, restock=restock, stock=stock, title=title, topic=topic)
+        named = {**attributes, "on_sale": on_sale, "limit_per_customer": limit_per_customer}
+        body = request_item(fields | keywords(named, EDIT_ATTRIBUTES))
+        path = f"/v1/items/{quote(item)}"
+        return await self._write("PATCH", path, body, f"item {item}", request_id, deadline_s)
+
+    async def _write_batch(
+        self,
+        method: str,
+        items: Iterable[Mapping[str, Any]],
+        request_id: str,
+        deadline_s: float | None,
+    ) -> list[ReadItem]:
+        body = {"items": [request_item(each) for each in items]}
+        written = await self._write(
+            method, "/v1/items", body, "the batch of items", request_id, deadline_s
+        )
+        return [item_from(each) for each in written["items"]]
+
+    async def _write(
+        self,
+        method: str,
+        path: str,
+        body: Mapping[str, Any],
+        subject: str,
+        request_id: str,
+        deadline_s: float | None,
+    ) -> dict[str, Any]:
+        key, is_open = request_id or new_request_id(), bool(request_id)
+        verb = "created" if method == "POST" else "changed"
+
+        def take(answer: HttpAnswer | None) -> HttpAnswer | None:
+            nonlocal is_open
+            is_open = is_open or not self.had_no_effect
+            if answer is None or _is_transient(answer):
+                return None
+            if responses.is_invalid(answer):
+                return answer
+            named = answer.headers.get(KEY_HEADER, answer.body.get("request_id"))
+            if answer.status in responses.SUCCESS:  # a GET has the same body, but not the key
+                return answer if named == key and responses.has_items(answer, path, body) else None
+            decided = answer.status in REASONS and responses.is_about(answer, path)
+            return answer if not is_open or (decided and named in (key, None)) else None
+
+        self.limit(deadline_s)
+        answer, reason = await self.repeat(take, method, path, key, body)
+        if answer is None and not is_open:
+            raise NoAnswerError(f"{subject} was not {verb}: {reason}")
+        is_open = is_open and not (answer and answer.body.get("request_id") == key)
+        if answer is None or (is_open and responses.is_invalid(answer)):
+            error = NoAnswerError(
+                f"{subject} may or may not have been {verb} (idempotency key {key}): {reason}"
+            )
+            error.request_id = key
+            raise error
+        if answer.status not in responses.SUCCESS:
+            cause = outcomes.refused(answer, key)
+            message = f"{subject} was not {verb}: {cause.detail}"
+            raise RejectedError(message, cause.reason, cause.item, answer.status)
+        return answer.body
+
+
+def run(coroutine: Coroutine[Any, Any, R]) -> R:
+    """The result of a coroutine whose transport blocks."""
+    try:
+        coroutine.send(None)
+    except StopIteration as end:
+        return cast("R", end.value)
+    raise RuntimeError("a blocking call was suspended")
+
+
+def blocking(
+    operation: Callable[Concatenate[Operations, P], Coroutine[Any, Any, R]],
+) -> Callable[Concatenate[Any, P], R]:
+    """The operation as a method of `Client`."""
+
+    def method(self: Any, /, *arguments: P.args, **named: P.kwargs) -> R:
+        with self._new_call() as call:
+            return run(operation(call, *arguments, **named))
+
+    _describe(method, operation, "Client")
+    return method
+
+
+def awaitable(
+    operation: Callable[Concatenate[Operations, P], Coroutine[Any, Any, R]],
+) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, R]]:
+    """The operation as a method of `AsyncClient`."""
+
+    async def method(self: Any, /, *arguments: P.args, **named: P.kwargs) -> R:
+        with self._new_call() as call:
+            return await operation(call, *arguments, **named)
+
+    _describe(method, operation, "AsyncClient")
+    return method
+
+
+def _describe(method: Any, operation: Callable[..., Any], owner: str) -> None:
+    update_wrapper(method, operation)
+    del method.__wrapped__  # or `Mock(spec=Client)` would find a coroutine function
+    vars(method).update(__signature__=inspect.signature(operation))
+    method.__module__, method.__qualname__ = "emporium", f"{owner}.{operation.__name__}"
+
+
+def _is_transient(answer: HttpAnswer) -> bool:
+    busy = (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS)
+    return answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR or answer.status in busy
+
+
+def _naming(request_id: str) -> str:
+    """The query that names an order by its key. HTTP strips a key that is sent as a header."""
+    return f"?request_id={quote(request_id.strip())}" if request_id else ""
+
+
+def _without_key(path: str) -> str:
+    """The path for an error message. An order's key is a credential."""
+    return re.sub(r"(\?request_id=|^/v1/purchases/).*", r"\1...", path)
+
+
+def _given(**fields: object) -> dict[str, Any]:
+    return {name: value for name, value in fields.items() if value is not None}
