@@ -40,7 +40,7 @@ class CertificateFiles(_watched_files.WatchedFiles[T], Generic[T]):
                 value = load()
             except (OSError, ValueError) as error:
                 raise ssl.SSLError(0, f"cannot use {', '.join(paths)}: {error}") from error
-            if in_use and (problem := _invalid_now(certificates, periods)):
+            if in_use and (problem := _invalid_now(certificates, periods, in_use)):
                 raise ValueError(problem)
             in_use.update(periods)
             return value
@@ -50,7 +50,7 @@ class CertificateFiles(_watched_files.WatchedFiles[T], Generic[T]):
 
     def refresh(self) -> T:
         """Also notice that a certificate in use has expired."""
-        if not self.problem and _invalid_now(self._certificates, self.periods):
+        if not self.problem and _invalid_now(self._certificates, self.periods, self.periods):
             self.problem = "a certificate is not valid now"  # loading again logs the details
         return super().refresh()
 
@@ -75,14 +75,17 @@ def refresh() -> dict[str, float]:
     return found
 
 
-def _invalid_now(paths: Mapping[str, str], periods: Mapping[str, _Periods]) -> str:
+def _invalid_now(
+    paths: Mapping[str, str], periods: Mapping[str, _Periods], in_use: Mapping[str, _Periods]
+) -> str:
     """A bundle needs any valid CA. A chain needs all its certificates, except that the last of
-    three or more may be a cross-signature, which clients ignore once it has expired."""
+    three or more may stay if it is `in_use`: clients ignore an expired cross-signature."""
     now = SYSTEM.stamp_ms() / 1000
     for name, found in periods.items():
         if name.endswith("-ca") and any(start <= now <= end for start, end in found):
             continue
-        for number, (start, end) in enumerate(found[: max(2, len(found) - 1)], 1):
+        needed = found[:-1] if found[2:] and found[-1] in in_use[name] else found
+        for number, (start, end) in enumerate(needed, 1):
             if not start <= now <= end:
                 fault = "has expired" if now > end else "is not valid yet"
                 return f"certificate {number} of {paths[name]} {fault}"

@@ -177,19 +177,24 @@ def test_a_certificate_outside_its_validity_is_reported_and_replaces_none(
 
 
 @pytest.mark.parametrize(
-    ("days", "is_used"), [((1,), False), ((2, 1, 2), False), ((2, 1), True), ((2,), True)]
+    ("old", "new", "is_used"),
+    [((), (1,), False), ((), (2, 1), False), ((2, 1), (2, 1), True), ((), (2,), True)],
 )
 def test_a_chain_with_an_expired_intermediate_is_not_used(
-    authority, tmp_path, monkeypatch, days, is_used
+    authority, tmp_path, monkeypatch, old, new, is_used
 ):
     """Clients ignore an expired cross-signature at the end, so that must not block a renewal."""
-    files = authority.files("catalog", "emporium:catalog")
-    watched = credentials_of([SECRET], files).certificates
+    issuers = {days: Authority(tmp_path / str(days), days).ca.read_text() for days in (1, 2)}
+
+    def issue(lifetimes):
+        files = authority.files("catalog", "emporium:catalog")
+        with Path(files[0]).open("a") as chain:
+            chain.writelines(map(issuers.get, lifetimes))
+        return files
+
+    watched = credentials_of([SECRET], issue(old)).certificates
     before, later = watched.context(connecting=True), time.time_ns() + 36 * 3600 * 10**9
-    with Path(files[0]).open("a") as chain:
-        chain.writelines(
-            Authority(tmp_path / str(index), each).ca.read_text() for index, each in enumerate(days)
-        )
+    issue(new)
     monkeypatch.setattr(time, "time_ns", lambda: later)
     assert (watched.context(connecting=True) is not before) == is_used
     assert bool(problems()["internal"]) != is_used
