@@ -123,8 +123,8 @@ class TracedNode:
         """Begin the span of a request; what follows from a purchase will belong to it."""
         request_id = request_id or getattr(payload, "request_id", "")
         name = f"{self._role}/{type(payload).__name__}"
-        own = {"epoch": self._node.epoch, "request_id": key_digest(request_id)}
-        span = self._tracer.begin(name, "server", context, **own)
+        epoch, digest = self._node.epoch, key_digest(request_id)
+        span = self._tracer.begin(name, "server", context, epoch=epoch, request_id=digest)
         _keep(self._requests, key, span)
         if request_id:
             _keep(self._contexts, request_id, context_of(span))

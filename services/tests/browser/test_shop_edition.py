@@ -106,3 +106,17 @@ def test_yen_and_a_shared_hall(browser: Browser, tmp_path: Path) -> None:
             says(page, f"{card('pass')} .facts", "2099")
             page.locator(f'{card("pass")} [name="buy"]').click()
             says(page, f"{card('pass')} .said", "hall")
+
+
+def test_a_stale_token_does_not_block_open_ordering(browser: Browser, tmp_path: Path) -> None:
+    """The page signs out, and repeats the purchase without a token."""
+    with (
+        contextlib.closing(RunningStore(tmp_path, counts=SMALL, demo=False)) as store,
+        browser.visit(store.address + CLUSTER, shows=card("1")) as page,
+    ):
+        session = {"token": "a-revoked-token", "scope": "sell", "signOuts": 0}
+        page.evaluate("(s) => sessionStorage['emporium.session'] = JSON.stringify(s)", session)
+        page.reload()
+        with page.expect_response(lambda each: each.status == 401):
+            page.locator(f'{card("1")} [name="buy"]').click()
+        ordered(page, 1)

@@ -62,9 +62,9 @@ class CannedStore(FakeStore):
                 return super().respond(role, replica, payload)
 
 
-def cart_frontend(**options):
+def cart_frontend(level=EVENTS_LEVEL, **options):
     """A frontend over a `CannedStore`, which has announced its level."""
     frontend = make_frontend(store=CannedStore(), **options)
     for callback in frontend.connections.heartbeat_callbacks:
-        callback(LevelHeartbeat(**asdict(heartbeat("catalog", 0)), level=EVENTS_LEVEL))
+        callback(LevelHeartbeat(**asdict(heartbeat("catalog", 0)), level=level))
     return frontend

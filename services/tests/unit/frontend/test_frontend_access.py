@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
+from emporium.contracts.shop_requests import KeyedConfirmation
+from emporium.ops.telemetry._audit_log import MAX_SUMS, AuditLog
+from tests.support.cart_frontend import cart_frontend
 from tests.support.frontend import OPERATOR, Frontend, make_frontend
 
 
@@ -62,3 +67,13 @@ def test_open_ordering_rejects_an_invalid_token_if_the_key_is_secret(
     body = {"item": "1", "quantity": 1} | more
     response = make_frontend().client.post("/v1/orders", json=body, headers=headers)
     assert response.status_code == status
+
+
+def test_unchecked_keys_do_not_fill_the_audit_log(tmp_path: Path) -> None:
+    """The catalog compares a confirmation's key, so without its outcome any key may be right."""
+    shop = cart_frontend(KeyedConfirmation.min_level, audit=AuditLog("x", 0, str(tmp_path)))
+    shop.connections.rule = lambda *_: object()
+    for number in range(1, 2 * MAX_SUMS):
+        response = shop.client.post(f"/v1/orders/{number}/confirm?request_id={'k' * 16}")
+        assert response.status_code == 503
+    assert (tmp_path / "audit/x-0.log").read_text().count("outcome=unknown") == MAX_SUMS + 1
