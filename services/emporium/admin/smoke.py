@@ -14,6 +14,7 @@ import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
+from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import quote
 
@@ -177,12 +178,12 @@ def _check(found: settings.CommonSettings, ports: PublicPorts, until: float) -> 
     healthy = True
     for address in found.frontend:
         left_s = max(0.0, until - time.monotonic())
-        problems = wait_until_healthy(getter(ports.url(address)), left_s)
+        problems = wait_until_healthy(getter(ports.url(address), found.operator_token), left_s)
         for line in problems or ["the store is healthy"]:
             print(f"{address}: {line}")
         healthy = healthy and not problems
     if healthy and found.frontend:
-        healthy = _check_archive(getter(ports.url(found.frontend[0])), until)
+        healthy = _check_archive(getter(ports.url(found.frontend[0]), found.operator_token), until)
     return 0 if healthy else 1
 
 
@@ -196,11 +197,15 @@ def outside_in(found: settings.CommonSettings) -> IsOutside:
     return outside
 
 
-def getter(base: str) -> Get:
-    """A function that reads JSON from one frontend, given by its base URL."""
+def getter(base: str, token: str = "") -> Get:
+    """A function that reads JSON from one frontend, given by its base URL. It sends the token
+    only if the frontend asks for it."""
 
     def get(path: str) -> Any:
         answer = direct_request("GET", f"{base}{path}", timeout=ANSWER_S)
+        if token and answer.status_code == HTTPStatus.UNAUTHORIZED:
+            headers = {"Authorization": f"Bearer {token}"}
+            answer = direct_request("GET", f"{base}{path}", timeout=ANSWER_S, headers=headers)
         answer.raise_for_status()
         return answer.json()
 

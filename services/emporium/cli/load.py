@@ -83,8 +83,7 @@ def run_load(arguments: argparse.Namespace, console: Console) -> int:
     settings = PaceSettings(arguments.clients, rate, arguments.p, token)
     urls = remote or (cluster.frontends() if cluster else [])
     try:
-        if arguments.edition:
-            edition_of(urls, arguments.edition)
+        edition_of(urls, arguments.edition)
         if arguments.p:
             require_open_ordering(urls)
         load = SteadyLoad(urls, settings)

@@ -14,7 +14,7 @@ def first_steps(launcher: Launcher) -> list[str]:
     """Where staff sign in, and commands that add an item and order it. Empty once the shop has
     items."""
     folder, frontend = launcher.folder, launcher.plan.of("frontend")[0]
-    _, page = get_json(frontend.host, frontend.port, "/v1/items")
+    _, page = get_json(frontend.host, frontend.port, "/v1/items", folder.token())
     if not isinstance(page, dict) or page.get("items") != []:
         return []
 

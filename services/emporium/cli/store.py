@@ -14,8 +14,8 @@ from emporium.admin._inspect.replay import has_sales
 from emporium.cli import remote_status, status, status_health
 from emporium.cli._lossy_output import lossy_output
 from emporium.cli._selection import advice
-from emporium.cli._selection.connection import remote_urls
-from emporium.cli._selection.options import ONE_URL, ROUTES, Use, declare
+from emporium.cli._selection.connection import frontends_of, remote_urls
+from emporium.cli._selection.options import ONE_URL, add_routes
 from emporium.cli.console import Console
 from emporium.cli.item_files import add_item_options
 from emporium.cli.options import Commands, add_data, folder_of
@@ -54,7 +54,7 @@ def register(commands: Commands) -> None:
     look = commands.add_parser(
         "status", help="show whether the store can sell, and the state of each process"
     )
-    declare(look, Use(writes=False), *ROUTES, url=ONE_URL)
+    add_routes(look, "", url=ONE_URL)
     look.add_argument("--watch", action="store_true", help="refresh every second")
     look.add_argument("--json", action="store_true", help="print one JSON array per refresh")
     look.set_defaults(run=show_status)
@@ -260,7 +260,7 @@ def _read_status(
         return str(folder.root), reports, status_health.assess(reports, folder.command)
     while True:
         try:
-            reports = remote_status.read_reports(urls[0])
+            reports = remote_status.read_reports(urls[0], lambda: frontends_of(arguments))
         except LocalError as error:
             if not (arguments.watch and vars(arguments).get("namespace")):
                 raise

@@ -212,7 +212,9 @@ def create_missing_table(requested: RequestedStore) -> None:
 
 def _check_settings(plan: Plan, folder: StoreFolder) -> None:
     """Raise CommandLineError for an option that a replica would reject."""
-    settings = dict(plan.settings) | _https.files(plan, folder)
+    settings = (
+        dict(plan.settings) | _https.files(plan, folder) | {"FAULTS": str(plan.faults).lower()}
+    )
     environ = {f"{PREFIX}{name}": text for name, text in settings.items()}
     addresses = ",".join(endpoint.address for endpoint in plan.of("order"))
     environ |= {f"{PREFIX}ORDER": addresses, f"{PREFIX}DATA_DIR": str(folder.replica("order-0"))}

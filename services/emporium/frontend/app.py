@@ -50,6 +50,8 @@ def create_app(dependencies: FrontendDependencies) -> Flask:
     description = openapi.document(dependencies.edition)
     if not dependencies.limits.controls:
         description = openapi.without_controls(description)
+    if dependencies.limits.private:
+        description = openapi.with_required_tokens(description)
     document = documents.encode(description)
 
     @app.get("/v1/openapi.json")

@@ -108,7 +108,8 @@ def first_not_ready(launcher: Launcher, without: Container[str] = ()) -> NotRead
         if get_json(endpoint.host, endpoint.health_port, "/readyz")[0] != HTTPStatus.OK:
             return NotReady(endpoint.name, "is not ready")
     groups = (_check_group(launcher.plan.of(role), without) for role in GROUPS)
-    frontends = (_check_frontend(endpoint) for endpoint in launcher.plan.of("frontend"))
+    token = launcher.folder.token()
+    frontends = (_check_frontend(endpoint, token) for endpoint in launcher.plan.of("frontend"))
     return next(filter(None, chain(groups, frontends)), None)
 
 
@@ -124,14 +125,15 @@ def _check_group(endpoints: tuple[Endpoint, ...], without: Container[str]) -> No
     return None
 
 
-def _check_frontend(endpoint: Endpoint) -> NotReady | None:
-    code, cluster = get_json(endpoint.host, endpoint.port, "/v1/cluster")
+def _check_frontend(endpoint: Endpoint, token: str) -> NotReady | None:
+    code, cluster = get_json(endpoint.host, endpoint.port, "/v1/cluster", token)
     leaders = {str(each.get("role")) for each in _records(cluster) if each.get("leading")}
     if code != HTTPStatus.OK or not leaders.issuperset(GROUPS):
         return NotReady(endpoint.name, "has not found the leaders of both groups")
     if isinstance(cluster, dict) and cluster.get("health", {}).get("reason") == COPYING_LEDGER:
         return NotReady(endpoint.name, f"reports that {COPYING_LEDGER}")
-    if get_json(endpoint.host, endpoint.port, f"/v1/purchases/{NOBODYS_ID}")[0] != HTTPStatus.OK:
+    code, _ = get_json(endpoint.host, endpoint.port, f"/v1/purchases/{NOBODYS_ID}", token)
+    if code != HTTPStatus.OK:
         return NotReady(endpoint.name, "gets no response from the replicas")
     return None
 

@@ -67,12 +67,13 @@ class Cluster:
             {"name": "secrets", "projected": {"sources": [{"secret": secret}]}},
             {"name": "tls", "secret": {"secretName": "tls"}},
         ]
+        env = (("FRONTEND", f"{host}:8000"), *self.store.launcher.plan.settings)
         pods = []
         for name, port in ports.items():
             container = {
                 "name": name[:-2],
                 "ports": [{"name": port_name, "containerPort": port}],
-                "env": [{"name": "EMPORIUM_FRONTEND", "value": f"{host}:8000"}],
+                "env": [{"name": f"EMPORIUM_{key}", "value": value} for key, value in env],
             }
             spec, status = {"containers": [container], "volumes": volumes}, {"phase": phase}
             pods.append({"metadata": {"name": f"sale-{name}"}, "spec": spec, "status": status})
@@ -147,6 +148,17 @@ def test_a_command_sends_the_weakest_token(cluster, run, line, role):
     assert (calls.count("get secret"), calls.count("port-forward")) == (bool(role), 1)
     assert all("--context=staging" in each for each in calls.splitlines()[1:])
     assert not cluster.forwarders()
+
+
+@pytest.mark.slow
+def test_reads_of_a_private_store_get_the_read_token(run, tmp_path, monkeypatch):
+    """The pods' settings show that these commands need it."""
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    counts = {"frontend": 1, "catalog": 1, "order": 1}
+    with LocalCluster.fresh(counts, faults=False, settings=(("PRIVATE", "true"),)) as private:
+        Cluster(tmp_path, private).set_secret({"read-token": private.folder.read_token_file})
+        run("items -n shop")
+        eventually(lambda: main(["status", "-n", "shop"]) == 0, "a healthy store")
 
 
 def test_an_own_secret_may_have_only_the_operator_token(cluster, run):

@@ -74,12 +74,18 @@ def _tunneled(arguments: argparse.Namespace, role: str, source: str) -> Frontend
             failures.append(error)
     if not by_name:
         raise failures[0]
-    if not token and (needed := use_of(arguments).role):
+    needed = use_of(arguments).role or ("read" if any(map(_is_private, pods)) else "")
+    if needed and not token:
         try:
             token, source = token_of(store, pods[0], needed)
         except LocalError as error:  # the route may be open, or accept an order's key
             Console(sys.stderr).line(f"warning: continuing without a token: {error}", "yellow")
     return Frontends(by_name, token, source)
+
+
+def _is_private(pod: release.Pod) -> bool:
+    setting = {"name": "EMPORIUM_PRIVATE", "value": "true"}
+    return any(setting in each.get("env", ()) for each in pod["spec"]["containers"])
 
 
 def _read_token(path: str, *, may_be_empty: bool = False) -> str:

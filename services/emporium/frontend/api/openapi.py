@@ -42,6 +42,7 @@ from emporium.frontend.api.openapi_blocks import (
 from emporium.frontend.api.write_requests import CART_FIELDS
 from emporium.http._server import malformed
 from emporium.http._web import documents
+from emporium.http._web.private_store import OPEN_ROUTES
 from emporium.ops import errors
 from emporium.ops.telemetry.meanings import VERSION
 
@@ -85,6 +86,26 @@ def document(edition: Edition) -> Document:
             each["responses"] = common | each["responses"]
     found["paths"] |= part["paths"]
     return found
+
+
+def with_required_tokens(description: Document) -> Document:
+    """The document of a private store. Generated clients send a token only where it is declared."""
+    reading = description["paths"]["/v1/orders"]["get"]
+
+    def restricted(each: Document, default: object) -> Document:
+        security = list(filter(None, each.get("security", ()))) or default
+        responses = {"401": reading["responses"]["401"]} | each["responses"]
+        return each | {"security": security, "responses": responses}
+
+    paths = {
+        path: {
+            method: restricted(each, READER if method == "get" else SELLER)
+            for method, each in operations.items()
+        }
+        for path, operations in description["paths"].items()
+        if path not in OPEN_ROUTES and not path.startswith("/page/")
+    }
+    return description | {"paths": description["paths"] | paths}
 
 
 def without_controls(full: Document) -> Document:

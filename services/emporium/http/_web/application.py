@@ -21,7 +21,7 @@ from werkzeug.exceptions import NotFound
 from werkzeug.routing import BaseConverter
 
 from emporium.http._overload.request_queue import Queued
-from emporium.http._web import audit, cross_site, logged_keys, problems, request_log
+from emporium.http._web import audit, cross_site, logged_keys, private_store, problems, request_log
 from emporium.http._web.current import current_request
 from emporium.http._web.request_spans import ROUTE, TRACEPARENT, RequestSpans
 from emporium.http._web.web import KEY_HEADER, LONGEST_ID, Counted, Limits, refuse_foreign_pages
@@ -71,16 +71,26 @@ def make_app(
     app.url_value_preprocessor(_name_route)
     app.before_request(partial(_admit, limits))
     app.extensions[audit.LIMITS] = limits
+    if limits.private:
+        app.before_request(partial(private_store.require_token, limits))
+        app.after_request(private_store.forbid_caching)
     app.before_request(_raise_failed)
 
     def ready(environ: WSGIEnvironment) -> ReadyAnswer | None:
-        return None if cross_site.foreign_host(environ, limits.hosts) else ready_answers(environ)
+        return ready_answers(environ) if may_skip_checks(limits, environ) else None
 
     app.extensions[TRACED] = traced = Traced(app.wsgi_app, metrics, ready)
     app.wsgi_app = traced  # type: ignore[method-assign]
     if (tracer := tracing.tracer()) is not None:
         app.wsgi_app = RequestSpans(app.wsgi_app, tracer)  # type: ignore[method-assign]
     return app
+
+
+def may_skip_checks(limits: Limits, environ: WSGIEnvironment) -> bool:
+    """Whether a remembered read may be answered without the app's `before_request` functions."""
+    return not (
+        cross_site.foreign_host(environ, limits.hosts) or private_store.denies(limits, environ)
+    )
 
 
 def _name_route(_endpoint: str | None, _values: dict[str, Any] | None) -> None:

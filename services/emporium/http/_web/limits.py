@@ -34,3 +34,4 @@ class Limits:
     new_manage_token: str = field(default="", repr=False)
     named: NamedTokens | None = field(default=None, compare=False)
     audit: AuditLog | None = field(default=None, compare=False)
+    private: bool = False  # see `private_store`

@@ -15,8 +15,14 @@ from flask import Flask, Response
 from werkzeug.exceptions import HTTPException
 
 from emporium.http._overload.request_queue import Line, arrival_ms
-from emporium.http._web import cross_site, documents, forwarded_prefix, problems, request_spans
-from emporium.http._web.application import TRACE_HEADER, TRACED, ReadyAnswer, Traced
+from emporium.http._web import documents, forwarded_prefix, private_store, problems, request_spans
+from emporium.http._web.application import (
+    TRACE_HEADER,
+    TRACED,
+    ReadyAnswer,
+    Traced,
+    may_skip_checks,
+)
 from emporium.http._web.current import LOOP_REQUEST, LoopRequest
 from emporium.http._web.limits import Limits
 from emporium.http._web.replies import Reply, encoded_reply
@@ -99,7 +105,7 @@ class LoopRoutes:
         """The response, or None if the request is for Flask."""
         method, match = environ["REQUEST_METHOD"], None
         known = method == "GET" and self._known.knows(environ)
-        if not known or cross_site.foreign_host(environ, self.limits.hosts):
+        if not (known and may_skip_checks(self.limits, environ)):
             match = environ.get(_MATCH) or self._match(method, environ["PATH_INFO"])
             if match is None:
                 return None
@@ -168,6 +174,8 @@ class LoopRoutes:
                 reply = problems.reply_to(error)
         if "HTTP_X_FORWARDED_PREFIX" in environ and (prefix := forwarded_prefix.prefix_of(environ)):
             reply.headers = forwarded_prefix.with_prefix(reply.headers, prefix)
+        if self.limits.private and private_store.NO_STORE not in reply.headers:
+            reply.headers.append(private_store.NO_STORE)
         reply.headers.append((TRACE_HEADER, trace_id))
         self._traced.record(environ, reply.status, started)
         return reply

@@ -80,11 +80,11 @@ def limits_of(settings: CommonSettings) -> Limits:
         settings.faults,
         PurchaseRate(settings.purchase_rate, settings.purchase_rate_by),
         own_names(settings),
-        settings.orders_private,
+        settings.orders_private or settings.private,
         settings.request_timeout_ms,
         sell_token="".join(settings.sell_tokens[-1:]),
         read_token="".join(settings.read_tokens[-1:]),
-        ordering_needs_token=settings.ordering_needs_token,
+        ordering_needs_token=settings.ordering_needs_token or settings.private,
         keys_private=settings.edition == SHOP,
         controls=settings.faults or settings.edition != SHOP,
         new_operator_token="".join(settings.operator_tokens[:-1]),
@@ -94,6 +94,7 @@ def limits_of(settings: CommonSettings) -> Limits:
         new_manage_token="".join(settings.manage_tokens[:-1]),
         named=named,
         audit=audit_log,
+        private=settings.private,
     )
 
 

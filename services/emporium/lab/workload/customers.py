@@ -15,6 +15,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from http import HTTPStatus
 from typing import Any
 from urllib.parse import quote
 
@@ -208,7 +209,10 @@ def _kind_of(reason: str) -> str:
 def edition_of(frontends: Sequence[str]) -> str:
     """The edition that a store reports. Raises StoreError."""
     with Client(frontends, retry_s=START_S) as client:
-        return str(client.get("/v1/cluster").get("edition"))
+        cluster = client.get("/v1/cluster")
+    if cluster.get("status") == HTTPStatus.UNAUTHORIZED:
+        raise StoreError("this store is private, and simulated clients have no token")
+    return str(cluster.get("edition"))
 
 
 def run(

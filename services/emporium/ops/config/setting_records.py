@@ -362,6 +362,12 @@ class CommonSettings:
         "step of a rolling change to internal TLS: accept it, also connect with it, or require it",
         optional=True,
     )
+    private: bool = _setting(
+        FLAG,
+        "false",
+        "require a token on every route with the store's data, even with an order's key",
+        optional=True,
+    )
 
     @property
     def name(self) -> str:

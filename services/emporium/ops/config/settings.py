@@ -144,6 +144,7 @@ class _Reader:
         self._check_secrets()
         self._check_encryption()
         self._check_tokens()
+        self._check_private()
         self._check_stores()
         self._check_decimals()
         return record(**self.values)
@@ -241,6 +242,11 @@ class _Reader:
             if set(self.values[lower]) & set(self.values[higher]):
                 other = SETTINGS[higher].variable
                 raise self._refused(lower, f"a token that differs from every token in {other}")
+
+    def _check_private(self) -> None:
+        if self.values["private"] and self.values["faults"]:
+            allowed = f"false in a store with {PREFIX}PRIVATE, because it opens every route"
+            raise self._refused("faults", allowed)
 
     def _check_encryption(self) -> None:
         """A server has the files that its settings need. Jobs share those settings."""

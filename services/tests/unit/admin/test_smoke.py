@@ -144,7 +144,7 @@ def test_the_archive_is_checked(reports, expected, status, shown, monkeypatch, c
 
     clock = SimpleNamespace(monotonic=lambda: sum(slept), sleep=slept.append)
     monkeypatch.setattr(smoke, "time", clock)
-    monkeypatch.setattr(smoke, "getter", lambda _: get)
+    monkeypatch.setattr(smoke, "getter", lambda *_: get)
     monkeypatch.setenv("STORE_HAS_ARCHIVE", expected)
     assert smoke.main([]) == status
     assert shown in capsys.readouterr().out

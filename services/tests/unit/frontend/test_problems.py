@@ -65,7 +65,7 @@ class Store:
         own = {"health": self.cluster["health"], "diverged_replicas": divergence.diverged}
         self.statuses["frontend-0"] = changes.get("frontend-0", own)
         pages = {"/v1/cluster": self.cluster, "/v1/items": {"items": []}}
-        monkeypatch.setattr(smoke, "getter", lambda _: pages.get)
+        monkeypatch.setattr(smoke, "getter", lambda *_: pages.get)
         monkeypatch.setattr(Client, "get", lambda _, path: pages[path])
         monkeypatch.setattr(status, "status_of", lambda each: self.statuses[each.name])
         monkeypatch.setattr(Launcher, "running", self.launcher)
