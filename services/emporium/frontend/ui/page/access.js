@@ -3,7 +3,7 @@
 //
 // The token is in the storage of each tab, so it ends with the last tab. Tabs pass it to each other.
 
-import { call, having, storageName } from "./api.js";
+import { call, credentials, having, storageName } from "./api.js";
 import { emit, model, on } from "./model.js";
 
 const CART_LEVEL = 3;
@@ -67,6 +67,21 @@ export function signOut() {
   signOuts(1);
   share(null);
 }
+
+/** Whether the store is private and nobody is signed in. */
+export const isLocked = () => model.private && !session;
+
+const waiting = []; // resolves the requests that wait for a sign-in
+on("access", () => session && waiting.splice(0).forEach((resolve) => resolve()));
+
+credentials.token = () => (model.private ? session?.token : undefined);
+credentials.renew = async (rejected) => {
+  model.private = true;
+  if (rejected && rejected === session?.token) signOut();
+  if (session) return;
+  emit("access");
+  await new Promise((resolve) => waiting.push(resolve));
+};
 
 export const signedInAs = () => session?.name ?? session?.scope;
 export const hasScope = (scope) => includes(scope) || model.cluster?.controls?.token === false;

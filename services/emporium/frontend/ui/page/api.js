@@ -14,6 +14,10 @@ export const storageName = (name) => `emporium${BASE === "/" ? "" : BASE}.${name
 const PROBLEM = "urn:emporium:problem:";
 const DEFAULT_TIMEOUT_MS = 5000; // the store's deadline, until the cluster document states it
 const NETWORK_MS = 10000;
+const PRIVATE = "Private store"; // the title of a problem; see http/_web/private_store.py
+
+/** Set by access.js. `token()` is sent by default, and `renew(rejected)` waits for another token. */
+export const credentials = {};
 
 /** A failed request. The message is for visitors; `problem` is set if the store itself responded. */
 export class RequestError extends Error {
@@ -73,19 +77,23 @@ export function withQuery(path, parameters) {
 }
 
 /** Sends a request and returns {data, response, text}. `expected(data, response)` recognizes the store's
- * successful response to it. Throws RequestError for anything else. */
+ * successful response to it. Throws RequestError for anything else. If a private store asks for a token
+ * and the caller gave none, the request is repeated after the sign-in. */
 export async function request(path, expected, { method = "GET", body, key, token, timeoutMs } = {}) {
   const headers = {};
   if (method !== "GET") headers["Emporium-Same-Origin"] = "1"; // see http/_web/cross_site.py
   if (body) headers["Content-Type"] = "application/json";
   if (key) headers["Idempotency-Key"] = key;
-  if (token) headers.Authorization = `Bearer ${token}`;
+  const sent = token ?? credentials.token?.();
+  if (sent) headers.Authorization = `Bearer ${sent}`;
   const options = { method, headers, body: JSON.stringify(body) };
   const [response, text] = await exchange(path, options, timeoutMs);
   const data = parse(text);
   if (response.ok && expected(data, response)) return { data, response, text };
   if (String(data.type).startsWith(PROBLEM) && data.status === response.status) {
-    throw new RequestError(describe(data), data);
+    if (token || data.title !== PRIVATE) throw new RequestError(describe(data), data);
+    await credentials.renew(sent);
+    return request(path, expected, { method, body, key, timeoutMs });
   }
   const kind = response.type === "opaqueredirect" ? "a redirect" : `HTTP ${response.status}`;
   throw new RequestError(`another server responded instead of the store (${kind})`);

@@ -13,7 +13,7 @@ export const frontend = () => {
 
 function showLink() {
   const { state } = model.link;
-  const texts = { connecting: "Connecting", live: `Live from ${frontend()}`, lost: "Disconnected" };
+  const texts = { connecting: "Connecting", live: `Live from ${frontend()}`, lost: "Disconnected", locked: "Signed out" };
   report(byId("link"), state, texts[state] || `Polling ${frontend()}`);
 }
 

@@ -4,7 +4,8 @@
 // a refused or silent one by polling. When a frontend falls silent the page says so within two seconds
 // and moves to another frontend that answers. Unfinished work goes with it (moving.js).
 
-import { BASE, call, having } from "./api.js";
+import { isLocked } from "./access.js";
+import { BASE, call, credentials, having } from "./api.js";
 import { pause } from "./dom.js";
 import {
   emit, expectHistory, model, on, takeCluster, takeEvent, takeHistory, takeStep,
@@ -97,8 +98,15 @@ async function readStream() {
   try {
     alive();
     const headers = lastEvent ? { "Last-Event-ID": lastEvent } : {};
+    const token = credentials.token();
+    if (token) headers.Authorization = `Bearer ${token}`;
     const options = { headers, redirect: "manual", signal: stream.signal };
     const answer = await fetch("v1/cluster/events", options);
+    if (answer.status === 401) {
+      clearTimeout(timer);
+      await readCluster(); // waits for the sign-in
+      return credentials.token() !== token;
+    }
     const isStream = answer.ok && answer.headers.get("Content-Type")?.startsWith("text/event-stream");
     if (!isStream) return false;
     if (performance.now() - lastSecond > 2500) getHistory();
@@ -195,10 +203,12 @@ async function move(luggage) {
 /** Looks five times a second whether the store has fallen silent. `luggage()` is the fragment to move with. */
 export function watch(luggage) {
   const silence = performance.now() - model.link.news;
-  if (document.hidden) model.link.news = performance.now();
+  if (isLocked()) setLink("locked", { news: performance.now() });
+  else if (document.hidden) model.link.news = performance.now();
   else if (silence > SILENT_MS && model.link.state !== "polling") setLink("lost");
   else if (silence > SILENT_MS + POLLED_MS) setLink("lost");
   if (model.link.state === "lost" && silence > MOVE_MS && !moving) move(luggage);
 }
 
+on("access", () => isLocked() && current?.abort());
 document.addEventListener("visibilitychange", () => document.hidden && current?.abort());

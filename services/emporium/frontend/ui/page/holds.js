@@ -10,7 +10,7 @@ import { cartsEnabled, hasScope, withToken } from "./access.js";
 import { call, isProblem } from "./api.js";
 import { orderFields } from "./attempts.js";
 import { announce, pause } from "./dom.js";
-import { on } from "./model.js";
+import { model, on } from "./model.js";
 import { keep, purchaseOf, purchases } from "./purchases.js";
 
 const POLL_MS = 2000;
@@ -76,12 +76,13 @@ async function attempt(purchase) {
   // The parameter protects another customer's order that has this number since a restore.
   const path = `v1/orders/${number}/${intent}?request_id=${encodeURIComponent(key)}`;
   const post = (token) => call(path, isOrder(purchase), { method: "POST", token });
+  const byKey = () => lines && !model.private;
   const done = { intent: null, trouble: null };
   try {
-    return { ...done, ...orderFields(await (lines ? post() : withToken("sell", post))) };
+    return { ...done, ...orderFields(await (byKey() ? post() : withToken("sell", post))) };
   } catch (error) {
     // A cart's key is never rejected for its own order.
-    if (isProblem(error, "not-found") || (lines && isProblem(error, "unauthorized"))) return MISSING;
+    if (isProblem(error, "not-found") || (byKey() && isProblem(error, "unauthorized"))) return MISSING;
     if (isProblem(error, "order-state")) return { ...done, status: error.problem.state };
     const status = error.problem?.status;
     return { ...(status < 500 && status !== 429 && done), trouble: error.message };

@@ -19,6 +19,7 @@ import { startPanel } from "./panel.js";
 import { loadPurchases, resume } from "./purchases.js";
 import { startScenarios } from "./scenarios.js";
 import { startShop } from "./shop.js";
+import { startGate } from "./signin.js";
 import { startStrip } from "./strip.js";
 import { startTimeline } from "./timeline.js";
 
@@ -37,6 +38,7 @@ startOrders();
 startAudit();
 startScenarios();
 startPanel();
+startGate();
 loadPurchases();
 loadCart();
 arrive(unpack);

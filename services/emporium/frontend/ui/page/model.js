@@ -11,6 +11,7 @@ export const model = {
   gaps: [], // {from, to}: nobody could buy
   from: null, // the history's beginning
   whole: false, // whether the history is there, not only what came since
+  private: false, // whether the store has said that every request needs a token
   link: { state: "connecting", news: performance.now(), next: null },
 };
 

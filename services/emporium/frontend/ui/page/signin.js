@@ -1,6 +1,6 @@
 // Forms that ask for a token.
 
-import { hasScope, signIn } from "./access.js";
+import { hasScope, isLocked, signIn } from "./access.js";
 import { askFirst } from "./confirm.js";
 import { make, report } from "./dom.js";
 import { on } from "./model.js";
@@ -40,6 +40,20 @@ export function tokenForm(scope, label, done) {
   };
   const button = make("button", { type: "submit" }, "Sign in");
   return make("form", { class: "token", submit }, make("label", { for: id }, label), field, button, said);
+}
+
+/** Replaces the Cluster page with a form while a private store is locked. */
+export function startGate() {
+  const form = tokenForm("read", "This store is private. Enter your token.");
+  const gate = make("div", { class: "card gate", role: "main" }, make("h2", {}, "Sign in"), form);
+  on("access", () => {
+    if (!isLocked()) gate.remove();
+    else if (!gate.isConnected) {
+      document.querySelector("dialog")?.close();
+      document.body.append(gate);
+      form.querySelector("input").focus();
+    }
+  });
 }
 
 /** Asks for the token of `scope` while `allowed()` is false. Calls `done` after the sign-in. */

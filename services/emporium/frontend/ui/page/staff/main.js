@@ -1,6 +1,6 @@
 // Starts the staff's pages, and shows the one that the URL names.
 
-import { hasScope } from "../access.js";
+import { hasScope, isLocked } from "../access.js";
 import { startBar } from "../bar.js";
 import { follow, watch } from "../connection.js";
 import { byId, make, set } from "../dom.js";
@@ -24,10 +24,11 @@ function signInPage() {
   return [make("div", { class: "card gate" }, heading("Sign in"), form, make("p", { class: "soft" }, help))];
 }
 
+const canShow = () => model.cluster || isLocked();
 let shown = new AbortController();
 
 function show({ keepNotice = false } = {}) {
-  if (!model.cluster) return;
+  if (!canShow()) return;
   const { view = "sale", ...state } = parameters();
   const main = byId("page");
   const focused = main.contains(document.activeElement) && document.activeElement.id;
@@ -47,7 +48,7 @@ function show({ keepNotice = false } = {}) {
 let access = null;
 on("access", () => {
   const now = String(["read", "sell", "manage"].map(hasScope));
-  if (!model.cluster || now === access) return; // other settings must not clear a form
+  if (!canShow() || now === access) return; // other settings must not clear a form
   access = now;
   show();
 });
