@@ -4,7 +4,7 @@
 #   docker compose -f images/compose.yaml start catalog-0   # let the replica rejoin
 #   docker compose -f images/compose.yaml down --volumes    # remove the store and its data
 # To use published images, set REGISTRY and VERSION and omit --build.
-# To run an empty shop, put EDITION=shop in images/.env before the first start.
+# To run an empty shop, put EDITION=shop and EMPORIUM_PRIVATE=true in images/.env before the first start.
 name: emporium
 
 x-replica: &replica
@@ -16,6 +16,7 @@ x-replica: &replica
 
 x-settings: &settings
   EMPORIUM_EDITION: ${EDITION:-bookstore}
+  EMPORIUM_PRIVATE: # passed on only if it is set, because older images reject it
   EMPORIUM_HOST: 0.0.0.0
   EMPORIUM_SECRET_FILE: /store/secret
   EMPORIUM_OPERATOR_TOKEN_FILE: /store/operator-token # the other tokens are beside it

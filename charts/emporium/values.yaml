@@ -16,7 +16,7 @@
 #   secrets.tokenRotation, secrets.manageTokenGeneration, order.needsToken, priceDecimals,
 #   tls.mode, tls.plainHttp, tls.httpsBackend, ports.httpsOffset, client.syncJobs,
 #   archive, restore, httpRoute.paths, httpRoute.filters, httpRoute.timeouts, ingress.serversTransport,
-#   monitoring.prometheusRule.fullMemory, monitoring.prometheusRule.certificateDays]
+#   monitoring.prometheusRule.fullMemory, monitoring.prometheusRule.certificateDays, private]
 # properties:
 #   global: {type: object, description: Set by Helm for subcharts; unused}
 # definitions:
@@ -102,6 +102,8 @@ currency: ""
 # @schema {minimum: 0, maximum: 3}
 # -- Decimal places of the currency in the shop edition, such as 0 for yen. It cannot change later
 priceDecimals: 2
+# -- Require a token on every route with the store's data, even with an order's key. Use it for real sales
+private: false
 # @schema {enum: [primary-backup, leader, raft]}
 # -- Election mode: `primary-backup` (lowest ID leads), `leader` (frontends nominate the highest ID)
 # or `raft`. Fixed when a group forms; see docs/operating/local.md

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../values.schema.json
-# An empty shop for a real sale. Ordering requires the sell token, and orders are private.
+# An empty shop for a real sale. Every route with its data requires a token.
 edition: shop
+private: true
 cache:
   mode: frontend
 backup:

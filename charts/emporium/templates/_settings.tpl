@@ -86,6 +86,9 @@ EMPORIUM_ORDERS_PRIVATE: {{ or $v.order.private (eq $v.edition "shop") | quote }
 {{- if $v.order.needsToken }}
 EMPORIUM_ORDERING_NEEDS_TOKEN: "true"
 {{- end }}
+{{- if $v.private }}
+EMPORIUM_PRIVATE: "true"
+{{- end }}
 EMPORIUM_FAULTS: {{ $v.faults | quote }}
 EMPORIUM_LOG_LEVEL: {{ $v.logLevel | quote }}
 EMPORIUM_OUTPUT_DIR: ""

@@ -25,11 +25,11 @@ Files beside the operator token enable HTTPS, because a pinned older image rejec
 {{- end }}
 
 {{/* The first image of the space-separated `roles` whose tag is a release without HTTPS and the
-archive token. A digest or another tag does not reveal that. */}}
+archive token. A digest or another tag does not reveal that. `upTo` is the last minor version to match. */}}
 {{- define "emporium.olderImage" -}}
 {{- $found := "" -}}
 {{- range splitList " " .roles -}}
-{{- $found = $found | default (include "emporium.image" (dict "root" $.root "role" .) | regexFind `.*:0\.[1-3]\.[0-9]+$`) -}}
+{{- $found = $found | default (include "emporium.image" (dict "root" $.root "role" .) | regexFind (printf `.*:0\.[1-%d]\.[0-9]+$` ($.upTo | default 3))) -}}
 {{- end -}}
 {{- $found -}}
 {{- end }}

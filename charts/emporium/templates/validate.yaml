@@ -32,6 +32,17 @@
 {{- if and $v.frontend.autoscaling.enabled (lt (int $v.frontend.autoscaling.maxReplicas) (int $v.frontend.replicas)) }}
 {{- fail (printf "frontend.autoscaling.maxReplicas is %d: must be at least frontend.replicas (%d)" (int $v.frontend.autoscaling.maxReplicas) (int $v.frontend.replicas)) }}
 {{- end }}
+{{- if $v.private }}
+{{- if $v.faults }}
+{{- fail "private is true, but faults opens every route. Set faults=false" }}
+{{- end }}
+{{- if $v.client.job.enabled }}
+{{- fail "private is true, but the test job's customers have no token. Set client.job.enabled=false" }}
+{{- end }}
+{{- with include "emporium.olderImage" (dict "root" . "roles" (print (include "emporium.roles" .) " client") "upTo" 4) }}
+{{- fail (printf "private is true, but the image %s does not support it. Use version 0.5.0 or later" .) }}
+{{- end }}
+{{- end }}
 {{- if and (eq $v.edition "shop") $v.client.job.enabled (not $v.faults) }}
 {{- fail "client.job.enabled is true, but the job places test orders: in the shop edition it requires faults=true" }}
 {{- end }}
