@@ -38,6 +38,8 @@ def check_currency() -> None:
             cluster = store.get("/v1/cluster")
     except (StoreError, ValueError) as error:
         sys.exit(f"cannot read the store's currency: {error}")
+    if "detail" in cluster:
+        sys.exit(f"the store rejects SELL_TOKEN: {cluster['detail']}")
     sign, decimals = cluster["currency"], cluster["price_decimals"]
     if decimals != DECIMALS:
         sys.exit(f"CURRENCY {CURRENCY} has {DECIMALS} decimal places, but the store has {decimals}")

@@ -46,7 +46,7 @@ def run(stack: ExitStack, port: int, options: list[str]) -> int:
             sys.exit(f'make shop: port {each} {problem}; choose another with ARGS="--port N"')
     data = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="emporium-shop-")))
     command = [sys.executable, "-m", "emporium", "up", "--edition", "shop", "--currency", "$"]
-    command += [*options, "--data", str(data)]
+    command += ["--private", *options, "--data", str(data)]
     print("Starting the store ...")
     # In its own process group, the store gets one stop signal instead of two.
     up = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, process_group=0)  # noqa: S603

@@ -28,7 +28,9 @@ def test_the_guide_sells_tickets(terminal):
     assert state == expected
 
     guess = hashlib.sha256(b"hold c-7f3a/a2").hexdigest()
-    assert "unknown" in terminal.run(f"curl -s http://127.0.0.1:8000/v1/purchases/{guess}")
+    lookup = f"curl -s http://127.0.0.1:8000/v1/purchases/{guess}"
+    assert "unauthorized" in terminal.run(lookup)
+    assert "unknown" in terminal.run(f'{lookup} -H "Authorization: Bearer $READ_TOKEN"')
 
     invalidate = f"UPDATE feed SET cursor = '2-{'0' * 32}'"  # noqa: S608
     script = "import sqlite3, sys; sqlite3.connect(sys.argv[1]).executescript(sys.argv[2])"
