@@ -16,12 +16,14 @@ from emporium.contracts.events import CANCELLED, CONFIRMED
 from emporium.contracts.limits import LINEARIZABLE
 from emporium.contracts.order_requests import (
     FindPurchase,
+    OrderFound,
     OrderMissing,
     OrderRecorded,
     Purchase,
     PurchaseConflict,
     PurchaseFound,
     PurchaseRefused,
+    ReadOrder,
 )
 from emporium.contracts.shop_requests import (
     KeyedConfirmation,
@@ -43,6 +45,7 @@ from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.order_reader import OrderReader
 from emporium.frontend.routing.permits import single_permit
 from emporium.frontend.routing.purchasing import PurchaseOutcome
+from emporium.frontend.routing.reading import LEADER_FIRST, Reader
 from emporium.http._overload.passes import next_pass
 from emporium.http._overload.request_queue import arrival_ms
 from emporium.http._web import access, audit, documents, public_keys, request_ids, validation, web
@@ -58,6 +61,7 @@ ORDER = "order"
 ROUTE = "/v1/orders"
 _CONFIRM, _CANCEL = f"{ROUTE}/<number>/confirm", f"{ROUTE}/<number>/cancel"
 FIELDS = (*validation.field_names(fields.Purchase), *write_requests.CART_FIELDS)
+_TRANSFER_CHECK_MS = 500.0  # it delays the response to a write that has succeeded
 PLACED = ("201 CREATED", "200 OK")  # a new order, and one that is repeated
 
 
@@ -126,7 +130,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         order, repeated, headers = await _place(dependencies, purchase, started)
         public_keys.note_outcome(limits, order, repeated=repeated)
         if replaces and not repeated and isinstance(purchase, PlaceOrder):
-            audit.note("ok", customer_changed=await _customer_changed(orders, purchase))
+            audit.note("ok", customer_changed=await _customer_changed(orders.reader, purchase))
         encoded = documents.encode_struct(order_of(order))
         return encoded_reply(encoded, headers, 200 if repeated else 201)
 
@@ -234,14 +238,16 @@ async def _place(
     return order, repeated, headers
 
 
-async def _customer_changed(orders: OrderReader, cart: PlaceOrder) -> str:
+async def _customer_changed(reader: Reader, cart: PlaceOrder) -> str:
     """Whether a replacement was a transfer. It has succeeded, so a failed read is no error."""
     if not (cart.customer and (number := later_of(cart).replaces)):
         return "no"
     with suppress(errors.EmporiumError):
         async with single_permit():
-            if old := await orders.find(number, recent=True):
-                return "no" if order_of(old).customer == cart.customer else "yes"
+            query = ReadOrder(number, LINEARIZABLE)
+            old = await reader.ask_async(ORDER, query, LEADER_FIRST, _TRANSFER_CHECK_MS)
+        if isinstance(old, OrderFound):
+            return "no" if order_of(old.sale).customer == cart.customer else "yes"
     return "unknown"
 
 

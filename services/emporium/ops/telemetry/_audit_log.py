@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Final
 
+from emporium.ops.config._named_tokens import ARCHIVER
 from emporium.ops.telemetry import logs
 
 DIRECTORY: Final = "audit"
@@ -24,6 +25,7 @@ SUM_MS: Final = 600_000.0
 MAX_SUMS: Final = 32
 """For each message and name. Further events share a sum that has only the name."""
 BULK_RECORDS: Final = 1_000
+"""Does not apply to archivers, which read every row."""
 _Fields = tuple[tuple[str, object], ...]
 _log = logs.logger("web")
 
@@ -51,7 +53,7 @@ class AuditLog:
                 kind = (("name", name),)
             if kind not in sums:
                 line = {**fields, **details, **amounts}
-            elif (total := sums[kind] + amounts)["records"] >= BULK_RECORDS:
+            elif (total := sums[kind] + amounts)["records"] >= BULK_RECORDS and name != ARCHIVER:
                 line = {**dict(kind), **total}
             else:
                 sums[kind] = total

@@ -208,3 +208,12 @@ def test_only_a_changed_shared_token_has_another_line(tmp_path):
         shared_tokens.record(log, {"read": ["same-secret"], "sell": sell})
     assert values(log, "message=changed holder") == ["sell", "sell"]
     assert not any("secret" in each.read_text() for each in log.path.parent.iterdir())
+
+
+def test_an_archivers_lines_do_not_grow_with_sales(tmp_path):
+    """The sum still shows how much it has read."""
+    log = AuditLog("x", 0, str(tmp_path))
+    for _ in range(4):
+        log.count("exported", {"name": "archiver"}, BULK_RECORDS)
+    log.flush()
+    assert values(log, "records") == [str(BULK_RECORDS), str(3 * BULK_RECORDS)]
