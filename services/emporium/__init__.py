@@ -29,7 +29,6 @@ if TYPE_CHECKING:
         RejectedError,
         StoreError,
         Unknown,
-        request_id_of,
     )
 
 __all__ = [
@@ -50,7 +49,6 @@ __all__ = [
     "RejectedError",
     "StoreError",
     "Unknown",
-    "request_id_of",
 ]
 
 importer.install()

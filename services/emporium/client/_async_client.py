@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 class AsyncClient(BaseClient["AsyncTransport"]):
     """`Client` for asyncio, which tasks and event loops can share. A cancelled write may have
-    taken effect: repeat it with its key, which `request_id_of` finds in the exception."""
+    taken effect: pass your own `request_id`, so that you can repeat it."""
 
     buy = awaitable(Operations.buy)
     place_order = awaitable(Operations.place_order)

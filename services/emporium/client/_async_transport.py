@@ -32,11 +32,15 @@ MAX_CONNECTIONS: Final = 100
 class _Pool:
     """A session for each event loop, because a connection belongs to its loop."""
 
-    def __init__(self) -> None:
-        self._open: dict[object, tuple[aiohttp.ClientSession, AsyncGenerator[object]]] = {}
+    def __init__(self, limit: int) -> None:
+        self._limit = limit  # 0 is unlimited
+        self._open: dict[Any, tuple[aiohttp.ClientSession, AsyncGenerator[object]]] = {}
 
     async def session(self) -> aiohttp.ClientSession:
         if (loop := asyncio.get_running_loop()) not in self._open:
+            for other in list(self._open):
+                if other.is_closed():  # without closing its generators
+                    self._open.pop(other, None)
             owner = self._own(loop)
             self._open[loop] = await anext(owner), owner
         return self._open[loop][0]
@@ -44,7 +48,7 @@ class _Pool:
     async def _own(self, loop: object) -> AsyncGenerator[aiohttp.ClientSession]:
         """A generator, so that `asyncio.run` closes the session when its loop ends."""
         async with aiohttp.ClientSession(
-            connector=aiohttp.TCPConnector(limit=0, limit_per_host=MAX_CONNECTIONS),
+            connector=aiohttp.TCPConnector(limit=0, limit_per_host=self._limit),
             cookie_jar=aiohttp.CookieJar(unsafe=True),  # also for IP addresses, as in requests
             middlewares=[_send_once],
         ) as session:
@@ -62,8 +66,8 @@ class AsyncTransport:
     """A `Transport` that runs each request as a task."""
 
     def __init__(self, ca_file: str) -> None:
-        self._ca_file, self._pools = ca_file, (_Pool(), _Pool())
-        self.request, self.probe = (functools.partial(self._start, each) for each in self._pools)
+        self._ca_file, self._pools = ca_file, (_Pool(MAX_CONNECTIONS), _Pool(0))
+        self.request, self.unqueued = (functools.partial(self._start, each) for each in self._pools)
         self._preparer = new_session("")
         self._preparer.headers.clear()  # aiohttp knows which encodings it accepts
 

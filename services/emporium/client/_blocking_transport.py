@@ -44,7 +44,7 @@ class BlockingTransport:
             else:
                 session.close()
 
-    probe = request
+    unqueued = request
 
     async def wait(self, pending: Sequence[Any], seconds: float) -> None:
         futures.wait(pending, seconds, futures.FIRST_COMPLETED)

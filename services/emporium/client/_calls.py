@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from datetime import UTC
 from email.utils import parsedate_to_datetime
 from http import HTTPStatus
-from typing import Any, Protocol, Self, TypeVar
+from typing import Any, Protocol, TypeVar
 from urllib.parse import urljoin, urlsplit
 
 import requests
@@ -58,10 +58,10 @@ class Transport(Protocol):
     ) -> contextlib.AbstractContextManager[Pending]:
         """Start a request. Leaving the block abandons it, and affects no other request."""
 
-    def probe(
+    def unqueued(
         self, method: str, url: str, **options: Any
     ) -> contextlib.AbstractContextManager[Pending]:
-        """Like `request`, but it does not queue behind requests."""
+        """Like `request`, but outside any limit on connections: for probes and long polls."""
 
     async def wait(self, pending: Sequence[Any], seconds: float) -> None:
         """Wait until one of this transport's futures is done, or the time is over."""
@@ -98,20 +98,11 @@ class Call:
         """`fetch` replaces `Call.fetch` in each attempt."""
         self._shared, self._transport, self._fetch = shared, transport, fetch or Call.fetch
         self.current, self.frontend_count = shared.current, len(shared.urls)
-        self.request_id = ""  # of the latest attempt
         self.had_no_effect = False  # whether that is certain of the latest attempt
         self._poll_s = 0.0  # how long the current request asks the frontend to wait
         self._call_ends = math.inf  # by `deadline_s`
         self._request_ends = math.inf  # by `retry_s`, before `_extra_s` is added
         self._has_deadline = self._single_attempt = False
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
-        """A cancellation or an interrupt takes the key along, for `request_id_of`."""
-        if error is not None and not isinstance(error, Exception):
-            vars(error)["request_id"] = self.request_id
 
     def limit(self, deadline_s: float | None) -> None:
         """Start the deadline that all requests of the call share. None is the client's."""
@@ -211,7 +202,6 @@ class Call:
     async def _attempt(
         self, method: str, path: str, request_id: str, body: Mapping[str, Any] | None
     ) -> tuple[HttpAnswer | None, str]:
-        self.request_id = request_id
         headers = {KEY_HEADER: request_id} if request_id else {}
         frontend = self._shared.urls[self.current]
         try:
@@ -262,7 +252,8 @@ class Call:
     async def _send(
         self, method: str, url: str, body: object, options: Mapping[str, Any]
     ) -> requests.Response:
-        with self._transport.request(method, url, json=body, **options) as pending:
+        start = self._transport.unqueued if self._poll_s else self._transport.request
+        with start(method, url, json=body, **options) as pending:
             if not await self._await(pending):
                 raise requests.Timeout(request=requests.Request(method, url))
             if pending.cancelled():  # the transport was closed
@@ -309,7 +300,7 @@ class Call:
         url = f"{shared.urls[self.current]}/v1/cluster"
         options = self._options(url, shared.authorization)
         with (
-            self._transport.probe("GET", url, **options) as query,
+            self._transport.unqueued("GET", url, **options) as query,
             contextlib.suppress(OSError, ValueError, LookupError, TypeError),
         ):
             await self._transport.wait([query, pending], seconds)

@@ -517,8 +517,7 @@ def blocking(
     """The operation as a method of `Client`."""
 
     def method(self: Any, /, *arguments: P.args, **named: P.kwargs) -> R:
-        with self._new_call() as call:
-            return run(operation(call, *arguments, **named))
+        return run(operation(self._new_call(), *arguments, **named))
 
     _describe(method, operation, "Client")
     return method
@@ -530,8 +529,7 @@ def awaitable(
     """The operation as a method of `AsyncClient`."""
 
     async def method(self: Any, /, *arguments: P.args, **named: P.kwargs) -> R:
-        with self._new_call() as call:
-            return await operation(call, *arguments, **named)
+        return await operation(self._new_call(), *arguments, **named)
 
     _describe(method, operation, "AsyncClient")
     return method

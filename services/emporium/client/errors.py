@@ -40,9 +40,3 @@ class RejectedError(StoreError):
 
 class CursorInvalidError(StoreError):
     """The cursor belongs to another history. Discard derived state and read from the start."""
-
-
-def request_id_of(error: BaseException) -> str:
-    """The key with which to repeat a cancelled or interrupted write, also from the TimeoutError of
-    `asyncio.timeout` and `wait_for`. Empty if the exception did not pass through a write."""
-    return str(getattr(error, "request_id", "") or getattr(error.__cause__, "request_id", ""))

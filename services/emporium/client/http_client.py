@@ -25,7 +25,6 @@ from emporium.client.errors import (
     NoAnswerError,
     RejectedError,
     StoreError,
-    request_id_of,
 )
 from emporium.client.feed import Event, EventIterator, EventPage
 from emporium.client.frontends import (
@@ -84,7 +83,6 @@ __all__ = [
     "RejectedError",
     "StoreError",
     "Unknown",
-    "request_id_of",
 ]
 
 
