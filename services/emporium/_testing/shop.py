@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import socket
 import subprocess
@@ -10,7 +11,7 @@ import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from typing import Final
+from typing import IO, Final, cast
 
 from emporium._testing import serve
 from emporium.contracts.edition import SHOP
@@ -47,11 +48,13 @@ def running(settings: Mapping[str, str]) -> Iterator[Launcher]:
         launcher = _IsolatedLauncher(StoreFolder(Path(root)), plan, (*_PYTHON, serve.__name__))
         watchdog = subprocess.Popen(  # noqa: S603
             [*_WATCHDOG, *_PYTHON, __name__, root],
+            bufsize=0,
             stdin=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
             env=launcher.environment(endpoints[0]),
             start_new_session=True,
         )
+        os.register_at_fork(after_in_child=cast("IO[bytes]", watchdog.stdin).close)
         stack.callback(watchdog.communicate, b"\n")
         stack.callback(launcher.stop, grace_s=0)
         launcher.prepare()

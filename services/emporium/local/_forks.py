@@ -9,6 +9,7 @@ from __future__ import annotations
 import atexit
 import contextlib
 import json
+import os
 import selectors
 import signal
 import socket
@@ -95,6 +96,7 @@ class ForkServer:
     def __init__(self, inherited: Mapping[str, str], command: Sequence[str] = ()) -> None:
         """Start it in this environment. Raises OSError."""
         self._requests, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
+        os.register_at_fork(after_in_child=self._requests.close)  # or a child keeps it alive
         with theirs:
             self._process = subprocess.Popen(
                 command or COMMAND,

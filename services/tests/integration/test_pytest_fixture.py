@@ -160,15 +160,22 @@ def test():
 
 @pytest.mark.acceptance
 def test_nothing_survives_a_sigkill_of_pytest(tmp_path):
-    """A CI runner kills the whole process group."""
-    code = "import signal\ndef test(emporium_store): print('READY', flush=True); signal.pause()"
-    with start_pytest(tmp_path, code, "-s") as run:
+    """The shop also ends if a backend that the test forked is still running."""
+    code = """
+import os, signal
+def test(emporium_store):
+    if os.fork():
+        print("READY", flush=True)
+    signal.pause()
+"""
+    with start_pytest(tmp_path, code, "-s", "-Wignore::DeprecationWarning") as run:
         try:
             assert any("READY" in line for line in run.stdout)
             children = psutil.Process(run.pid).children(recursive=True)
-            keys = [processes.key_of(each.pid) for each in children]
+            keys = [processes.key_of(x.pid) for x in children if os.getpgid(x.pid) != run.pid]
             assert len(keys) > 3 and list(tmp_path.glob("emporium-*"))
+            run.kill()
+            assert not processes.wait_gone(keys, 60)
         finally:
             os.killpg(run.pid, signal.SIGKILL)
-    assert not processes.wait_gone(keys, 60)
     assert not list(tmp_path.glob("emporium-*"))
