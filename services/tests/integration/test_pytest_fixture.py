@@ -93,7 +93,7 @@ def test_tokens_are_enforced(emporium_store):
     def allowed(token):
         headers = {"Authorization": f"Bearer {token}"} if token else {}
         calls = [
-            ("GET", "events", None),
+            ("GET", "items", None),
             ("POST", "orders", {"item": "ticket", "quantity": 1}),
             ("PATCH", "items/ticket", {"price": 2}),
         ]
