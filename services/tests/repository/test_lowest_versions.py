@@ -33,13 +33,13 @@ def test_locks_follow_the_declared_range(requirement):
 
 
 def test_every_imported_library_is_declared():
-    """Except uvicorn, which the worker uses only if it is installed."""
+    """Except uvicorn, which is used only if it is installed, and pytest, which loads its plugin."""
     names = {
         "opentelemetry": "opentelemetry-api",
         "websocket": "websocket-client",
         "yaml": "pyyaml",
     }
     used = {found.top for module in package_modules() for found in module.imports()}
-    used -= {*sys.stdlib_module_names, "_typeshed", "emporium", "uvicorn"}
+    used -= {*sys.stdlib_module_names, "_typeshed", "emporium", "pytest", "uvicorn"}
     declared = {Requirement(each).name for each in DECLARED}
     assert not {names.get(each, each.replace("_", "-")) for each in used} - declared
