@@ -25,10 +25,10 @@ from common import (
     SHOP_URL,
     WEBHOOK_SECRET,
     check_currency,
-    connect,
     decided,
     key_for,
     money,
+    store,
     ticket_types,
 )
 from storefront import page
@@ -69,20 +69,19 @@ def checkout(checkout_id: str) -> ResponseReturnValue:
         return {"error": "order 1 to 99 tickets of at least one type, naming each type once"}, 400
 
     lines, key = [Line(item, int(cart[item])) for item in cart], hold_key(reference)
-    with connect() as store:
-        if unknown := cart.keys() - ticket_types(store.items()).keys():
-            return {"error": "unknown_item", "item": min(unknown)}, 400
-        order = decided(store.place_order(lines, customer, HOLD_SECONDS, key))
-        if isinstance(order, Refused):
-            return {"error": order.reason, "item": order.item}, 409
-        if order.state != "held":
-            return {"order": order.number, "error": order.state}, 409
-        try:
-            session = create_session(order, reference)
-        except stripe.InvalidRequestError as error:  # for example, a retry came too late
-            app.logger.warning("order %d: %s", order.number, error)
-            decided(store.cancel(order.number, key, if_state="held"))
-            return {"order": order.number, "error": "not_payable"}, 409
+    if unknown := cart.keys() - ticket_types(store.items()).keys():
+        return {"error": "unknown_item", "item": min(unknown)}, 400
+    order = decided(store.place_order(lines, customer, HOLD_SECONDS, key))
+    if isinstance(order, Refused):
+        return {"error": order.reason, "item": order.item}, 409
+    if order.state != "held":
+        return {"order": order.number, "error": order.state}, 409
+    try:
+        session = create_session(order, reference)
+    except stripe.InvalidRequestError as error:  # for example, a retry came too late
+        app.logger.warning("order %d: %s", order.number, error)
+        decided(store.cancel(order.number, key, if_state="held"))
+        return {"order": order.number, "error": "not_payable"}, 409
     return {"order": order.number, "url": session.url}
 
 
@@ -101,13 +100,12 @@ def webhook() -> ResponseReturnValue:
     except (ValueError, stripe.SignatureVerificationError):
         return {"error": "invalid signature"}, 400
     if event.type.startswith("checkout.session.") and is_ours(session := event.data.object):
-        with connect() as store:
-            if session.payment_status == "paid":
-                _, difference = settle(store, session)
-                if difference:  # a retry would not resolve it
-                    app.logger.error("%s: %s", session.id, difference)
-            elif event.type in ABANDONED:
-                decided(store.cancel(*hold_of(session), if_state="held"))
+        if session.payment_status == "paid":
+            _, difference = settle(session)
+            if difference:  # a retry would not resolve it
+                app.logger.error("%s: %s", session.id, difference)
+        elif event.type in ABANDONED:
+            decided(store.cancel(*hold_of(session), if_state="held"))
     return {}
 
 
@@ -134,16 +132,15 @@ def refund(session_id: str, keep: tuple[tuple[str, int], ...]) -> None:
         kept[item] += quantity
     if not is_ours(session) or session.payment_status != "paid":
         raise click.ClickException("this session has not paid for tickets")
-    with connect() as store:
-        order, _ = settle(store, session)
-        owned = {line.item: line.quantity for line in order.lines} if order else {}
-        if any(quantity > owned.get(item, 0) for item, quantity in kept.items()):
-            raise click.ClickException(f"the customer has only {owned}")
-        if order and not kept:
-            decided(store.cancel(order.number, order.request_id))
-        elif order and kept != owned:
-            replace(store, order, [Line(*each) for each in kept.items()])
-        order, difference = settle(store, session)
+    order, _ = settle(session)
+    owned = {line.item: line.quantity for line in order.lines} if order else {}
+    if any(quantity > owned.get(item, 0) for item, quantity in kept.items()):
+        raise click.ClickException(f"the customer has only {owned}")
+    if order and not kept:
+        decided(store.cancel(order.number, order.request_id))
+    elif order and kept != owned:
+        replace(order, [Line(*each) for each in kept.items()])
+    order, difference = settle(session)
     if kept != ({line.item: line.quantity for line in order.lines} if order else {}):
         raise click.ClickException("the order has changed meanwhile; run the command again")
     if difference:
@@ -156,24 +153,23 @@ def refund(session_id: str, keep: tuple[tuple[str, int], ...]) -> None:
 def reconcile() -> None:
     """Settle every payment, and list each remaining difference between money and tickets."""
     problems = []
-    with connect() as store:
-        # Read the orders first, so that an order that is paid during the run does not look unpaid.
-        unpaid = {each.number for each in store.orders() if each.state == "confirmed"}
-        for session in payments.checkout.sessions.list({"status": "complete"}).auto_paging_iter():
-            if not is_ours(session) or session.payment_status != "paid":
-                continue
-            try:
-                order, problem = settle(store, session)
-            except (StoreError, stripe.StripeError) as error:
-                order, problem = None, f"not settled: {error}"
-            if order:
-                unpaid.discard(order.number)
-            if problem:
-                problems.append(f"{session.id}: {problem}")
-        problems += [
-            f"order {order.number}: tickets for {money(order.total)} have no settled payment"
-            for order in map(store.order, sorted(unpaid))
-            if order.state == "confirmed" and order.total
-        ]
+    # Read the orders first, so that an order that is paid during the run does not look unpaid.
+    unpaid = {each.number for each in store.orders() if each.state == "confirmed"}
+    for session in payments.checkout.sessions.list({"status": "complete"}).auto_paging_iter():
+        if not is_ours(session) or session.payment_status != "paid":
+            continue
+        try:
+            order, problem = settle(session)
+        except (StoreError, stripe.StripeError) as error:
+            order, problem = None, f"not settled: {error}"
+        if order:
+            unpaid.discard(order.number)
+        if problem:
+            problems.append(f"{session.id}: {problem}")
+    problems += [
+        f"order {order.number}: tickets for {money(order.total)} have no settled payment"
+        for order in map(store.order, sorted(unpaid))
+        if order.state == "confirmed" and order.total
+    ]
     if problems:
         raise click.ClickException("\n".join(["check these payments and orders", *problems]))

@@ -11,9 +11,9 @@ import click
 import stripe
 from stripe.checkout import Session
 
-from emporium import Client, Line, Order, Refused, StoreError
+from emporium import Line, Order, Refused, StoreError
 
-from common import CURRENCY, PAY_SECONDS, SHOP_URL, decided, key_for, money, timestamp
+from common import CURRENCY, PAY_SECONDS, SHOP_URL, decided, key_for, money, store, timestamp
 
 # The page's customers, references and keys start with this. The JSON checkout allows no colon.
 PAGE_PREFIX = "web:"
@@ -69,7 +69,7 @@ def hold_of(session: Session) -> tuple[int, str]:
     return int(session.metadata["emporium_order"]), hold_key(session.client_reference_id)
 
 
-def settle(store: Client, session: Session) -> tuple[Order | None, str]:
+def settle(session: Session) -> tuple[Order | None, str]:
     """Issue a paid session's tickets and refund the rest. Returns the confirmed order, if any,
     and a description of any remaining difference between money and tickets."""
     payment = {"payment_intent": session.payment_intent}
@@ -78,14 +78,14 @@ def settle(store: Client, session: Session) -> tuple[Order | None, str]:
     failed = sum(each.amount for each in refunds if each.status not in {"succeeded", "pending"})
     # The store forgets rejections, so without this check a refunded payment could get seats later.
     find_order = issue_tickets if refunded < session.amount_total else existing_tickets
-    order = find_order(store, *hold_of(session))
+    order = find_order(*hold_of(session))
     paid, worth = session.amount_total - refunded + failed, order.total if order else 0
     if paid > worth and not failed:
         # Concurrent calls that saw the same refunds share this key, so only one takes effect.
         options = {"idempotency_key": f"refund {session.id} after {refunded}"}
         made = payments.refunds.create(payment | {"amount": paid - worth}, options)
         click.echo(f"{session.id}: refund {made.id} of {money(made.amount)}, {made.status}")
-        return settle(store, session)  # check the result, because a refund can fail
+        return settle(session)  # check the result, because a refund can fail
     if paid and session.currency != CURRENCY:
         return order, f"paid in {session.currency} instead of {CURRENCY}"
     if paid == worth:
@@ -95,41 +95,39 @@ def settle(store: Client, session: Session) -> tuple[Order | None, str]:
     return order, f"{money(paid)} remains paid, but {owned}{cause}"
 
 
-def successor_of(store: Client, order: Order) -> Order | None:
+def successor_of(order: Order) -> Order | None:
     """The replacement that inherits an order's payment. A changed cart needs its own payment."""
     successor = store.order(order.replaced_by) if order.replaced_by else None
     return None if successor and successor.request_id.startswith(PAGE_PREFIX) else successor
 
 
-def existing_tickets(store: Client, number: int, key: str) -> Order | None:
+def existing_tickets(number: int, key: str) -> Order | None:
     """The latest order of a fully refunded payment, if it is still confirmed."""
     order = store.order(number, request_id=key)
     if order is None:
         click.echo(f"refunded order {number} not checked: lost in a restore, or wrong KEY_SECRET")
     while order and order.replaced_by:
-        order = successor_of(store, order)
+        order = successor_of(order)
     return order if order and order.state == "confirmed" else None
 
 
-def issue_tickets(store: Client, number: int, key: str) -> Order | None:
+def issue_tickets(number: int, key: str) -> Order | None:
     """Confirm a hold, or replace it if it has expired. Returns the latest order if confirmed."""
     decided(store.confirm(number, key))
     order = store.order(number)
     if order is None or order.request_id != key or order.state == "held":
         raise StoreError(f"cannot confirm order {number}; check KEY_SECRET and recent restores")
     if order.state == "expired" and not order.replaced_by:
-        outcome = replace(store, order, order.lines, require_on_sale=True)
+        outcome = replace(order, order.lines, require_on_sale=True)
         if isinstance(outcome, Refused) and outcome.reason == "feature_not_enabled":
             raise StoreError(outcome.detail)  # an unfinished upgrade is no reason for a refund
         order = store.order(number)
-    if successor := successor_of(store, order):  # a hold, if staff reduced the order before payment
-        return issue_tickets(store, successor.number, successor.request_id)
+    if successor := successor_of(order):  # a hold, if staff reduced the order before payment
+        return issue_tickets(successor.number, successor.request_id)
     return order if order.state == "confirmed" else None
 
 
-def replace(
-    store: Client, old: Order, lines: Iterable[Line], **conditions: bool
-) -> Order | Refused:
+def replace(old: Order, lines: Iterable[Line], **conditions: bool) -> Order | Refused:
     """Exchange an order for a confirmed order with these lines, or change nothing."""
     names = {"replaces": old.number, "replaces_request_id": old.request_id}
     key = key_for(f"after {old.request_id}")

@@ -11,10 +11,10 @@ from time import time
 import stripe
 from stripe.checkout import Session
 
-from emporium import Client, Line, Order, Refused
+from emporium import Line, Order, Refused
 
 from billing import PAGE_PREFIX, create_session, hold_key, payments
-from common import HOLD_SECONDS, PAY_SECONDS, decided, key_for, timestamp
+from common import HOLD_SECONDS, PAY_SECONDS, decided, key_for, store, timestamp
 
 CHANGE_SECONDS = 600  # each change starts a new hold, so changes must end
 
@@ -22,8 +22,8 @@ CHANGE_SECONDS = 600  # each change starts a new hold, so changes must end
 class Cart:
     """A buyer's orders, and the unpaid hold among them."""
 
-    def __init__(self, store: Client, customer: str, orders: list[Order]) -> None:
-        self.store, self.customer = store, customer
+    def __init__(self, customer: str, orders: list[Order]) -> None:
+        self.customer = customer
         self._load(orders)
 
     def _load(self, orders: list[Order]) -> None:
@@ -59,7 +59,7 @@ class Cart:
         """Hold these tickets instead of the current hold, or change nothing."""
         old, key = self.hold, self.key(attempt)
         names = {"replaces": old.number, "replaces_request_id": old.request_id} if old else {}
-        outcome = self.store.place_order(lines, self.customer, HOLD_SECONDS, key, **names)
+        outcome = store.place_order(lines, self.customer, HOLD_SECONDS, key, **names)
         return decided(outcome)
 
     def payment(self, *, may_renew: bool = True) -> Session | None:
@@ -74,14 +74,14 @@ class Cart:
             logging.getLogger(__name__).warning("order %d: %s", self.hold.number, error)
             if may_renew:  # after long throttling, the hold is too short for a session
                 self.place(self.hold.lines, "renewal")
-                self._load(self.store.orders(customer=self.customer))
+                self._load(store.orders(customer=self.customer))
                 return self.payment(may_renew=False) if self.hold else None
         else:
             if session.last_response.headers.get("Idempotent-Replayed"):  # its status is stale
                 session = payments.checkout.sessions.retrieve(session.id)
             if session.status != "expired":
                 return session
-        decided(self.store.cancel(self.hold.number, self.hold.request_id, if_state="held"))
+        decided(store.cancel(self.hold.number, self.hold.request_id, if_state="held"))
         return None
 
 

@@ -14,6 +14,7 @@ SELL_TOKEN = os.environ["SELL_TOKEN"]
 KEY_SECRET = os.environ["KEY_SECRET"].encode()
 WEBHOOK_SECRET = os.environ["WEBHOOK_SECRET"]
 SHOP_URL = os.environ["SHOP_URL"]
+TOPIC = os.environ.get("TOPIC", "tickets")
 HOLD_SECONDS = int(os.environ.get("HOLD_SECONDS", "2400"))
 PAY_SECONDS = 2100  # Stripe's minimum of 30 minutes, and 5 for retries of the checkout
 CURRENCY = os.environ.get("CURRENCY", "").lower()
@@ -23,10 +24,7 @@ NO_DECIMALS = "bif clp djf gnf jpy kmf krw mga pyg rwf vnd vuv xaf xof xpf"
 THREE_DECIMALS = "bhd jod kwd omr tnd"
 DECIMALS = 0 if CURRENCY in NO_DECIMALS else 3 if CURRENCY in THREE_DECIMALS else 2
 
-
-def connect(deadline_s: float | None = None) -> Client:
-    """A client for one request, because threads cannot share a client."""
-    return Client(FRONTENDS, token=SELL_TOKEN, ca_file=CA_FILE, deadline_s=deadline_s)
+store = Client(FRONTENDS, token=SELL_TOKEN, ca_file=CA_FILE, deadline_s=10)
 
 
 def check_currency() -> None:
@@ -34,8 +32,7 @@ def check_currency() -> None:
     if not re.fullmatch(r"[a-z]{3}", CURRENCY):
         sys.exit(f"CURRENCY must be a three-letter code such as usd or eur, not {CURRENCY!r}")
     try:
-        with connect() as store:
-            cluster = store.get("/v1/cluster")
+        cluster = store.get("/v1/cluster")
     except (StoreError, ValueError) as error:
         sys.exit(f"cannot read the store's currency: {error}")
     if "detail" in cluster:
@@ -64,12 +61,9 @@ def key_for(purpose: str) -> str:
 
 def decided(outcome: Order | Refused | Unknown) -> Order | Refused:
     """Raise StoreError for an unknown outcome, which must never be taken for a rejection."""
-    if isinstance(outcome, Unknown):
-        raise StoreError(outcome.reason)
-    return outcome
+    return outcome.unwrap() if isinstance(outcome, Unknown) else outcome
 
 
 def ticket_types(items: list[ReadItem]) -> dict[str, ReadItem]:
-    """The items by id, except shared capacities such as the hall."""
-    shared = {used for each in items for used in each.uses or ()}
-    return {each.item: each for each in items if each.item not in shared}
+    """The items to offer, by id. Their sale windows may be closed."""
+    return {each.item: each for each in items if each.topic == TOPIC and each.on_sale}

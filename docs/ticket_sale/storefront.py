@@ -14,7 +14,7 @@ from emporium import Line, ReadItem, Refused, StoreError
 
 from billing import PAGE_PREFIX, settle
 from carts import Cart, close
-from common import connect, key_for, money, ticket_types, timestamp
+from common import key_for, money, store, ticket_types, timestamp
 
 MAX_QUANTITY = 10
 STALE = "Your orders have changed since you opened the page. Check them before you continue."
@@ -33,7 +33,6 @@ page = Blueprint("page", __name__)
 @page.before_request
 def identify() -> ResponseReturnValue | None:
     """Name the buyer, and reject forms from other sites."""
-    g.store = connect(deadline_s=10)
     if "customer" not in cookie and request.method != "POST":
         cookie.permanent = True
         cookie["customer"] = PAGE_PREFIX + secrets.token_hex(16)  # or an opaque id from your login
@@ -47,7 +46,6 @@ def identify() -> ResponseReturnValue | None:
 @page.after_request
 def finish(response: Response) -> Response:
     """Keep the buyer's orders out of caches and other sites' frames."""
-    g.store.close()
     response.headers["Cache-Control"] = "no-store"
     response.headers["Content-Security-Policy"] = "default-src 'self'; frame-ancestors 'none'"
     return response
@@ -64,8 +62,8 @@ def retry_later(error: Exception) -> ResponseReturnValue:
 
 def load_cart() -> Cart:
     """The buyer's cart. Orders are not cached, so skip them for visitors who only look."""
-    orders = g.store.orders(customer=cookie["customer"]) if "attempt" in cookie else []
-    return Cart(g.store, cookie["customer"], orders)
+    orders = store.orders(customer=cookie["customer"]) if "attempt" in cookie else []
+    return Cart(cookie["customer"], orders)
 
 
 def home(message: str = "") -> ResponseReturnValue:
@@ -85,9 +83,9 @@ def limit_of(ticket: ReadItem, items: dict[str, ReadItem]) -> int:
 @page.get("/")
 def index() -> str:
     """Show the tickets and the buyer's orders, without calling Stripe."""
-    cart, items = load_cart(), {each.item: each for each in g.store.items()}
+    cart, items = load_cart(), {each.item: each for each in store.items()}
     offers = []
-    for offer in g.store.availability(ticket_types(list(items.values()))):
+    for offer in store.availability(ticket_types(list(items.values()))):
         limit = limit_of(items[offer.item], items)
         # The buyer's own hold counts as taken, but a change can reuse its seats.
         if not (cart.hold and (offer.available or offer.may_return)):
@@ -110,7 +108,7 @@ def order() -> ResponseReturnValue:
     cart, quantities = load_cart(), {item: int(value) for item, value in chosen.items()}
     if quantities == cart.quantities:
         return redirect("/pay", 303)
-    if quantities.keys() - ticket_types(g.store.items()).keys():
+    if quantities.keys() - ticket_types(store.items()).keys():
         return home(REJECTIONS["not_on_sale"])
     # After Back, a form may change the hold that it has placed, but nothing after a payment.
     name, current = ("_paid", cart.paid) if cart.hold else ("_version", cart.version)
@@ -120,7 +118,7 @@ def order() -> ResponseReturnValue:
         return home("It is too late to change this order. Pay for it, or release the tickets.")
     if cart.hold and not payment_url(cart):
         return home(STALE)
-    while isinstance(g.store.purchase(cart.key(cookie["attempt"])), Refused):
+    while isinstance(store.purchase(cart.key(cookie["attempt"])), Refused):
         cookie["attempt"] += 1  # the store remembers a rejection, so that key cannot order
     lines = [  # with the prices that the buyer saw
         Line(item, units, request.form.get(f"_price_{item}", type=int))
@@ -140,7 +138,7 @@ def payment_url(cart: Cart) -> str | None:
         flash("The payment page is closed, and the unpaid tickets are released.")
         return None
     if session.payment_status == "paid":
-        settle(g.store, session)
+        settle(session)
     return session.url
 
 
