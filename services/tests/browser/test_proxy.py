@@ -4,23 +4,20 @@ from __future__ import annotations
 
 import contextlib
 import re
-import shutil
-import socket
-import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import urlsplit
 
 import pytest
 
+from emporium.lab.bench._page_rush.servers import NGINX
+from emporium.lab.bench._page_rush.servers import nginx as serve
 from emporium.local import ports
 from tests.browser import browsing, staff
 from tests.browser.browsing import BUY, LIVE, Browser, ordered, says
 from tests.browser.running_store import SMALL, RunningStore
 from tests.support.repository import ROOT
-from tests.support.waiting import eventually
 
-NGINX = shutil.which("nginx") or shutil.which("/usr/sbin/nginx")
 PLAIN = """server {
     listen 80;
     location /a/ { proxy_pass http://127.0.0.1:8000/; }
@@ -47,24 +44,8 @@ def nginx(servers: str, store: RunningStore, folder: Path) -> Iterator[int]:
     port = ports.free_base("127.0.0.1", [0])
     for usual, address in zip(("127.0.0.1:8000", "127.0.0.1:8010"), store.addresses, strict=True):
         servers = servers.replace(usual, urlsplit(address).netloc)
-    servers = servers.replace("listen 80", f"listen 127.0.0.1:{port}")
-    kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
-    paths = "".join(f"{kind}_temp_path {kind};" for kind in kinds)
-    (folder / "nginx.conf").write_text(
-        "daemon off; master_process off; pid pid; error_log stderr; events {}"
-        f" http {{ access_log off; {paths} {servers} }}"
-    )
-
-    def listens() -> bool:
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", port)) == 0
-
-    with subprocess.Popen([str(NGINX), "-p", f"{folder}/", "-c", "nginx.conf"]) as process:
-        try:
-            eventually(listens, "nginx")
-            yield port
-        finally:
-            process.kill()
+    with serve(servers, port, folder):
+        yield port
 
 
 def test_plain_proxies_work(browser: Browser, store: RunningStore, tmp_path: Path) -> None:
