@@ -87,6 +87,10 @@ simulate: $(READY) ## Simulate the whole store under faults (SEEDS=200 SEED=1: t
 bench: $(READY) ## Measure failover and throughput; plots go to output/
 	@$(RUN) -m emporium bench --plots output $(ARGS)
 
+.PHONY: bench-shop
+bench-shop: $(READY) ## Send 1,000,000 visitors through the example shop's page (needs nginx)
+	@$(RUN) -m emporium.lab.bench._page_rush docs/ticket_sale $(ARGS)
+
 .PHONY: bench-rivals
 bench-rivals: $(READY) build/rivals/installed ## Compare throughput with PostgreSQL (needs postgresql, redis-server, wrk)
 	@PYTHONPATH=build/rivals $(RUN) -m emporium bench rivals $(ARGS)

@@ -1,33 +1,23 @@
-"""The rush: a crowd competes for few tickets in a fresh shop, whose catalog leader is killed.
-
-The leader is killed once a quarter of the tickets is confirmed. It stays down until the
-elections are counted, because failback would be a second one. It then returns for the audit, which
-is inconclusive without every replica.
-
-The failover counts as one election, although it can take three epochs: if the preferred survivor
-lacks the dead leader's last entries, it loses the vote, and the winner then hands over to it.
-"""
+"""The rush: a crowd competes for few tickets in a fresh shop, whose catalog leader is killed."""
 
 from __future__ import annotations
 
 import math
 import time
 from collections import Counter, defaultdict
-from collections.abc import Callable
-from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import asdict, dataclass
+from functools import partial
 from typing import Any, Final
 
 from emporium.admin._inspect.findings import Finding
 from emporium.client.http_client import Client, NoAnswerError, StoreError
 from emporium.contracts.catalog_requests import OUT_OF_STOCK
 from emporium.contracts.events import EXPIRED
-from emporium.contracts.roles import GROUPS
 from emporium.contracts.shop_requests import CUSTOMER_LIMIT
 from emporium.lab.bench import _rush_history
-from emporium.lab.bench._rush_checks import Stored, check, check_memory
+from emporium.lab.bench._rush_checks import check, check_memory
+from emporium.lab.bench._rush_sale import INTERVAL_S, Progress, Sale, require_open_files
 from emporium.lab.bench.cpu_time import ROLE_ORDER
-from emporium.lab.bench.failover import DEADLINES, bring_back, primary
 from emporium.lab.bench.lasting_faults import wait_for_failback
 from emporium.lab.bench.systems_under_test import frontends_of
 from emporium.lab.checkers._shop_feed import ShopFeed
@@ -38,18 +28,13 @@ from emporium.lab.workload._crowd import CONFIRM, LIMIT, TICKET, Crowd, Size
 from emporium.lab.workload.latencies import percentile
 from emporium.local.errors import LocalError
 from emporium.local.layout import DEFAULT_COUNTS
-from emporium.ops import descriptors
 from emporium.ops.config._token_files import token_to_send
 from emporium.ops.telemetry.scrape import read_metrics
-
-Progress = Callable[[str], None]
 
 FULL: Final = Size(buyers=100_000, connections=2_000, tickets=2_000, items=5_000, browsers=20)
 QUICK: Final = Size(buyers=10_000, connections=200, tickets=200, items=500, browsers=2)
 LOOK_FIRST_FACTOR: Final = 10  # for the number of buyers
-KILL_AT: Final = 0.25  # of the tickets
 TOPICS: Final = 100
-PROGRESS_S, INTERVAL_S, READ_S = 2.0, 0.25, 30.0
 FIGURES: Final = {  # JSON field: label, unit, decimal places
     "sold_out_s": ("time until the first sold-out answer", "s", 2),
     "last_sale_s": ("time until the last ticket is confirmed", "s", 2),
@@ -97,12 +82,7 @@ class Result:
 
 def run(size: Size, progress: Progress) -> Result:
     """Run and check a rush. Raises LocalError if it cannot be measured."""
-    needed = size.connections + size.browsers + 2 * size.dashboards + descriptors.RESERVED
-    if (limit := descriptors.raise_limit()) < needed:
-        raise LocalError(
-            f"the rush needs {needed} open files, but the limit is {limit}",
-            "raise the hard limit (`ulimit -Hn`), or pass --quick",
-        )
+    require_open_files(size.connections + size.browsers + 2 * size.dashboards)
     progress(
         f"Rush: starting a store for {size.buyers:,} buyers, {size.connections:,} connections"
         f" and {size.tickets:,} tickets"
@@ -136,80 +116,18 @@ def _measure(shop: LocalCluster, client: Client, size: Size, progress: Progress)
             "read": [f"/v1/items/sku-{n}" for n in range(size.items)],
         },
     )
-    before, leader, used_s = _epochs(shop), primary(shop, "catalog"), time.process_time()
     peaks: dict[str, float | None] = {f"{role}_peak_mb": None for role in ROLE_ORDER}
-    kill, failover_epochs = _sell(
-        shop, leader, crowd, progress, lambda: _raise_peaks(shop, peaks, "catalog")
-    )
+    sale, used_s = Sale(shop, crowd, progress), time.process_time()
+    sale.run(partial(crowd.run, frontends_of(shop)), lambda: _raise_peaks(shop, peaks, "catalog"))
     cpu_percent = 100 * (time.process_time() - used_s) / crowd.now()
-    figures = _figures(crowd, kill) | {"generator_cpu_percent": cpu_percent}
-    progress("  checking the outcomes")
-    ticket = client.lookup(TICKET, deadline_s=READ_S)
-    orders = client.orders(READ_S)
-    elections = {role: epoch - before[role] for role, epoch in _epochs(shop).items()}
-    elections["catalog"] -= max(failover_epochs - 1, 0)
-    bring_back(shop, leader)
-    stored = Stored(orders, ticket.stock, ticket.held, elections, _audit(client))
+    figures = _figures(crowd, sale.kill) | {"generator_cpu_percent": cpu_percent}
+    stored = sale.finish(client)
     _raise_peaks(shop, peaks)
     figures |= peaks
     checks = check(size.tickets, crowd.purchases, stored)
     progress(f"  checking {len(crowd.told_stock):,} stock figures against the feed")
     checks += [_rush_history.check(crowd, ShopFeed().events(client)), check_memory(figures)]
     return Result(size, figures, checks, _answers(crowd), crowd.stock)
-
-
-def _sell(
-    shop: LocalCluster,
-    leader: str,
-    crowd: Crowd,
-    progress: Progress,
-    before_kill: Callable[[], None],
-) -> tuple[tuple[float, float] | None, int]:
-    """Run the crowd. Returns the times just before and after the kill, if it came to that, and the
-    number of epochs that the failover took."""
-    shown_s = 0.0
-    killing: list[Future[tuple[tuple[float, float], int]]] = []
-    successor = min(each.name for each in shop.replicas("catalog") if each.name != leader)
-
-    def kill() -> tuple[tuple[float, float], int]:
-        before_kill()
-        epoch, began_s = _epochs(shop)["catalog"], crowd.now()
-        shop.kill(leader)
-        times = began_s, crowd.now()
-        shop.wait_until(
-            lambda: primary(shop, "catalog") == successor,
-            DEADLINES.takeover_s,
-            f"{successor} is the leader",
-        )
-        return times, _epochs(shop)["catalog"] - epoch
-
-    def tick() -> None:
-        nonlocal shown_s
-        if not killing and crowd.confirmed >= KILL_AT * crowd.size.tickets:
-            killing.append(pool.submit(kill))
-            progress(f"  {crowd.now():.0f} s: killing the catalog leader, {leader}")
-        if crowd.now() >= shown_s + PROGRESS_S:
-            shown_s = crowd.now()
-            progress(
-                f"  {shown_s:.0f} s: {crowd.answered:,} buyers answered,"
-                f" {crowd.confirmed:,} tickets confirmed"
-            )
-
-    with ThreadPoolExecutor(1) as pool:
-        crowd.run(frontends_of(shop), tick)
-    return killing[0].result() if killing else (None, 0)
-
-
-def _epochs(shop: LocalCluster) -> dict[str, int]:
-    return {role: max(each.epoch for each in shop.replicas(role)) for role in GROUPS}
-
-
-def _audit(client: Client) -> bool | None:
-    """The first conclusive result, or None after READ_S."""
-    deadline = time.monotonic() + READ_S
-    while (good := client.get("/v1/audit", READ_S)["good"]) is None and time.monotonic() < deadline:
-        time.sleep(INTERVAL_S)
-    return None if good is None else bool(good)
 
 
 def _raise_peaks(shop: LocalCluster, peaks: dict[str, float | None], role: str = "") -> None:

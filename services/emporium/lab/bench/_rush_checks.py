@@ -31,24 +31,25 @@ class Stored:
 
 def check(tickets: int, purchases: Sequence[Purchase], stored: Stored) -> list[Finding]:
     """One finding for each guarantee of the rush."""
+    wrong = list(_wrong_outcomes(purchases, stored.orders))
+    return check_sale(tickets, stored, wrong, f"{len(purchases):,} keys")
+
+
+def check_sale(tickets: int, stored: Stored, wrong: Sequence[str], asked: str) -> list[Finding]:
+    """The findings for any kind of buyer, given the `wrong` outcomes of what was `asked`."""
     bought: Counter[str] = Counter()
     for order in stored.orders:
         if order.state == CONFIRMED:
             bought[order.customer] += order.quantity
     excess = [f"{name} bought {count}" for name, count in bought.items() if count > LIMIT]
-    wrong = list(_wrong_outcomes(purchases, stored.orders))
     return [
         Finding(
             f"exactly {tickets:,} tickets sold",
             (bought.total(), stored.stock, stored.held) == (tickets, 0, 0),
             f"{bought.total():,} confirmed, {stored.stock:,} in stock, {stored.held:,} held",
         ),
-        _finding("no customer exceeds the limit", excess, f"{len(bought):,} customers"),
-        _finding(
-            "every buyer got a true outcome",
-            wrong,
-            f"{len(purchases):,} keys, {len(stored.orders):,} orders",
-        ),
+        finding("no customer exceeds the limit", excess, f"{len(bought):,} customers"),
+        finding("every buyer got a true outcome", wrong, f"{asked}, {len(stored.orders):,} orders"),
         Finding(
             "the kill caused the only election",
             stored.elections == {"catalog": 1, "order": 0},
@@ -72,7 +73,7 @@ def check_memory(figures: Mapping[str, float | None]) -> Finding:
             problems.append(f"{role} was not measured")
         elif peak_mib > limit:
             problems.append(f"{role} took {peak_mib:.0f} of {limit} MiB")
-    return _finding(
+    return finding(
         "workers stay within the chart's memory limits", problems, f"at most {fullest:.0%}"
     )
 
@@ -105,6 +106,7 @@ def _wrong_outcomes(purchases: Sequence[Purchase], orders: Sequence[Order]) -> I
         yield f"no buyer was told of order {number}"
 
 
-def _finding(name: str, violations: Sequence[str], summary: str) -> Finding:
+def finding(name: str, violations: Sequence[str], summary: str) -> Finding:
+    """Passed with the summary, or failed with the first violations."""
     failure = f"{len(violations):,} wrong: {'; '.join(violations[:SHOWN])}"
     return Finding(name, not violations, failure if violations else summary)

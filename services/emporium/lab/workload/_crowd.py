@@ -95,7 +95,7 @@ class _Connection(LoadConnection):
     def document(self) -> dict[str, Any]:
         """The JSON body of the last response; empty if it has none."""
         with suppress(msgspec.DecodeError):
-            return dict(msgspec.json.decode(self._received.partition(b"\r\n\r\n")[2]))
+            return dict(msgspec.json.decode(self.body()))
         return {}
 
 

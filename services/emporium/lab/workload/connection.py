@@ -69,7 +69,7 @@ def parse(received: bytes, *, ended: bool, method: str = "GET") -> LoadResponse 
         elif length := _LENGTH.search(lower):
             complete = len(body) >= int(length[1])
         else:
-            complete = _has_last_chunk(body) if _CHUNKED.search(lower) else ended
+            complete = _unchunked(body) is not None if _CHUNKED.search(lower) else ended
         if complete:
             closes = ended or line[1] == b"0" or _CLOSE.search(lower) is not None
             return LoadResponse(status, headers, closes)
@@ -78,23 +78,26 @@ def parse(received: bytes, *, ended: bool, method: str = "GET") -> LoadResponse 
     return None
 
 
-def _has_last_chunk(body: bytes) -> bool:
-    position = 0
+def _unchunked(body: bytes) -> bytes | None:
+    position, chunks = 0, list[bytes]()
     while chunk := _CHUNK.match(body, position):
         size = int(chunk[1], 16)
         if size == 0:
-            return body.endswith(b"\r\n\r\n")
+            return b"".join(chunks) if body.endswith(b"\r\n\r\n") else None
+        chunks.append(body[chunk.end() : chunk.end() + size])
         position = min(chunk.end() + size + len(b"\r\n"), len(body))
-    return False
+    return None
 
 
 class LoadConnection:
     """A keep-alive connection that reconnects on demand and never blocks the event loop."""
 
-    def __init__(self, address: str, timeout_s: float) -> None:
-        """`address` is host:port. `timeout_s` limits each wait for the server."""
+    def __init__(self, address: str, timeout_s: float, source: str = "") -> None:
+        """`address` is host:port. `timeout_s` limits each wait for the server. `source` is the
+        local address to connect from."""
         self.latency_ms = 0.0  # of the last request
-        self._received = b""  # the last response, for subclasses that read its body
+        self._received = b""  # the last response
+        self._source = source
         self._address = address
         self._timeout_s = timeout_s
         self._resolved: list[Any] = []
@@ -123,6 +126,8 @@ class LoadConnection:
         sock = self._socket = socket.socket(family)
         sock.settimeout(0)
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if self._source:
+            sock.bind((self._source, 0))
         try:
             sock.connect(target)
         except BlockingIOError:
@@ -151,6 +156,11 @@ class LoadConnection:
         if response.closes:
             self.close()
         return response
+
+    def body(self) -> bytes:
+        """The body of the last response."""
+        headers, _, body = self._received.partition(b"\r\n\r\n")
+        return (_unchunked(body) or b"") if _CHUNKED.search(headers.lower()) else body
 
     def send(self, request: LoadRequest, header: str = "Server-Timing") -> tuple[int, str]:
         """A blocking `exchange`. Returns the status and one header."""

@@ -1,0 +1,48 @@
+"""Compares what the page's buyers saw and paid with the store's orders. Pure."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from emporium.client.http_client import Order
+from emporium.contracts.events import CONFIRMED
+from emporium.lab.bench._page_rush.visitors import Buyer
+
+Objects = Sequence[dict[str, Any]]
+"""A list from Stripe's API."""
+
+
+def wrong_payments(sessions: Objects, refunds: Objects, orders: Sequence[Order]) -> Iterator[str]:
+    """Each order whose payments, less refunds, differ from the worth of its confirmed tickets."""
+    refunded: Counter[str] = Counter()
+    for each in refunds:
+        refunded[each["payment_intent"]] += each["amount"]
+    paid: Counter[int] = Counter()
+    for each in sessions:
+        if each["payment_status"] == "paid":
+            paid[_number(each)] += each["amount_total"] - refunded[each["payment_intent"]]
+    worth = Counter({each.number: each.total for each in orders if each.state == CONFIRMED})
+    for number in sorted(paid.keys() | worth.keys()):
+        if paid[number] != worth[number]:
+            yield f"order {number} is worth {worth[number]}, but {paid[number]} is paid"
+
+
+def wrong_outcomes(
+    buyers: Sequence[Buyer], sessions: Objects, orders: Sequence[Order]
+) -> Iterator[str]:
+    """Whoever has paid must own and see the chosen tickets, and nobody else any."""
+    tickets = {each.number: each.quantity for each in orders if each.state == CONFIRMED}
+    numbers = {each["id"]: _number(each) for each in sessions}
+    for buyer in buyers:
+        owned, seen = tickets.pop(numbers.get(buyer.session, 0), 0), buyer.states.count(CONFIRMED)
+        paid = buyer.quantity * buyer.has_paid
+        if (owned, seen) != (paid, buyer.has_paid):
+            yield f"{buyer.address} paid for {paid} tickets, has {owned}, and saw {buyer.states}"
+    for number in tickets:
+        yield f"no buyer was told of order {number}"
+
+
+def _number(session: dict[str, Any]) -> int:
+    return int(session["metadata"]["emporium_order"])

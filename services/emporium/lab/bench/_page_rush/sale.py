@@ -1,0 +1,122 @@
+"""A rush on the example's page, with a private store and the example's fake of Stripe."""
+
+from __future__ import annotations
+
+import secrets
+import time
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final
+
+import requests
+
+from emporium.admin._inspect.findings import Finding
+from emporium.client.http_client import Client
+from emporium.lab.bench._page_rush.checks import Objects, wrong_outcomes, wrong_payments
+from emporium.lab.bench._page_rush.servers import GUNICORN, HOST, serving, shop_behind_nginx
+from emporium.lab.bench._page_rush.visitors import Visitors
+from emporium.lab.bench._rush_checks import check_sale, finding
+from emporium.lab.bench._rush_sale import READ_S, Progress, Sale, require_open_files
+from emporium.lab.bench.cpu_time import tree_ms
+from emporium.lab.bench.lasting_faults import wait_for_failback
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.workload._crowd import LIMIT, TICKET, Size
+from emporium.lab.workload.latencies import percentile
+from emporium.local.layout import DEFAULT_COUNTS
+from emporium.local.ports import free_base
+from emporium.ops.config._token_files import token_to_send
+
+PRIVATE: Final = (("PRIVATE", "true"),)
+# The fake keeps its state in one process, and waits for each webhook in a thread.
+FAKE: Final = ("fake_stripe:app", "--threads", "256", "--worker-connections", "4096")
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    """A finished rush. `seconds` ends when everyone has an answer and every ticket is sold."""
+
+    seconds: float
+    figures: dict[str, float]
+    checks: list[Finding]
+
+
+def run(example: Path, size: Size, progress: Progress) -> Result:
+    """Run and check a rush on the shop in the directory `example`."""
+    require_open_files(2 * size.connections)
+    progress(f"Page: starting a store, the shop and nginx for {size.buyers:,} visitors")
+    with (
+        LocalCluster.fresh(DEFAULT_COUNTS, edition="shop", faults=False, settings=PRIVATE) as store,
+        Client(store.frontends(), token=store.operator_token(), direct=True) as client,
+    ):
+        client.create_item(
+            TICKET, topic="tickets", price=4_500, stock=size.tickets, limit_per_customer=LIMIT
+        )
+        wait_for_failback(store)
+        port = free_base(HOST, [0, 1])
+        settings = dict(
+            {name: secrets.token_hex() for name in ("KEY_SECRET", "STRIPE_KEY", "WEBHOOK_SECRET")},
+            FRONTENDS=",".join(store.frontends()),
+            SELL_TOKEN=token_to_send(store.folder.sell_token_file),
+            CURRENCY="usd",
+            SHOP_URL=f"http://{HOST}:{port}",
+            STRIPE_API=f"http://{HOST}:{port + 1}",
+            no_proxy=HOST,
+        )
+        options = "--pythonpath", str(example), "--bind", f"{HOST}:{port + 1}"
+        with (
+            serving(port + 1, *GUNICORN, *FAKE, *options, **settings) as fake,
+            shop_behind_nginx(example, settings) as pids,
+        ):
+            stripe = settings["STRIPE_API"], settings["STRIPE_KEY"]
+            visitors = Visitors(size, settings["SHOP_URL"], *stripe)
+            sale = Sale(store, visitors, progress)
+            pids["fake of Stripe"] = fake
+            before = _cpu_seconds(pids)
+            sale.run(visitors.run)
+            seconds = visitors.now()
+            used = {name: now - before[name] for name, now in _cpu_seconds(pids).items()}
+            stored = sale.finish(client)
+            sessions, refunds = _list(*stripe, "checkout/sessions"), _list(*stripe, "refunds")
+    wrong = [*visitors.wrong, *wrong_outcomes(visitors.buyers, sessions, stored.orders)]
+    payments = finding(
+        "the payments match the tickets",
+        list(wrong_payments(sessions, refunds, stored.orders)),
+        f"{sum(each.has_paid for each in visitors.buyers):,} payments, {len(refunds):,} refunds",
+    )
+    checks = check_sale(size.tickets, stored, wrong, f"{visitors.answered:,} visitors")
+    return Result(seconds, _figures(visitors) | used, [*checks, payments])
+
+
+def _cpu_seconds(pids: dict[str, int]) -> dict[str, float]:
+    used = {name: tree_ms(pid) / 1000 for name, pid in pids.items()}
+    used["load generator"] = time.process_time()
+    return {f"CPU time, {name}, s": seconds for name, seconds in used.items()}
+
+
+def _list(url: str, key: str, kind: str) -> Objects:
+    found: list[dict[str, Any]] = []
+    with requests.Session() as session:
+        session.trust_env = False
+        session.headers["Authorization"] = f"Bearer {key}"
+        while True:
+            query = {"limit": "100"} | ({"starting_after": found[-1]["id"]} if found else {})
+            page = session.get(f"{url}/v1/{kind}", params=query, timeout=READ_S).json()
+            found += page["data"]
+            if not page["has_more"]:
+                return found
+
+
+def _figures(visitors: Visitors) -> dict[str, float]:
+    waits = {"page": visitors.views_ms, "payment page or rejection": visitors.checkouts_ms}
+    return {
+        "time until the last ticket is confirmed, s": visitors.last_sale_s,
+        "visitors who sent the form": len(visitors.buyers),
+        **{
+            f"wait for the {name}, p{rank}, ms": percentile(values, rank / 100)
+            for name, values in waits.items()
+            for rank in (50, 99)
+            if values
+        },
+        "busy responses": visitors.retries.total() - visitors.retries[0],
+        "broken connections and timeouts": visitors.retries[0],
+    }

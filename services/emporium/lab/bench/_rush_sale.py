@@ -1,0 +1,118 @@
+"""The store's side of a rush: the kill of the catalog leader, and the state after the sale.
+
+The leader is killed once a quarter of the tickets is confirmed. It stays down until the
+elections are counted, because failback would be a second one. It then returns for the audit, which
+is inconclusive without every replica.
+
+The failover counts as one election, although it can take three epochs: if the preferred survivor
+lacks the dead leader's last entries, it loses the vote, and the winner then hands over to it.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor
+from typing import Final, Protocol
+
+from emporium.client.http_client import Client
+from emporium.contracts.roles import GROUPS
+from emporium.lab.bench._rush_checks import Stored
+from emporium.lab.bench.failover import DEADLINES, bring_back, primary
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.workload._crowd import TICKET, Size
+from emporium.local.errors import LocalError
+from emporium.ops import descriptors
+
+Progress = Callable[[str], None]
+Action = Callable[[], None]
+
+KILL_AT: Final = 0.25  # of the tickets
+PROGRESS_S, INTERVAL_S, READ_S = 2.0, 0.25, 30.0
+
+
+class Buyers(Protocol):
+    """The progress of a crowd."""
+
+    size: Size
+    answered: int
+    confirmed: int
+
+    def now(self) -> float:
+        """The seconds since the first request."""
+
+
+def require_open_files(connections: int) -> None:
+    """Raise the limit of open files. Raises LocalError if it stays too low."""
+    needed = connections + descriptors.RESERVED
+    if (limit := descriptors.raise_limit()) < needed:
+        raise LocalError(
+            f"the rush needs {needed} open files, but the limit is {limit}",
+            "raise the hard limit (`ulimit -Hn`), or pass --quick",
+        )
+
+
+class Sale:
+    """One sale. `kill` has the times just before and after the kill, if it came to that."""
+
+    def __init__(self, shop: LocalCluster, crowd: Buyers, progress: Progress) -> None:
+        self.kill: tuple[float, float] | None = None
+        self._shop, self._crowd, self._progress = shop, crowd, progress
+        self._epochs, self._leader = _epochs(shop), primary(shop, "catalog")
+
+    def run(self, buy: Callable[[Action], None], before_kill: Action = lambda: None) -> None:
+        """`buy` runs the crowd, and calls its argument often."""
+        crowd, shown_s = self._crowd, 0.0
+        killing: list[Future[None]] = []
+
+        def tick() -> None:
+            nonlocal shown_s
+            if not killing and crowd.confirmed >= KILL_AT * crowd.size.tickets:
+                killing.append(pool.submit(self._kill, before_kill))
+                self._progress(f"  {crowd.now():.0f} s: killing the catalog leader, {self._leader}")
+            if crowd.now() >= shown_s + PROGRESS_S:
+                shown_s = crowd.now()
+                self._progress(
+                    f"  {shown_s:.0f} s: {crowd.answered:,} buyers answered,"
+                    f" {crowd.confirmed:,} tickets confirmed"
+                )
+
+        with ThreadPoolExecutor(1) as pool:
+            buy(tick)
+        if killing:
+            killing[0].result()
+
+    def _kill(self, before_kill: Action) -> None:
+        shop = self._shop
+        before_kill()
+        replicas = shop.replicas("catalog")
+        successor = min(each.name for each in replicas if each.name != self._leader)
+        epoch, began_s = max(each.epoch for each in replicas), self._crowd.now()
+        shop.kill(self._leader)
+        self.kill = began_s, self._crowd.now()
+        shop.wait_until(
+            lambda: primary(shop, "catalog") == successor,
+            DEADLINES.takeover_s,
+            f"{successor} is the leader",
+        )
+        self._epochs["catalog"] += max(_epochs(shop)["catalog"] - epoch - 1, 0)  # it counts once
+
+    def finish(self, client: Client) -> Stored:
+        """Read the outcome, and restart the killed replica."""
+        self._progress("  checking the outcomes")
+        ticket, orders = client.lookup(TICKET, deadline_s=READ_S), client.orders(READ_S)
+        elections = {role: now - self._epochs[role] for role, now in _epochs(self._shop).items()}
+        bring_back(self._shop, self._leader)
+        return Stored(orders, ticket.stock, ticket.held, elections, _audit(client))
+
+
+def _epochs(shop: LocalCluster) -> dict[str, int]:
+    return {role: max(each.epoch for each in shop.replicas(role)) for role in GROUPS}
+
+
+def _audit(client: Client) -> bool | None:
+    """The first conclusive result, or None after READ_S."""
+    deadline = time.monotonic() + READ_S
+    while (good := client.get("/v1/audit", READ_S)["good"]) is None and time.monotonic() < deadline:
+        time.sleep(INTERVAL_S)
+    return None if good is None else bool(good)
