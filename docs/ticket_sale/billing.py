@@ -4,8 +4,9 @@
 repeatedly and concurrently.
 """
 
+import logging
 import os
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Iterator
 
 import click
 import stripe
@@ -13,26 +14,47 @@ from stripe.checkout import Session
 
 from emporium import Line, Order, Refused, StoreError
 
-from common import CURRENCY, PAY_SECONDS, SHOP_URL, decided, key_for, money, store, timestamp
+from common import (
+    CURRENCY,
+    PAY_SECONDS,
+    SHOP_URL,
+    decided,
+    key_for,
+    money,
+    store,
+    store_id,
+    timestamp,
+)
 
 # The page's customers, references and keys start with this. The JSON checkout allows no colon.
 PAGE_PREFIX = "web:"
+REPLAYED = "Idempotent-Replayed"  # Stripe saves a key's first response, even an error
+OrderReader = Callable[[int], Order | None]
 
 stripe.enable_telemetry = False
 payments = stripe.StripeClient(
-    os.environ["STRIPE_KEY"], base_addresses={"api": os.environ["STRIPE_API"]}
+    os.environ["STRIPE_KEY"],
+    base_addresses={"api": os.environ["STRIPE_API"]},
+    stripe_version="2026-08-26.dahlia",
+    max_network_retries=2,
+    http_client=stripe.RequestsClient(timeout=8),
 ).v1
 
 
-def create_session(order: Order, reference: str) -> Session:
-    """Create the payment page. Retries must send equal parameters, so none uses the clock."""
+def closes_at(order: Order) -> int:
+    """When an order's payment page expires."""
+    return timestamp(order.committed_at) + PAY_SECONDS
+
+
+def session_parameters(order: Order, reference: str) -> dict:
+    """Describe the payment page. Stripe compares a retry's parameters, so none uses the clock."""
     line_items = [
         {
             "quantity": line.quantity,
             "price_data": {
                 "currency": CURRENCY,
                 "unit_amount": line.price,
-                "product_data": {"name": line.item},
+                "product_data": {"name": store.lookup(line.item).title.strip() or line.item},
             },
         }
         for line in order.lines
@@ -42,20 +64,59 @@ def create_session(order: Order, reference: str) -> Session:
         "managed_payments": {"enabled": False},  # it requires tax codes, and adds tax to the price
         "line_items": line_items,
         "client_reference_id": reference,
-        "metadata": {"emporium_order": str(order.number)},
-        "expires_at": timestamp(order.committed_at) + PAY_SECONDS,
+        "metadata": {
+            "emporium_store": store_id(),
+            "emporium_order": str(order.number),
+            "emporium_placed": order.committed_at,
+        },
+        "expires_at": closes_at(order),
         "success_url": f"{SHOP_URL}/thanks",
     }
     if reference.startswith(PAGE_PREFIX):
-        parameters |= {"success_url": f"{SHOP_URL}/paid", "cancel_url": f"{SHOP_URL}/"}
-        parameters["allowed_payment_method_types"] = ["card"]  # a debit would outlast the hold
-    options = {"idempotency_key": key_for(f"session {reference}")}
-    return payments.checkout.sessions.create(parameters, options)
+        parameters["success_url"] = SHOP_URL + "/paid?session={CHECKOUT_SESSION_ID}"
+        parameters["cancel_url"] = SHOP_URL + "/orders"
+        parameters["payment_method_types"] = ["card"]  # a debit would outlast the hold
+    return parameters
 
 
-def is_ours(session: Session) -> bool:
-    """Whether this backend created the session. The Stripe account may sell other things too."""
-    return "emporium_order" in (session.metadata or {})
+def session_of(order: Order, reference: str = "", suffix: str = "") -> Session | None:
+    """Create an order's only session, or find it again. None means that Stripe will never show it.
+    A session may exist behind a saved 500, but no buyer has its URL."""
+    reference = reference or order.request_id.rpartition(".")[0]
+    if order.request_id != hold_key(reference):
+        raise StoreError(f"order {order.number} was placed with another KEY_SECRET")
+    options = {"idempotency_key": key_for(f"session {reference}{suffix}")}
+    try:
+        session = payments.checkout.sessions.create(session_parameters(order, reference), options)
+    except stripe.IdempotencyError:
+        # A title or a deployment has changed the parameters, or another store has used the key.
+        # Stripe creates a session only between 24 hours and about 30 minutes before its end.
+        created = {"gte": closes_at(order) - 24 * 3600, "lte": closes_at(order) - 25 * 60}
+        found = next((each for each in sessions(created=created) if is_for(each, order)), None)
+        return found if found or suffix else session_of(order, reference, f" {order.committed_at}")
+    except stripe.StripeError as error:
+        if not isinstance(error, stripe.InvalidRequestError) and REPLAYED not in error.headers:
+            raise
+        logging.getLogger(__name__).warning("order %d: %s", order.number, error)
+        return None
+    is_stale = REPLAYED in session.last_response.headers
+    return payments.checkout.sessions.retrieve(session.id) if is_stale else session
+
+
+def sessions(**filters: object) -> Iterator[Session]:
+    """The sessions of all ticket shops. The Stripe account may sell other things too."""
+    listed = payments.checkout.sessions.list({"limit": 100, **filters}).auto_paging_iter()
+    return (each for each in listed if "emporium_order" in (each.metadata or {}))
+
+
+def close(session: Session) -> Session:
+    """Close a payment page unless a payment comes first, and return the resulting session."""
+    if session.status != "open":
+        return session
+    try:
+        return payments.checkout.sessions.expire(session.id)
+    except stripe.InvalidRequestError:
+        return payments.checkout.sessions.retrieve(session.id)
 
 
 def hold_key(reference: str) -> str:
@@ -64,27 +125,85 @@ def hold_key(reference: str) -> str:
     return f"{reference}.{key}" if reference.startswith(PAGE_PREFIX) else key
 
 
-def hold_of(session: Session) -> tuple[int, str]:
-    """The number and key of the order that a session was created for."""
-    return int(session.metadata["emporium_order"]), hold_key(session.client_reference_id)
+def is_for(session: Session, order: Order) -> bool:
+    """Whether this is the order's session. A new or restored store can reuse numbers and keys."""
+    if order.request_id != hold_key(session.client_reference_id):
+        return False
+    if "emporium_placed" not in session.metadata:  # from release 0.4.0 or earlier
+        return session.expires_at == closes_at(order)
+    return session.metadata["emporium_placed"] == order.committed_at
+
+
+def is_ours(session: Session) -> bool:
+    """Whether the session belongs to this store, even if a restore has lost its order."""
+    if "emporium_order" not in (session.metadata or {}):
+        return False
+    if "emporium_store" in session.metadata:
+        is_named = session.metadata["emporium_store"] == store_id()
+    else:
+        is_named = store_id() and session.expires_at - PAY_SECONDS >= timestamp(store_id())
+    return bool(is_named or order_of(session))
+
+
+def order_of(session: Session, read: OrderReader = store.order) -> Order | None:
+    """The order that a session pays for now, in any state. Replacements inherit a payment, except
+    that a changed cart needs its own."""
+    order = read(int(session.metadata["emporium_order"]))
+    if not order or not is_for(session, order):
+        return None
+    while order.replaced_by and not read(order.replaced_by).request_id.startswith(PAGE_PREFIX):
+        order = read(order.replaced_by)
+    return order
+
+
+def release(order: Order | None) -> None:
+    """Cancel an order only if it is a hold."""
+    if order and order.state == "held":
+        decided(store.cancel(order.number, order.request_id, if_state="held"))
+
+
+def confirm(session: Session) -> Order | None:
+    """Confirm a paid session's hold if it is open, and return the order in any state."""
+    while (order := order_of(session)) and order.state == "held":
+        outcome = store.confirm(order.number, order.request_id)
+        if not isinstance(outcome, Refused) or outcome.reason != "order_state":
+            return outcome.unwrap()
+    return order
+
+
+def fulfil(session: Session) -> tuple[Order | None, str]:
+    """Like `settle`, but without a request to Stripe if the webhook has issued the tickets."""
+    order = order_of(session)
+    return (order, "") if order and order.state == "confirmed" else settle(session)
+
+
+def refund_totals(refunds: list[stripe.Refund]) -> tuple[int, int]:
+    """The amount of all refunds, and of those that have not succeeded and are not pending."""
+    failed = [each for each in refunds if each.status not in {"succeeded", "pending"}]
+    return sum(each.amount for each in refunds), sum(each.amount for each in failed)
 
 
 def settle(session: Session) -> tuple[Order | None, str]:
     """Issue a paid session's tickets and refund the rest. Returns the confirmed order, if any,
     and a description of any remaining difference between money and tickets."""
-    payment = {"payment_intent": session.payment_intent}
-    refunds = list(payments.refunds.list(payment).auto_paging_iter())
-    refunded = sum(each.amount for each in refunds)
-    failed = sum(each.amount for each in refunds if each.status not in {"succeeded", "pending"})
+    order = confirm(session)  # first, because the hold could expire while Stripe is unavailable
+    refunds = payments.refunds.list({"payment_intent": session.payment_intent})
+    refunded, failed = refund_totals(list(refunds.auto_paging_iter()))
+    paid = session.amount_total - refunded + failed
+    if not order and paid:
+        raise StoreError(f"no order matches {session.id}; check KEY_SECRET and recent restores")
+    if order and order.state == "confirmed" and order.total and not paid:
+        store.cancel(order.number, order.request_id).unwrap()
+        return settle(session)
     # The store forgets rejections, so without this check a refunded payment could get seats later.
-    find_order = issue_tickets if refunded < session.amount_total else existing_tickets
-    order = find_order(*hold_of(session))
-    paid, worth = session.amount_total - refunded + failed, order.total if order else 0
+    if refunded < session.amount_total and order.state == "expired" and not order.replaced_by:
+        outcome = replace(order, order.lines, require_on_sale=True)
+        if isinstance(outcome, Refused) and outcome.reason == "feature_not_enabled":
+            outcome.unwrap()  # an unfinished upgrade is no reason for a refund
+        order = confirm(session)
+    order, worth = (order, order.total) if order and order.state == "confirmed" else (None, 0)
     if paid > worth and not failed:
-        # Concurrent calls that saw the same refunds share this key, so only one takes effect.
-        options = {"idempotency_key": f"refund {session.id} after {refunded}"}
-        made = payments.refunds.create(payment | {"amount": paid - worth}, options)
-        click.echo(f"{session.id}: refund {made.id} of {money(made.amount)}, {made.status}")
+        pay_back(session, paid - worth, refunded)
         return settle(session)  # check the result, because a refund can fail
     if paid and session.currency != CURRENCY:
         return order, f"paid in {session.currency} instead of {CURRENCY}"
@@ -95,36 +214,19 @@ def settle(session: Session) -> tuple[Order | None, str]:
     return order, f"{money(paid)} remains paid, but {owned}{cause}"
 
 
-def successor_of(order: Order) -> Order | None:
-    """The replacement that inherits an order's payment. A changed cart needs its own payment."""
-    successor = store.order(order.replaced_by) if order.replaced_by else None
-    return None if successor and successor.request_id.startswith(PAGE_PREFIX) else successor
-
-
-def existing_tickets(number: int, key: str) -> Order | None:
-    """The latest order of a fully refunded payment, if it is still confirmed."""
-    order = store.order(number, request_id=key)
-    if order is None:
-        click.echo(f"refunded order {number} not checked: lost in a restore, or wrong KEY_SECRET")
-    while order and order.replaced_by:
-        order = successor_of(order)
-    return order if order and order.state == "confirmed" else None
-
-
-def issue_tickets(number: int, key: str) -> Order | None:
-    """Confirm a hold, or replace it if it has expired. Returns the latest order if confirmed."""
-    decided(store.confirm(number, key))
-    order = store.order(number)
-    if order is None or order.request_id != key or order.state == "held":
-        raise StoreError(f"cannot confirm order {number}; check KEY_SECRET and recent restores")
-    if order.state == "expired" and not order.replaced_by:
-        outcome = replace(order, order.lines, require_on_sale=True)
-        if isinstance(outcome, Refused) and outcome.reason == "feature_not_enabled":
-            raise StoreError(outcome.detail)  # an unfinished upgrade is no reason for a refund
-        order = store.order(number)
-    if successor := successor_of(order):  # a hold, if staff reduced the order before payment
-        return issue_tickets(successor.number, successor.request_id)
-    return order if order.state == "confirmed" else None
+def pay_back(session: Session, amount: int, refunded: int) -> None:
+    """Make a refund. Concurrent calls that saw the same refunds share a key, so it is made once."""
+    refund = {"payment_intent": session.payment_intent, "amount": amount}
+    options = {"idempotency_key": f"refund {session.id} after {refunded}"}
+    try:
+        made = payments.refunds.create(refund, options)
+    except stripe.StripeError as error:
+        # A refund may yet appear after a 500. Another key is safe only if the payment cannot
+        # cover both; otherwise wait until Stripe forgets the key.
+        if REPLAYED not in error.headers or refunded + 2 * amount <= session.amount_total:
+            raise
+        made = payments.refunds.create(refund)
+    click.echo(f"{session.id}: refund {made.id} of {money(made.amount)}, {made.status}")
 
 
 def replace(old: Order, lines: Iterable[Line], **conditions: bool) -> Order | Refused:

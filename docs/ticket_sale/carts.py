@@ -3,20 +3,18 @@
 Each request starts from the buyer's orders, so it continues wherever an earlier request stopped.
 """
 
-import logging
 from collections.abc import Iterable
-from contextlib import suppress
 from time import time
 
-import stripe
 from stripe.checkout import Session
 
 from emporium import Line, Order, Refused
 
-from billing import PAGE_PREFIX, create_session, hold_key, payments
-from common import HOLD_SECONDS, PAY_SECONDS, decided, key_for, store, timestamp
+from billing import PAGE_PREFIX, close, closes_at, hold_key, release, session_of
+from common import HOLD_SECONDS, decided, key_for, store, timestamp
 
 CHANGE_SECONDS = 600  # each change starts a new hold, so changes must end
+MAX_CHECKOUTS = 20  # so must renewals while Stripe keeps failing
 
 
 class Cart:
@@ -48,8 +46,7 @@ class Cart:
 
     def deadline(self) -> int:
         """When the hold or its payment page expires."""
-        closes = timestamp(self.checkouts[0].committed_at) + PAY_SECONDS
-        return min(closes, timestamp(self.hold.expires_at))
+        return min(closes_at(self.checkouts[0]), timestamp(self.hold.expires_at))
 
     def key(self, attempt: int | str) -> str:
         """The next order's key. Concurrent clicks and tabs share it, so only one of them orders."""
@@ -59,38 +56,28 @@ class Cart:
         """Hold these tickets instead of the current hold, or change nothing."""
         old, key = self.hold, self.key(attempt)
         names = {"replaces": old.number, "replaces_request_id": old.request_id} if old else {}
-        outcome = store.place_order(lines, self.customer, HOLD_SECONDS, key, **names)
-        return decided(outcome)
+        outcome = decided(store.place_order(lines, self.customer, HOLD_SECONDS, key, **names))
+        if old:
+            self._load(store.orders(customer=self.customer))
+        elif isinstance(outcome, Order):
+            self._load([*self.orders, outcome])
+        return outcome
 
     def payment(self, *, may_renew: bool = True) -> Session | None:
-        """Close the previous cart's payment page, and return the hold's open or completed session.
-        A hold that can no longer be paid is released."""
-        if len(self.checkouts) > 1:  # if that page stays open, its payment is refunded
-            with suppress(stripe.InvalidRequestError, stripe.IdempotencyError):
-                close(session_of(self.checkouts[1]))
-        try:
-            session = session_of(self.checkouts[0])
-        except stripe.InvalidRequestError as error:  # unlike IdempotencyError: there is no session
-            logging.getLogger(__name__).warning("order %d: %s", self.hold.number, error)
-            if may_renew:  # after long throttling, the hold is too short for a session
-                self.place(self.hold.lines, "renewal")
-                self._load(store.orders(customer=self.customer))
-                return self.payment(may_renew=False) if self.hold else None
-        else:
-            if session.last_response.headers.get("Idempotent-Replayed"):  # its status is stale
-                session = payments.checkout.sessions.retrieve(session.id)
-            if session.status != "expired":
-                return session
-        decided(store.cancel(self.hold.number, self.hold.request_id, if_state="held"))
-        return None
+        """The hold's open or completed session. A hold that can no longer be paid is released."""
+        if not self.hold:
+            return None
+        if len(self.checkouts) > 1 and (previous := session_of(self.checkouts[1])):
+            close(previous)  # if it has been paid, it is refunded
+        session = session_of(self.checkouts[0])
+        if not session and may_renew and len(self.checkouts) < MAX_CHECKOUTS:
+            # Stripe has saved an error, or long throttling has left too little time for a session.
+            self.place(self.hold.lines, "renewal")
+            return self.payment(may_renew=False)
+        return session if session and session.status != "expired" else release(self.hold)
 
-
-def session_of(order: Order) -> Session:
-    """Create an order's session, or find it again by its idempotency key."""
-    return create_session(order, order.request_id.rpartition(".")[0])
-
-
-def close(session: Session) -> None:
-    """Close a payment page, unless it is already closed or paid."""
-    with suppress(stripe.InvalidRequestError):
-        payments.checkout.sessions.expire(session.id)
+    def release(self) -> Session | None:
+        """Close the payment page and release the hold. Returns the session if it was paid first."""
+        if (session := self.payment(may_renew=False)) is None:
+            return None
+        return session if (session := close(session)).status != "expired" else release(self.hold)

@@ -5,6 +5,7 @@ import os
 import re
 import sys
 from datetime import datetime
+from functools import cache
 
 from emporium import Client, Order, ReadItem, Refused, StoreError, Unknown
 
@@ -13,7 +14,10 @@ CA_FILE = os.environ.get("EMPORIUM_HTTPS_CA_FILE")
 SELL_TOKEN = os.environ["SELL_TOKEN"]
 KEY_SECRET = os.environ["KEY_SECRET"].encode()
 WEBHOOK_SECRET = os.environ["WEBHOOK_SECRET"]
-SHOP_URL = os.environ["SHOP_URL"]
+CHECKOUT_SECRET = os.environ.get("CHECKOUT_SECRET")  # without it, the JSON checkout is off
+SHOP_URL = os.environ["SHOP_URL"].rstrip("/")
+if not re.fullmatch(r"https?://[^/?#@\s]+", SHOP_URL):
+    sys.exit(f"SHOP_URL must be http(s)://HOST[:PORT], not {SHOP_URL!r}")
 TOPIC = os.environ.get("TOPIC", "tickets")
 HOLD_SECONDS = int(os.environ.get("HOLD_SECONDS", "2400"))
 PAY_SECONDS = 2100  # Stripe's minimum of 30 minutes, and 5 for retries of the checkout
@@ -42,6 +46,19 @@ def check_currency() -> None:
         sys.exit(f"CURRENCY {CURRENCY} has {DECIMALS} decimal places, but the store has {decimals}")
     if sign not in {"", CURRENCY.upper(), SIGNS.get(CURRENCY)}:
         sys.exit(f"CURRENCY is {CURRENCY}, but the store shows {sign}; correct it or extend SIGNS")
+
+
+def store_id() -> str:
+    """The time of the store's first change, which a restore keeps. It is empty until then."""
+    try:
+        return _first_change()
+    except StopIteration:
+        return ""
+
+
+@cache
+def _first_change() -> str:
+    return next(event.at for event in store.events() if event.at)
 
 
 def money(amount: int) -> str:

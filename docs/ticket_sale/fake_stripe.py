@@ -1,10 +1,9 @@
 """An in-memory fake of the Stripe endpoints that the shop uses, with a payment page.
 
 Unlike Stripe, it sends each webhook at once and only once; `POST /resend` stands in for retries.
-It notices that a session has timed out only when the page is opened.
+It notices that a session has timed out only when the page is opened. Run it as one process.
 """
 
-import copy
 import hmac
 import json
 import os
@@ -13,25 +12,18 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor, wait
 from functools import wraps
 from typing import Any, NoReturn
 
-import requests
-from flask import (
-    Flask,
-    Response,
-    abort,
-    g,
-    make_response,
-    redirect,
-    render_template_string,
-    request,
-)
+import urllib3
+from flask import Flask, Response, abort, g, make_response, redirect, request
 from flask.typing import ResponseReturnValue
+from werkzeug.exceptions import HTTPException
 
 STRIPE_KEY = os.environ["STRIPE_KEY"]
 WEBHOOK_SECRET = os.environ["WEBHOOK_SECRET"].encode()
-WEBHOOK_URL = os.environ["SHOP_URL"] + "/webhook"
+WEBHOOK_URL = os.environ["SHOP_URL"].rstrip("/") + "/webhook"
 RATE_LIMIT = int(os.environ.get("STRIPE_RATE_LIMIT", "-1"))  # requests per second; -1 is unlimited
 MIN_SESSION_S, MAX_SESSION_S = 30 * 60, 24 * 3600
 PAGE = """<!doctype html><html lang="en"><title>Fake checkout</title>
@@ -40,6 +32,7 @@ PAGE = """<!doctype html><html lang="en"><title>Fake checkout</title>
 h1 { font-size: 1.4rem } button { width: 100%; margin-bottom: 1rem; padding: 1em; font: inherit }
 </style><main><p>This is a fake payment page. It charges nothing.</p>
 <h1>Order {{ metadata.emporium_order }}: {{ status }}, {{ payment_status }}</h1>
+<p>{{ names | join(", ") }}</p>
 <p>Amount in the smallest unit of {{ currency | upper }}: {{ amount_total }}</p>
 <form method="post">{% for action in actions %}
 <button name="action" value="{{ action }}">{{ action | replace("_", " ") }}</button>
@@ -58,10 +51,14 @@ sessions: dict[str, Json] = {}
 refunds: list[Json] = []
 events: list[Json] = []
 processing: set[str] = set()  # ids of sessions with an undecided debit
-saved: dict[str, tuple[object, Json]] = {}  # idempotency key: request, response
+saved: dict[str, tuple[object, bytes, int]] = {}  # idempotency key: request, response, status
 admitted: deque[float] = deque()  # times of the last second's requests
-lock = threading.Lock()
+lock, waiting = threading.Lock(), threading.Lock()
+senders = ThreadPoolExecutor(8)
+# The retry replaces a connection that the backend has just closed.
+http = urllib3.PoolManager(maxsize=16, timeout=60, retries=urllib3.Retry(1, allowed_methods=None))
 app = Flask(__name__)
+template = app.jinja_env.from_string(PAGE)
 
 
 def fail(message: str, status: int = 400, kind: str = "invalid_request_error") -> NoReturn:
@@ -98,22 +95,29 @@ def api(view: Callable[..., Json]) -> Callable[..., ResponseReturnValue]:
             if is_throttled():  # as at Stripe, a 429 is not saved under the idempotency key
                 fail("Too many requests.", 429)
             if request.method != "POST" or not key:
-                return copy.deepcopy(view(**path))
+                return make_response(view(**path))
             headers = {"Idempotent-Replayed": "true"} if key in saved else {}
             if key not in saved:
-                saved[key] = sent, copy.deepcopy(view(**path))
+                try:
+                    response = make_response(view(**path))
+                except HTTPException as error:
+                    response = error.get_response()
+                saved[key] = sent, response.data, response.status_code
             if saved[key][0] != sent:
                 fail("The key was used with other parameters.", kind="idempotency_error")
-            return saved[key][1], headers
+            return Response(*saved[key][1:], headers, "application/json")
 
     return wrapper
 
 
 def page_of(objects: list[Json], field: str) -> Json:
-    """A page of a list, newest first, filtered by `field` if the query has it."""
-    found = [each for each in objects[::-1] if request.args.get(field) in (None, each[field])]
+    """A page of a list, newest first, filtered by the query's `field` and `created`."""
+    wanted, found = request.args.get(field), objects[::-1]
+    first = request.args.get("created[gte]", 0, int)
+    last = request.args.get("created[lte]", time.time(), int)
     if after := request.args.get("starting_after"):
         found = found[[each["id"] for each in found].index(after) + 1 :]
+    found = [x for x in found if wanted in (None, x[field]) and first <= x["created"] <= last]
     limit = request.args.get("limit", 10, int)
     more = len(found) > limit
     return {"object": "list", "url": request.path, "data": found[:limit], "has_more": more}
@@ -138,12 +142,13 @@ def create_session() -> Json:
     sessions[session["id"]] = session
     session |= {name: form.get(name) for name in ("mode", "client_reference_id", "success_url")}
     session |= {
-        "allowed_payment_method_types": [form[n] for n in form if n.startswith("allowed_payment")],
+        "payment_method_types": [form[n] for n in form if n.startswith("payment_method_types")],
         "amount_total": total,
         "cancel_url": form.get("cancel_url"),
         "currency": form["line_items[0][price_data][currency]"],
         "expires_at": expires_at,
         "metadata": {name[9:-1]: form[name] for name in form if name.startswith("metadata[")},
+        "names": [form[f"{line}[price_data][product_data][name]"] for line in lines],
         "payment_intent": None,
         "url": f"{request.host_url}pay/{session['id']}",
     }
@@ -205,17 +210,17 @@ def pay(session_id: str) -> ResponseReturnValue:
             change(session, "expired", status="expired")
         status = "processing" if session_id in processing else session["status"]
         actions = [name for name, (required, *_) in ACTIONS.items() if required == status]
-        if session["allowed_payment_method_types"] == ["card"]:
+        if session["payment_method_types"] == ["card"]:
             actions = [name for name in actions if "debit" not in name]
         if request.method != "POST":
-            return render_template_string(PAGE, actions=actions, **session)
+            return template.render(actions=actions, **session)
         if (action := request.form["action"]) not in actions:
-            return render_template_string(PAGE, actions=actions, **session), 400
+            return template.render(actions=actions, **session), 400
         _, event, payment_status = ACTIONS[action]
         (processing.add if action == "pay_by_debit" else processing.discard)(session_id)
         session["payment_intent"] = session["payment_intent"] or f"pi_{secrets.token_hex(12)}"
         change(session, event, status="complete", payment_status=payment_status)
-    return redirect(session["success_url"], 303)
+    return redirect(session["success_url"].replace("{CHECKOUT_SESSION_ID}", session_id), 303)
 
 
 @app.post("/resend")
@@ -238,15 +243,19 @@ def change(session: Json, event: str, **fields: str) -> Json:
 
 def emit(kind: str, subject: Json) -> None:
     """Record an event with a snapshot of its subject."""
-    events.append(new("evt", "event", type=kind, data={"object": copy.deepcopy(subject)}))
+    events.append(new("evt", "event", type=kind, data={"object": dict(subject)}))
     g.event = events[-1]
 
 
 @app.after_request
 def send_webhook(response: Response) -> Response:
-    """Deliver the request's event outside the lock, because the backend calls the API."""
+    """Deliver the request's event. Only one request waits for its delivery, because the backend
+    calls the API, which needs a free thread."""
     if "event" in g:
-        deliver(g.event)
+        delivery = senders.submit(deliver, g.event)
+        if waiting.acquire(blocking=False):
+            wait([delivery], timeout=5)
+            waiting.release()
     return response
 
 
@@ -256,6 +265,6 @@ def deliver(event: Json) -> int:
     signature = hmac.new(WEBHOOK_SECRET, f"{now}.{body}".encode(), "sha256").hexdigest()
     headers = {"Content-Type": "application/json", "Stripe-Signature": f"t={now},v1={signature}"}
     try:
-        return requests.post(WEBHOOK_URL, body, headers=headers, timeout=60).status_code
-    except requests.RequestException:
+        return http.request("POST", WEBHOOK_URL, body=body, headers=headers).status
+    except urllib3.exceptions.HTTPError:
         return 0

@@ -39,7 +39,7 @@ def backend(store: RunningStore, tmp_path: Path) -> Iterator[TicketShop]:
     urls = [each.rstrip("/") for each in store.addresses]
     cluster = SimpleNamespace(frontends=lambda: urls, folder=StoreFolder(store.data))
     with TicketShop.replicated(cluster, tmp_path) as shop:
-        shop.start()
+        shop.start(TOPIC="")
         yield shop
 
 

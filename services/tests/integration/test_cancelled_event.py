@@ -23,7 +23,7 @@ def test_every_buyer_is_refunded_once_despite_failovers(tmp_path, monkeypatch, c
     ):
         store.create_item("hall", price=0, capacity=9)
         for item, price in ("show", 3000), ("talk", 500):
-            store.create_item(item, price=price, stock=9, uses={"hall": 1})
+            store.create_item(item, price=price, stock=9, topic="tickets", uses={"hall": 1})
         shop.start()
         talks = {"ada": 0, "bob": 1, "cy": 0, "di": 1}
         sessions = [shop.checkout(name, show=1, talk=count) for name, count in talks.items()]

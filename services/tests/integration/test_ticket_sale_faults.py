@@ -55,7 +55,7 @@ def store(cluster):
     with Client(cluster.frontends(), token=cluster.operator_token(), deadline_s=120) as client:
         client.create_item("hall", price=0, capacity=SEATS, on_sale=False, limit_per_customer=4)
         for item, price in PRICES.items():
-            client.create_item(item, price=price, stock=SEATS, uses={"hall": 1})
+            client.create_item(item, price=price, stock=SEATS, topic="tickets", uses={"hall": 1})
         yield client
 
 

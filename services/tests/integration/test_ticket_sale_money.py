@@ -22,7 +22,7 @@ def store(emporium_store):
     client = emporium_store.client
     client.create_item("hall", price=0, capacity=50)
     for item in "early", "regular":
-        client.create_item(item, price=29900, stock=50, uses={"hall": 1})
+        client.create_item(item, price=29900, stock=50, topic="tickets", uses={"hall": 1})
     return client
 
 
@@ -45,13 +45,15 @@ def run(shop, *words, status=0):
 def test_items_and_currency_follow_the_store(store, shop):
     """No part of a cart is dropped, and no price is charged in another currency or unit."""
     shop.start()
-    store.create_item("vip", price=50000, stock=5)
+    store.create_item("vip", price=50000, stock=5, topic="tickets")
     session = shop.checkout("ada", vip=2, regular=1, early=0)
     assert (session["amount_total"], session["currency"]) == (129900, "eur")
     for cart in {"vpi": 1}, {"hall": 1}, {"no id": 1}, {"vip": [1, 1]}, {"vip": [0, 1]}:
         assert shop.post("/checkout/a", {"customer": "bob", "regular": 1, **cart})[0] == 400
     assert len(list(store.orders())) == 1
-    shop.load("backend", CURRENCY="EUR")
+    shop.load("backend", CURRENCY="EUR", SHOP_URL=f"{shop.url}/")
+    with pytest.raises(SystemExit, match="SHOP_URL"):
+        shop.load("backend", SHOP_URL=f"{shop.url}/shop")
     for currency, cause in ("", "CURRENCY"), ("usd", "€"), ("chf", "€"), ("jpy", "decimal"):
         with pytest.raises(SystemExit, match=cause):
             shop.load("backend", CURRENCY=currency)
@@ -62,7 +64,7 @@ def test_a_throttled_checkout_keeps_its_hold_for_the_retry(store, shop, monkeypa
     shop.start()
     cart = {"customer": "ada", "early": 2}
     with monkeypatch.context() as patch:
-        patch.setattr(shop.stripe, "new", lambda *_, **__: shop.stripe.fail("Too many.", 429))
+        patch.setattr(shop.stripe, "RATE_LIMIT", 0)
         assert shop.post("/checkout/a", cart)[0] == 503
     assert shop.post("/checkout/a", cart)[0] == 200
     assert [order.state for order in store.orders()] == ["held"]
@@ -126,8 +128,9 @@ def test_each_difference_is_reported_until_it_is_resolved(store, shop):
     shop.stripe.refunds[-1]["status"] = "failed"
 
     report = run(shop, "reconcile", status=1)
+    assert tickets(store, "b") == {}
     assert f"order {unpaid.number}:" in report
-    for session in excess, restored, failed:
+    for session in excess, failed:
         assert session["id"] in report
         assert shop.deliver(shop.event_of(session)) == 200
         assert session["id"] in shop.log.read_text()

@@ -66,6 +66,7 @@ def test_seats_sales_and_payments_agree(tmp_path, monkeypatch):
     with running(tmp_path) as (cluster, store), TicketShop.replicated(cluster, tmp_path) as shop:
         staff("upgrade", "finalize", "--wait", "60")
         staff("import", str(workbook))
+        shop.environment["TOPIC"] = ""
         shop.start(HOLD_SECONDS="1")
         for item in TYPES:
             assert shop.checkout("eager", item, **{item: 1}) == "not_on_sale"

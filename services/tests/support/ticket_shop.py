@@ -70,6 +70,7 @@ class TicketShop(ExitStack):
             "FRONTENDS": store.url,
             "SELL_TOKEN": store.sell_token,
             "READ_TOKEN": store.read_token,
+            "CHECKOUT_SECRET": "checkout secret",
             "CURRENCY": "eur",
             "KEY_SECRET": "key secret",
             "SHOP_URL": self.url,
@@ -90,9 +91,9 @@ class TicketShop(ExitStack):
         )
         return cls(store, directory)
 
-    def load(self, name, **settings):
+    def load(self, name, directory=EXAMPLES, **settings):
         """Import one of the guide's programs into this process."""
-        spec = importlib.util.spec_from_file_location(name, EXAMPLES / f"{name}.py")
+        spec = importlib.util.spec_from_file_location(name, directory / f"{name}.py")
         module = importlib.util.module_from_spec(spec)
         for sibling in EXAMPLES.glob("*.py"):  # each import must read the settings again
             sys.modules.pop(sibling.stem, None)
@@ -133,12 +134,14 @@ class TicketShop(ExitStack):
     def start(self, **settings):
         """Start the backend."""
         backend = self._flask("run", "--port", str(self.port), **settings)
-        eventually(lambda: backend.poll() or self._listens(), "the backend listens")
+        eventually(lambda: backend.poll() or self.listens(self.port), "the backend listens")
         assert backend.poll() is None, self.log.read_text()
 
-    def _listens(self):
+    @staticmethod
+    def listens(port):
+        """Whether a server has started."""
         with socket.socket() as probe:
-            return probe.connect_ex((HOST, self.port)) == 0
+            return probe.connect_ex((HOST, port)) == 0
 
     def stop(self):
         """Kill the newest process."""
@@ -151,6 +154,7 @@ class TicketShop(ExitStack):
 
     def post(self, path, data, **headers):
         """The backend's status code and JSON, or (0, {}) without a response."""
+        headers.setdefault("Authorization", f"Bearer {self.environment['CHECKOUT_SECRET']}")
         try:
             response = requests.post(self.url + path, data, headers=headers, timeout=120)
         except requests.ConnectionError:
