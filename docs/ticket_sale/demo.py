@@ -35,7 +35,9 @@ def add_tickets(store: Client) -> None:
         ("regular", "Regular", 29900, 2000, {}),
         ("student", "Student", 9900, 300, {"sale_starts_at": now + timedelta(minutes=5)}),
     ):
-        store.create_item(item, title=title, price=price, stock=stock, uses={"hall": 1}, **window)
+        store.create_item(
+            item, title=title, topic="tickets", price=price, stock=stock, uses={"hall": 1}, **window
+        )
 
 
 def run(stack: ExitStack, port: int, options: list[str]) -> int:
@@ -63,6 +65,7 @@ def run(stack: ExitStack, port: int, options: list[str]) -> int:
         {name: secrets.token_hex() for name in ("KEY_SECRET", "STRIPE_KEY", "WEBHOOK_SECRET")},
         FRONTENDS=",".join(frontends),
         SELL_TOKEN=(data / "sell-token").read_text().strip(),
+        HOLDS_FILE=str(data / "holds.db"),
         CURRENCY="usd",
         SHOP_URL=f"http://{HOST}:{port}",
         STRIPE_API=f"http://{HOST}:{port + 1}",

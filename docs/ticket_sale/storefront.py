@@ -1,58 +1,93 @@
-"""The buyer's page. A signed cookie names the buyer, and the store has the buyer's orders."""
+"""The buyer's pages. `/` is the same for everybody, and no cache may keep any other response."""
 
-import hmac
+import gzip
 import random
-import secrets
+import re
+import sqlite3
+from base64 import b64encode
+from contextlib import nullcontext, suppress
+from functools import lru_cache
+from hashlib import sha256
+from pathlib import Path
 from time import time
+from urllib.parse import urlencode, urlsplit
 
 import stripe
-from flask import Blueprint, Response, current_app, flash, g, redirect, render_template, request
+from flask import (
+    Blueprint,
+    Response,
+    current_app,
+    flash,
+    get_flashed_messages,
+    redirect,
+    render_template,
+    request,
+)
 from flask import session as cookie
 from flask.typing import ResponseReturnValue
+from stripe.checkout import Session
 
-from emporium import Line, ReadItem, Refused, StoreError
+from emporium import Line, Refused, StoreError
 
-from billing import PAGE_PREFIX, settle
-from carts import Cart, close
-from common import key_for, money, store, ticket_types, timestamp
+from admission import customer, hold_slot, passes_challenge, sign_in
+from billing import fulfil, is_ours, order_of, payments
+from carts import Cart
+from common import SHOP_URL, money, store, timestamp
+from offers import MAX_QUANTITY, Offers
 
-MAX_QUANTITY = 10
 STALE = "Your orders have changed since you opened the page. Check them before you continue."
+RETURNING = "You have ordered before. To buy more tickets, check out again below."
+CROWDED = "Your network has too many unpaid orders. Try again when one is paid or released."
 REJECTIONS = {
     "out_of_stock": "There are not enough tickets left for that selection.",
     "customer_limit": "That exceeds the limit of {limit} per buyer, including earlier orders.",
     "not_on_sale": "One of those tickets is not on sale now.",
-    "price_changed": "A price has changed. Release any held tickets to order at the new price.",
+    "price_changed": "A price has changed. {advice}",
     "conflict": STALE,
     "order_state": STALE,
 }
+INLINE = {  # so that a visit is one request
+    kind: (Path(__file__).with_name("static") / name).read_text("utf-8")
+    for kind, name in {"style": "shop.css", "script": "countdown.js"}.items()
+}
+POLICY = "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'" + "".join(
+    f"; {kind}-src 'sha256-{b64encode(sha256(text.encode()).digest()).decode()}'"
+    for kind, text in INLINE.items()
+)
 
 page = Blueprint("page", __name__)
+page.context_processor(lambda: {"inline": INLINE, "shop_url": SHOP_URL, "now": int(time())})
+page.add_app_template_global(money)
+page.add_app_template_global(timestamp)
 
 
 @page.before_request
-def identify() -> ResponseReturnValue | None:
-    """Name the buyer, and reject forms from other sites."""
-    if "customer" not in cookie and request.method != "POST":
-        cookie.permanent = True
-        cookie["customer"] = PAGE_PREFIX + secrets.token_hex(16)  # or an opaque id from your login
-    g.token = key_for(f"form {cookie.get('customer')}")
-    sent = request.form.get("_token", "")
-    if request.method == "POST" and not hmac.compare_digest(sent.encode(), g.token.encode()):
+def check_origin() -> ResponseReturnValue | None:
+    """Move to the host that Stripe returns to, and reject forms from other sites."""
+    if urlsplit(request.host_url).hostname != urlsplit(SHOP_URL).hostname:
+        path = "/" if request.method == "POST" else request.full_path.removesuffix("?")
+        return redirect(SHOP_URL + path, 303)
+    # Browsers send Sec-Fetch-Site only over HTTPS or loopback. Other programs need neither header.
+    site = request.headers.get("Sec-Fetch-Site")
+    is_own = site in {"same-origin", "none"} if site else request.origin in {SHOP_URL, None}
+    if request.method == "POST" and not is_own:
         return render_template("problem.html", forbidden=True), 403
     return None
 
 
-@page.after_request
+@page.after_app_request
 def finish(response: Response) -> Response:
-    """Keep the buyer's orders out of caches and other sites' frames."""
-    response.headers["Cache-Control"] = "no-store"
-    response.headers["Content-Security-Policy"] = "default-src 'self'; frame-ancestors 'none'"
+    """Keep the buyer's orders out of caches, and away from other sites."""
+    is_public = request.endpoint == "page.index" and response.status_code in {200, 303}
+    response.headers["Cache-Control"] = "public, max-age=1" if is_public else "no-store"
+    response.headers["Content-Security-Policy"] = POLICY
+    response.headers["Referrer-Policy"] = "same-origin"
     return response
 
 
 @page.errorhandler(StoreError)
 @page.errorhandler(stripe.StripeError)
+@page.errorhandler(sqlite3.Error)
 def retry_later(error: Exception) -> ResponseReturnValue:
     """Offer to repeat the request. A GET repeats itself, at a random time to spread the load."""
     current_app.logger.error("%s: %s", type(error).__name__, error)
@@ -61,73 +96,105 @@ def retry_later(error: Exception) -> ResponseReturnValue:
 
 
 def load_cart() -> Cart:
-    """The buyer's cart. Orders are not cached, so skip them for visitors who only look."""
-    orders = store.orders(customer=cookie["customer"]) if "attempt" in cookie else []
-    return Cart(cookie["customer"], orders)
+    """The buyer's cart, which is empty for a new visitor."""
+    buyer = customer()
+    return Cart(buyer, store.orders(customer=buyer) if buyer else [])
 
 
-def home(message: str = "") -> ResponseReturnValue:
-    """Redirect to the page, so that a reload sends no form."""
-    if message:
-        flash(message)
-    return redirect("/", 303)
+def selection() -> dict[str, str]:
+    """The request's quantities by ticket type."""
+    fields = sorted((request.form or request.args).items())
+    return {name: value for name, value in fields if not name.startswith("_") and value != "0"}
 
 
-def limit_of(ticket: ReadItem, items: dict[str, ReadItem]) -> int:
-    """The largest quantity to offer. The store enforces the limits across types and orders."""
-    units = {ticket.item: 1, **(ticket.uses or {})}
-    limits = [limit // units[each] for each in units if (limit := items[each].limit_per_customer)]
-    return min([MAX_QUANTITY, *limits])
+def show(**context: object) -> str:
+    """Render a page for this buyer alone."""
+    refunded = cookie.get("refunded")
+    return render_template("shop.html", offers=Offers.recent(), refunded=refunded, **context)
+
+
+def reject(message: str) -> ResponseReturnValue:
+    """Show the form again with its selection. A new visitor costs only this one request."""
+    if not customer():
+        return show(cart=load_cart(), chosen=selection(), messages=[message]), 409
+    flash(message)
+    return redirect(f"/orders?{urlencode(selection())}", 303)
+
+
+@lru_cache(maxsize=2)
+def public_page(offers: Offers, *, compress: bool) -> bytes:
+    """The page for everybody, which must not depend on the request."""
+    html = render_template("shop.html", offers=offers, cart=Cart("", [])).encode()
+    return gzip.compress(html) if compress else html
 
 
 @page.get("/")
-def index() -> str:
-    """Show the tickets and the buyer's orders, without calling Stripe."""
-    cart, items = load_cart(), {each.item: each for each in store.items()}
-    offers = []
-    for offer in store.availability(ticket_types(list(items.values()))):
-        limit = limit_of(items[offer.item], items)
-        # The buyer's own hold counts as taken, but a change can reuse its seats.
-        if not (cart.hold and (offer.available or offer.may_return)):
-            limit = min(limit, offer.available)
-        offers.append((offer, max(limit, cart.quantities.get(offer.item, 0))))
-    helpers = {"money": money, "timestamp": timestamp, "now": int(time())}
-    return render_template("shop.html", cart=cart, items=items, offers=offers, **helpers)
+def index() -> ResponseReturnValue:
+    """Show the tickets."""
+    compress = bool(request.accept_encodings["gzip"])
+    headers = {"Vary": "Accept-Encoding"} | ({"Content-Encoding": "gzip"} if compress else {})
+    return public_page(Offers.recent(), compress=compress), headers
+
+
+@page.get("/orders")
+def orders() -> str:
+    """Show the buyer's orders and the tickets, without calling Stripe."""
+    cart = load_cart()
+    return show(cart=cart, orders=cart.orders, chosen=selection(), messages=get_flashed_messages())
 
 
 @page.post("/cart")
 def order() -> ResponseReturnValue:
-    """Hold the chosen tickets. Availability cannot answer this, because it may be a retry."""
-    if "attempt" not in cookie:  # the browser must have this mark before an order can exist
-        cookie["attempt"] = 0
-        return redirect("/cart", 307)
-    fields = {name: value for name, value in request.form.items() if not name.startswith("_")}
-    chosen = {item: value for item, value in sorted(fields.items()) if value != "0"}
+    """Hold the chosen tickets, and go to the payment page."""
+    chosen, tickets = selection(), Offers.recent().tickets
     if not chosen or not {*chosen.values()} <= {str(n + 1) for n in range(MAX_QUANTITY)}:
-        return home(f"Choose 1 to {MAX_QUANTITY} tickets of at least one type.")
+        return reject(f"Choose 1 to {MAX_QUANTITY} tickets of at least one type.")
     cart, quantities = load_cart(), {item: int(value) for item, value in chosen.items()}
-    if quantities == cart.quantities:
-        return redirect("/pay", 303)
-    if quantities.keys() - ticket_types(store.items()).keys():
-        return home(REJECTIONS["not_on_sale"])
-    # After Back, a form may change the hold that it has placed, but nothing after a payment.
-    name, current = ("_paid", cart.paid) if cart.hold else ("_version", cart.version)
-    if request.form.get(name) != current:
-        return home(STALE)
-    if not cart.can_change():
-        return home("It is too late to change this order. Pay for it, or release the tickets.")
-    if cart.hold and not payment_url(cart):
-        return home(STALE)
-    while isinstance(store.purchase(cart.key(cookie["attempt"])), Refused):
+    if quantities != cart.quantities:
+        if quantities.keys() - tickets.keys():
+            return reject(REJECTIONS["not_on_sale"])
+        if not cart.customer:  # this cannot be a retry, so the availability can answer it
+            for item, units in quantities.items():
+                if units > tickets[item].available:
+                    is_open = tickets[item].reason in {None, "out_of_stock"}
+                    return reject(REJECTIONS["out_of_stock" if is_open else "not_on_sale"])
+            return sign_in()
+        if problem := objection(cart) or place(cart, quantities):
+            return reject(problem)
+    with suppress(StoreError, stripe.StripeError):
+        return redirect(payment_url(cart) or "/orders", 303)
+    return redirect("/pay", 303)  # which retries by itself
+
+
+def objection(cart: Cart) -> str:
+    """Why this form may not order, or "". It may come from a cache, from Back or an old tab."""
+    if cart.hold:  # a form may change the hold that it has placed, but nothing after a payment
+        if not cart.can_change():
+            return "It is too late to change this order. Pay for it, or release the tickets."
+        return "" if request.form.get("_paid", "0") == cart.paid and payment_url(cart) else STALE
+    may_have_paid = any(each.state != "cancelled" for each in cart.orders)
+    if may_have_paid and request.form.get("_version") != cart.version:
+        return RETURNING
+    return "" if passes_challenge() else "We could not verify your request. Please try again."
+
+
+def place(cart: Cart, quantities: dict[str, int]) -> str:
+    """Hold the tickets at the prices that the buyer saw. Returns the rejection, or ""."""
+    while isinstance(store.purchase(cart.key(cookie.setdefault("attempt", 0))), Refused):
         cookie["attempt"] += 1  # the store remembers a rejection, so that key cannot order
-    lines = [  # with the prices that the buyer saw
+    lines = [
         Line(item, units, request.form.get(f"_price_{item}", type=int))
         for item, units in quantities.items()
     ]
-    if isinstance(outcome := cart.place(lines, cookie["attempt"]), Refused):
-        message = REJECTIONS.get(outcome.reason, "We cannot hold those tickets now.")
-        return home(message.format(limit=outcome.limit))
-    return redirect("/pay", 303)
+    with nullcontext(enter_result=True) if cart.hold else hold_slot(cart.customer) as admitted:
+        if not admitted:
+            return CROWDED
+        if not isinstance(outcome := cart.place(lines, cookie["attempt"]), Refused):
+            return ""
+    is_held = outcome.item in cart.quantities
+    advice = "Release your tickets to order at the new price." if is_held else "Please check it."
+    message = REJECTIONS.get(outcome.reason, "We cannot hold those tickets now.")
+    return message.format(limit=outcome.limit, advice=advice)
 
 
 def payment_url(cart: Cart) -> str | None:
@@ -138,21 +205,43 @@ def payment_url(cart: Cart) -> str | None:
         flash("The payment page is closed, and the unpaid tickets are released.")
         return None
     if session.payment_status == "paid":
-        settle(session)
+        fulfil(session)
+    cookie["checkout"] = {session.id: cart.hold.number}
     return session.url
 
 
 @page.get("/pay")
 def pay() -> ResponseReturnValue:
     """Go to the payment page."""
-    return redirect(payment_url(load_cart()) or "/", 303)
+    return redirect(payment_url(load_cart()) or "/orders", 303)
+
+
+def find_session(session_id: str) -> Session | None:
+    """This shop's session with an id that a visitor has sent."""
+    if re.fullmatch(r"cs_\w{1,250}", session_id, re.ASCII):
+        with suppress(stripe.InvalidRequestError):
+            session = payments.checkout.sessions.retrieve(session_id)
+            return session if is_ours(session) else None
+    return None
 
 
 @page.get("/paid")
 def paid() -> ResponseReturnValue:
-    """Return from the payment page, possibly before the webhook."""
-    payment_url(load_cart())
-    return home()
+    """Show a payment's order, even before the webhook or without the cookie."""
+    session_id = request.args.get("session", "")
+    number = cookie.get("checkout", {}).get(session_id)
+    order = store.order(number) if number else None
+    if order and order.state == "confirmed" and order.customer == customer():
+        return show(orders=[order])  # the webhook came first, which saves a request to Stripe
+    if not (session := find_session(session_id)):
+        payment_url(load_cart())
+        return redirect("/orders", 303)
+    is_paid = session.payment_status == "paid"
+    tickets, difference = fulfil(session) if is_paid else (None, "")
+    order = tickets or order_of(session)
+    if order and is_paid and not tickets and not difference:
+        cookie["refunded"] = (order.number, order.committed_at)  # the store knows no payments
+    return show(orders=[order] if order else [])
 
 
 @page.post("/release")
@@ -160,8 +249,7 @@ def release() -> ResponseReturnValue:
     """Close the payment page, and release the hold unless a payment came first."""
     cart = load_cart()
     if cart.hold and request.form.get("_version") != cart.version:
-        return home(STALE)
-    if cart.hold and (session := cart.payment()):
-        close(session)
-        payment_url(cart)
-    return home()
+        flash(STALE)
+    elif cart.hold and (session := cart.release()):
+        fulfil(session)
+    return redirect("/orders", 303)

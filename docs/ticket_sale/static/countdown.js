@@ -1,17 +1,27 @@
-// Counts down from the server's remaining seconds, because the visitor's clock may be wrong.
 const pad = (number) => String(Math.floor(number)).padStart(2, "0");
+const timers = document.querySelectorAll("[data-end]");
 let edited = false;
 addEventListener("change", () => (edited = true));
 
-for (const timer of document.querySelectorAll('[data-seconds]:not([data-seconds="0"])')) {
-  const end = Date.now() + timer.dataset.seconds * 1000;
+// If the times differ, either the page comes from a cache or the visitor's clock is wrong.
+let offset = document.body.dataset.now * 1000 - Date.now();
+if (Math.abs(offset) < 4000) offset = Math.max(offset, 0);
+else if (timers.length) {
+  fetch("/", { method: "HEAD", cache: "no-store" }).then(({ headers }) => {
+    if (headers.has("Date")) offset = Date.parse(headers.get("Date")) - Date.now();
+  });
+}
+
+for (const timer of timers) {
   const ticking = setInterval(() => {
-    const left = Math.max(0, Math.ceil((end - Date.now()) / 1000));
+    const left = Math.max(0, Math.ceil(timer.dataset.end - (Date.now() + offset) / 1000));
     timer.textContent = `${Math.floor(left / 3600)}:${pad((left / 60) % 60)}:${pad(left % 60)}`;
     if (left) return;
     clearInterval(ticking);
-    const link = Object.assign(document.createElement("a"), { href: "/", text: "Reload" });
-    const update = () => (edited ? timer.after(" ", link) : location.reload());
-    setTimeout(update, 1000 + Math.random() * 2000); // spreads the rush
+    // Only the cached page reloads itself, after the cache's entry has expired.
+    const isCached = location.pathname === "/";
+    const link = Object.assign(document.createElement("a"), { href: isCached ? "/" : "/orders", text: "Reload" });
+    if (edited || !isCached) timer.after(" ", link);
+    else setTimeout(() => (edited ? timer.after(" ", link) : location.reload()), 2000 + Math.random() * 4000);
   }, 250);
 }

@@ -57,20 +57,23 @@ def test_a_buyer_changes_the_cart_and_pays_during_failovers(browser, demo):
     """The buyer ends with one confirmed order, and the first payment page is closed."""
     url, cluster = demo
     with closing(browser.chromium.new_page(viewport=PHONE)) as page:
-        page.goto(url)
+        requested = []
+        page.on("request", lambda each: requested.append(each.url))
+        page.goto(url.replace(HOST, "localhost"))
         shown = page.get_by_role("timer").inner_text()
         page.get_by_role("timer").filter(has_not_text=shown).wait_for()
+        assert requested[1:] == [url] and not page.context.cookies()
         page.get_by_label("Early bird").select_option("4")
         inspect(page, "tickets", "select")
         page.get_by_text("Check out").dblclick()
         inspect(page, "payment", "text=pay by card")
         first = page.url
         page.go_back()
+        page.get_by_label("Early bird").select_option("4")
         page.get_by_label("Regular").select_option("1")
-        page.get_by_text("Change and pay").click()
+        page.get_by_text("Check out").click()
         inspect(page, "rejected", "[role=alert]")
         page.get_by_label("Early bird").select_option("2")
-        page.get_by_label("Regular").select_option("1")
         kill_leader(cluster, "catalog")
         page.get_by_text("Change and pay").click()
         page.get_by_text("Back to the shop").click()
@@ -79,7 +82,12 @@ def test_a_buyer_changes_the_cart_and_pays_during_failovers(browser, demo):
         kill_leader(cluster, "order")
         page.get_by_text("pay by card").click()
         inspect(page, "confirmed", "[data-state=confirmed]")
+        receipt = page.url
+        page.get_by_role("link", name="Your orders").click()
+        inspect(page, "orders", "[data-state=confirmed] ~ form")
         page.context.clear_cookies()
+        assert 'data-state="confirmed"' in page.goto(receipt).text()
+        page.goto(f"data:text/html,<form method=post action={url}cart><button>Check out")
         page.get_by_text("Check out").click()
         inspect(page, "problem", "text=Back to the tickets")
         assert "expired" in page.goto(first).text()
@@ -103,6 +111,22 @@ def test_a_finished_countdown_keeps_the_selection(browser, demo):
         page.clock.fast_forward("06:00")
         page.get_by_role("link", name="Reload").wait_for()
         assert page.get_by_label("Regular").input_value() == "2"
+
+
+def test_a_countdown_is_right_on_an_old_page_with_a_wrong_clock(browser, demo):
+    """The sale starts within five minutes, and the page then reloads itself."""
+
+    def from_cache(route):
+        html = re.sub(r'data-now="\d+"', 'data-now="1000"', route.fetch().text())
+        route.fulfill(body=re.sub(r">0:0\d:\d\d<", ">old<", html), content_type="text/html")
+
+    with closing(browser.chromium.new_page()) as page:
+        page.clock.install(time="2001-01-01")
+        page.route(demo[0], from_cache, times=1)
+        page.goto(demo[0])
+        page.get_by_role("timer").filter(has_text=re.compile(r"^0:0[2-4]:")).wait_for()
+        with page.expect_request(lambda each: each.is_navigation_request()):
+            page.clock.fast_forward("06:00")
 
 
 @pytest.mark.usefixtures("demo")

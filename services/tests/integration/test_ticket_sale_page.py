@@ -1,6 +1,9 @@
 """Whatever buyers do on the example's page, they hold one cart and get the tickets they pay for."""
 
+import copy
+import gzip
 import re
+import sys
 import threading
 import uuid
 from concurrent.futures import ThreadPoolExecutor
@@ -11,7 +14,7 @@ import pytest
 
 from emporium import Client, StoreError
 from emporium.testing import TemporaryStore
-from tests.support.ticket_shop import TicketShop
+from tests.support.ticket_shop import HOST, TicketShop
 
 pytestmark = pytest.mark.acceptance
 
@@ -34,6 +37,7 @@ def shop(emporium_store, tmp_path, monkeypatch):
     """The fake of Stripe."""
     monkeypatch.setenv("no_proxy", "127.0.0.1")
     with TicketShop(emporium_store, tmp_path) as made:
+        made.environment |= {"HOLDS_FILE": str(tmp_path / "holds"), "HOLDS_PER_ADDRESS": "2"}
         yield made
 
 
@@ -49,13 +53,22 @@ class Buyer:
     def __init__(self, store, shop):
         self.store, self.shop, self.item = store, shop, uuid.uuid4().hex
         self.hall = store.create_item(f"hall-{self.item}", price=0, capacity=4).item
-        store.create_item(self.item, price=100, stock=9, uses={self.hall: 1})
+        store.create_item(self.item, topic="tickets", price=100, stock=9, uses={self.hall: 1})
         self.app = shop.load("backend").app
+        self.app.config["SERVER_NAME"] = shop.url.removeprefix("http://")
+        sys.modules["offers"].KEEP_SECONDS = 0
         self.browser = self.app.test_client()
-        self.reload()
+        self.reload("/")
 
-    def reload(self):
-        page = self.browser.get("/").text
+    def other(self, address="127.0.0.1", **environ):
+        """Another browser with the same form."""
+        other = copy.copy(self)
+        other.browser = self.app.test_client()
+        other.browser.environ_base |= {"REMOTE_ADDR": address, **environ}
+        return other
+
+    def reload(self, path="/orders"):
+        page = self.browser.get(path).text
         self.form = dict(re.findall(r'type="hidden" name="(\w+)" value="(\w*)"', page))
         assert self.form, page
         return page
@@ -65,11 +78,16 @@ class Buyer:
         form = self.form | {self.item: quantity}
         response = self.browser.post(path, data=form)
         if response.status_code == 307:
-            response = self.browser.post(path, data=form)
+            response = self.browser.post(response.location, data=form)
         if response.location == "/pay":
             response = self.browser.get("/pay")
+        self.response = response
         session_id = (response.location or "").rpartition("/")[2]
         return self.shop.stripe.sessions.get(session_id, response.status_code)
+
+    def holds(self):
+        """Whether an order of one ticket leads to a payment page."""
+        return isinstance(self.submit(1), dict)
 
     def orders(self):
         return [each for each in self.store.orders() if each.item == self.item]
@@ -85,6 +103,11 @@ class Buyer:
             [each["amount_total"] for each in sessions if each["status"] == "open"],
             sum(each["amount_total"] - sum(self.shop.refunds(each)) for each in paid),
         )
+
+
+def states(page):
+    """The states of the orders on a page."""
+    return re.findall(r'data-state="(\w+)"', page)
 
 
 def before_ordering(action):
@@ -121,12 +144,13 @@ def test_an_edited_form_gets_no_larger_quantity(buyer, store):
     """The page's maximum also applies without a customer limit."""
     for item in (buyer.item, buyer.hall):
         store.change(item, restock=99)
-    assert (buyer.submit(11), buyer.orders()) == (303, [])
+    assert (buyer.submit(11), buyer.orders()) == (409, [])
 
 
 @pytest.mark.parametrize("quantities", [(2, 2), (1, 2)])
 def test_concurrent_tabs_hold_one_cart(buyer, quantities):
     """Both requests find no hold before either orders."""
+    buyer.browser.post("/cart", data={buyer.item: 1})
     with before_ordering(threading.Barrier(2, timeout=60).wait), ThreadPoolExecutor() as pool:
         list(pool.map(buyer.submit, quantities))
     (order,) = buyer.orders()
@@ -135,10 +159,11 @@ def test_concurrent_tabs_hold_one_cart(buyer, quantities):
 
 def test_a_rejection_does_not_block_the_next_attempt(buyer, store):
     """That holds even if the rejection's cookie is lost."""
+    buyer.browser.post("/cart", data={buyer.item: 1})
     buyer.submit(5)
-    cookie = buyer.browser.get_cookie("buyer")
+    cookie = buyer.browser.get_cookie("buyer", HOST)
     assert [buyer.submit(5), buyer.submit(5)] == [303, 303]
-    buyer.browser.set_cookie("buyer", cookie.value)
+    buyer.browser.set_cookie("buyer", cookie.value, domain=HOST)
     store.change(buyer.hall, restock=1)
     assert buyer.submit(5)["amount_total"] == 500
 
@@ -200,7 +225,7 @@ def test_a_buyer_pays_only_the_price_that_the_form_showed(buyer, store):
 def test_a_change_resumes_after_any_throttled_call(buyer, shop, allowed):
     """A crash before that call leaves the same state."""
     buyer.submit(1)
-    with mock.patch.object(shop.stripe, "is_throttled", side_effect=[False] * allowed + [True]):
+    with mock.patch.object(shop.stripe, "is_throttled", side_effect=[False] * allowed + [True] * 9):
         assert buyer.submit(2) == 503
     buyer.submit(3)
     assert buyer.outcome() == ([("held", 3)], [300], 0)
@@ -237,26 +262,187 @@ def test_an_outage_keeps_the_form(buyer):
     assert dict(re.findall(r'name="(\w+)" value="(\w*)"', response.text)) == form
 
 
-def test_nobody_else_acts_as_the_buyer(buyer):
-    """A cross-site post, which has no cookie, also must not overwrite the cookie."""
+def test_nobody_else_acts_as_the_buyer(buyer, shop):
+    """Other sites can neither send the forms nor overwrite the cookie."""
     buyer.submit(1)
-    other, cart = buyer.app.test_client(), {buyer.item: 2}
-    response = other.post("/cart", data=buyer.form | cart)
-    assert (response.status_code, response.headers.get("Set-Cookie")) == (403, None)
-    assert buyer.browser.post("/cart", data=cart | {"_token": "é"}).status_code == 403
-    named = cart | {"customer": buyer.orders()[0].customer}
-    assert other.post("/checkout/a", data=named).status_code == 400
-    assert buyer.orders()[0].request_id not in buyer.reload() + repr(buyer.shop.stripe.saved)
+    assert buyer.orders()[0].request_id not in buyer.reload() + repr(shop.stripe.saved)
+    form = buyer.form | {buyer.item: 2}
+    foreign = [{"Sec-Fetch-Site": each} for each in ("cross-site", "same-site")]
+    for headers in (*foreign, {"Origin": "null"}, {"Origin": shop.url + "0"}):
+        for browser in buyer.browser, buyer.other().browser:
+            for path in "/cart", "/release":
+                response = browser.post(path, data=form, headers=headers)
+                assert (response.status_code, response.headers.get("Set-Cookie")) == (403, None)
     assert buyer.outcome() == ([("held", 1)], [100], 0)
+    buyer.browser.post("/release", data=form, headers={"Origin": shop.url})
+    assert buyer.outcome() == ([], [], 0)
 
 
 def test_the_page_lists_every_ticket_type(buyer, store):
     """Titles are escaped, and the hall is not for sale."""
     store.create_items(
-        [{"item": f"n{n}", "title": "<xmp>", "price": 1, "stock": 1} for n in range(51)]
+        [
+            {"item": f"n{n}", "title": "<xmp>", "topic": "tickets", "price": 1, "stock": 1}
+            for n in range(51)
+        ]
     )
     page = buyer.reload()
     assert all(f'name="n{n}"' in page for n in range(51))
     assert "<xmp>" not in page and buyer.hall not in page
     buyer.form[buyer.hall] = "1"
-    assert (buyer.submit(1), store.lookup(buyer.hall).stock) == (303, 4)
+    assert (buyer.submit(1), store.lookup(buyer.hall).stock) == (409, 4)
+
+
+def test_only_announced_tickets_are_offered(buyer, store):
+    """A ticket stays on offer when a bundle uses it."""
+    store.create_item("secret", topic="tickets", price=1, stock=1, on_sale=False)
+    store.create_item("speaker", price=1, stock=1)
+    store.create_item("cap", topic="tickets", price=1, stock=1)
+    store.create_item("pack", topic="tickets", price=1, stock=1, uses={"cap": 1})
+    page = buyer.reload("/")
+    assert 'name="cap"' in page and "secret" not in page and "speaker" not in page
+    buyer.submit(1)
+    buyer.form["speaker"] = "1"
+    assert (buyer.submit(1), store.lookup("speaker").stock) == (303, 1)
+
+
+def test_only_the_public_page_is_cacheable(buyer):
+    """It is the same for a buyer with an order and a pending message."""
+    session, _ = buyer.submit(1), buyer.submit(0)
+    public = buyer.browser.get(f"/?{buyer.item}=1", headers={"Accept-Encoding": "gzip"})
+    pages = gzip.decompress(public.data).decode(), buyer.other().reload("/")
+    assert len({re.sub(r'data-now="\d+"', "", each) for each in pages}) == 1
+    assert public.headers["Cache-Control"] == "public, max-age=1"
+    assert public.headers["Vary"] == "Accept-Encoding" and "Set-Cookie" not in public.headers
+    paths = "/orders", "/pay", f"/paid?session={session['id']}", "/cart", "/missing"
+    private = [buyer.response, *map(buyer.browser.get, paths)]
+    with mock.patch.object(Client, "availability", side_effect=StoreError("unavailable")):
+        private.append(buyer.browser.get("/"))
+    assert {each.headers["Cache-Control"] for each in private} == {"no-store"}
+
+
+def test_two_first_forms_name_one_buyer(buyer):
+    """The second tab's cookie arrives after the first tab has ordered."""
+    late = buyer.other().browser.post("/cart", data={buyer.item: 1}).headers["Set-Cookie"]
+    session = buyer.submit(1)
+    buyer.browser.delete_cookie("buyer", domain=HOST)  # as if that response were still in flight
+    buyer.browser.set_cookie(*late.partition(";")[0].split("="), domain=HOST)
+    assert buyer.submit(1) is session
+
+
+def test_a_browser_without_cookies_orders_nothing(buyer):
+    """It gets an error instead of endless redirects."""
+    buyer.browser = buyer.app.test_client(use_cookies=False)
+    assert (buyer.submit(1), buyer.orders()) == (403, [])
+
+
+def test_a_rejection_keeps_the_selection(buyer, store):
+    """A new visitor who is too late gets no cookie, and causes no write."""
+    store.change(buyer.item, price=200)
+    assert buyer.submit(3) == 303
+    assert "<option selected>3" in buyer.reload(buyer.response.location)
+    buyer.submit(2)
+    late = buyer.other()
+    assert late.submit(3) == 409 and "Set-Cookie" not in late.response.headers
+    assert "<option selected>2" in late.response.text
+
+
+def test_a_returning_buyer_confirms_a_further_order(buyer, shop, store):
+    """The public form may be an old tab. An order that staff cancel stays visible."""
+    buyer.browser.get(f"/paid?session={shop.pay(buyer.submit(1))['id']}")
+    buyer.reload("/")
+    assert not buyer.holds()
+    assert states(buyer.reload(buyer.response.location)) == ["confirmed"]
+    assert buyer.holds()
+    store.cancel(buyer.orders()[0].number)
+    assert states(buyer.reload()) == ["held", "cancelled"]
+
+
+def test_another_host_name_redirects_without_a_cookie(buyer, shop):
+    """Stripe returns to SHOP_URL, so the cookie must belong to its host."""
+    for method, path, target in ("GET", "/", "/"), ("POST", "/cart", "/"), ("GET", "/paid?a", ""):
+        response = buyer.browser.open(path, "http://localhost", method=method)
+        assert response.location == shop.url + (target or path)
+        assert "Set-Cookie" not in response.headers
+
+
+def test_the_return_shows_the_order_without_a_cookie_or_without_stripe(buyer, shop):
+    """The address gives no access to the buyer's other orders."""
+    path, other = f"/paid?session={shop.pay(buyer.submit(1))['id']}", buyer.other()
+    assert states(other.browser.get(path).text) == ["confirmed"]
+    assert states(other.reload()) == []
+    with mock.patch.object(shop.stripe, "RATE_LIMIT", 0):
+        assert states(buyer.browser.get(path).text) == ["confirmed"]
+        assert other.browser.get(path).status_code == 503
+    for unknown in "cs_test_0", "..", "é", "":
+        assert other.browser.get(f"/paid?session={unknown}").location == "/orders"
+
+
+@pytest.mark.parametrize("state", ["confirmed", "refunded"])
+def test_the_return_settles_a_late_payment(buyer, shop, emporium_store, monkeypatch, state):
+    """No webhook has arrived."""
+    monkeypatch.setattr("carts.HOLD_SECONDS", 60)
+    session = buyer.submit(4)
+    emporium_store.expire_hold(buyer.orders()[0].number)
+    if state == "refunded":
+        assert buyer.other().holds()
+    page = buyer.browser.get(f"/paid?session={shop.pay(session)['id']}").text
+    assert states(page) == states(buyer.reload()) == [state]
+    assert shop.refunds(session) == [400] * (state == "refunded")
+
+
+@pytest.mark.parametrize("end", ["payment", "release", "expiry", "lost file"])
+def test_an_address_has_few_open_holds(buyer, shop, emporium_store, monkeypatch, tmp_path, end):
+    """A buyer at the limit can still change the cart."""
+    first, second, third = (buyer.other() for _ in range(3))
+    assert first.holds() and second.holds() and not third.holds()
+    monkeypatch.setattr("carts.HOLD_SECONDS", 60)
+    session = first.submit(2)
+    assert not third.holds()
+    if end == "payment":
+        first.browser.get(f"/paid?session={shop.pay(session)['id']}")
+    elif end == "release":
+        first.reload()
+        first.submit(0, "/release")
+    elif end == "expiry":
+        emporium_store.expire_hold(buyer.orders()[-1].number)
+    else:
+        (tmp_path / "holds").unlink()
+    assert third.holds()
+
+
+@pytest.mark.parametrize(
+    ("same", "different"),
+    [
+        (["2001:db8::1", "2001:db8::2", "2001:db8::f:0:0:1"], "2001:db8:0:1::1"),
+        (["192.0.2.1", "::ffff:192.0.2.1", "192.0.2.1"], "::ffff:192.0.2.2"),
+    ],
+)
+def test_addresses_are_grouped(buyer, same, different):
+    """A visitor's own X-Forwarded-For has no effect."""
+    addresses = enumerate([*same, different])
+    buyers = [buyer.other(each, HTTP_X_FORWARDED_FOR=f"192.0.2.9{n}") for n, each in addresses]
+    assert [each.holds() for each in buyers] == [True, True, False, True]
+
+
+def test_orders_in_flight_count_for_their_address(buyer):
+    """The store does not list them yet."""
+    results = []
+    with before_ordering(lambda: results.append(buyer.other().holds())):
+        assert buyer.holds()
+    assert results == [False, True]
+
+
+@pytest.mark.parametrize("peer", ["", "127.0.0.1", "10.0.0.1"])
+def test_buyers_do_not_share_the_limit_of_a_proxy(buyer, monkeypatch, caplog, peer):
+    """The log reports the missing setting."""
+    monkeypatch.setattr("admission.IS_LOCAL", False)
+    assert all(buyer.other(peer).holds() for _ in range(3))
+    assert "X-Forwarded-For" in caplog.text
+
+
+def test_a_challenge_is_checked_once_before_a_hold(buyer):
+    """A challenge's token is usually valid only once."""
+    with mock.patch("storefront.passes_challenge", side_effect=[False, True]):
+        assert not buyer.holds() and not buyer.orders()
+        assert buyer.holds()

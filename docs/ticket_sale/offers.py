@@ -1,0 +1,50 @@
+"""The tickets on offer. In a rush, many requests share one read of the store."""
+
+import threading
+from time import monotonic
+
+from emporium import StoreError
+
+from common import store, ticket_types
+
+MAX_QUANTITY = 10
+KEEP_SECONDS = 0.1
+
+
+class Offers:
+    """All items, and the availability of the ticket types among them."""
+
+    _latest: "Offers | None" = None
+    _lock = threading.Lock()
+
+    def __init__(self) -> None:
+        items = store.items()
+        self.items = {each.item: each for each in items}
+        self.tickets = {each.item: each for each in store.availability(ticket_types(items))}
+        self.read_at = monotonic()
+
+    @classmethod
+    def recent(cls) -> "Offers":
+        """The offers of a moment ago. The store checks each order again."""
+        if not cls._lock.acquire(timeout=10):
+            raise StoreError("timed out while another request was reading the items")
+        try:
+            if not cls._latest or monotonic() >= cls._latest.read_at + KEEP_SECONDS:
+                cls._latest = cls()
+            return cls._latest
+        finally:
+            cls._lock.release()
+
+    def limits(self, ticket: str) -> list[int]:
+        """The customer limits of a ticket type and the items that it uses, in tickets."""
+        units = {ticket: 1, **(self.items[ticket].uses or {})}
+        limits = {each: self.items[each].limit_per_customer for each in units}
+        return [limit // units[each] for each, limit in limits.items() if limit]
+
+    def most(self, ticket: str, held: dict[str, int]) -> int:
+        """The largest quantity to offer. The store enforces the limits across types and orders."""
+        offer, most = self.tickets[ticket], min([MAX_QUANTITY, *self.limits(ticket)])
+        # The buyer's own hold counts as taken, but a change can reuse its seats.
+        if not (held and (offer.available or offer.may_return)):
+            most = min(most, offer.available)
+        return max(most, held.get(ticket, 0))

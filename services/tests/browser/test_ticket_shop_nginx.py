@@ -1,0 +1,149 @@
+"""The example shop under gunicorn and nginx, with the guide's configuration."""
+
+import itertools
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from unittest import mock
+
+import pytest
+import requests
+
+from emporium.lab.bench._page_rush.servers import NGINX, shop_behind_nginx
+from emporium.testing import TemporaryStore
+from tests.browser.browsing import PHONE, picture
+from tests.support.ticket_shop import EXAMPLES, TicketShop
+from tests.support.waiting import eventually
+
+pytestmark = pytest.mark.skipif(
+    not NGINX or sys.platform != "linux", reason="requires nginx and Linux"
+)
+
+BALANCER = "127.0.0.2"
+ADDRESSES = (f"127.1.{n // 250}.{n % 250 + 1}" for n in itertools.count())
+CART = {"regular": 1}
+
+
+@pytest.fixture(scope="module")
+def shop(tmp_path_factory):
+    """One shop for all tests. nginx trusts one load balancer, and reports its cache status."""
+    edits = (
+        ("# set_real_ip_from 10.0.0.0/8", f"set_real_ip_from {BALANCER}"),
+        ("# real_ip_header", "real_ip_header"),
+        ("gunzip on;", "gunzip on; add_header Cache-Status $upstream_cache_status;"),
+        ("rate=5r/s", "rate=1r/m"),
+    )
+    with TemporaryStore() as store, TicketShop(store, tmp_path_factory.mktemp("shop")) as made:
+        store.client.create_item("regular", topic="tickets", price=100, stock=999)
+        with shop_behind_nginx(EXAMPLES, made.environment | {"no_proxy": "*"}, *edits):
+            yield made
+
+
+def visit(url, form=None, source=None, **options):
+    """Send a request from a new browser, by default at a new address, and follow redirects."""
+    with requests.Session() as session:
+        session.trust_env = False
+        address = source or next(ADDRESSES), 0
+        session.get_adapter(url).init_poolmanager(2, 1, source_address=address)
+        return session.request("POST" if form else "GET", url, data=form, timeout=60, **options)
+
+
+def session_of(shop, response):
+    """The session whose payment page this is, or None."""
+    return shop.stripe.sessions.get(response.url.rpartition("/")[2])
+
+
+@contextmanager
+def crowded(shop):
+    """Fill the buyers' share of the threads with checkouts that wait for Stripe."""
+    stripe, waiting, over = shop.stripe.app.wsgi_app, set(), threading.Event()
+
+    def stall(environ, start_response):
+        if environ["PATH_INFO"] == "/v1/checkout/sessions":
+            waiting.add(environ["HTTP_IDEMPOTENCY_KEY"])
+            over.wait(60)
+        return stripe(environ, start_response)
+
+    with mock.patch.object(shop.stripe.app, "wsgi_app", stall), ThreadPoolExecutor(48) as pool:
+        buyers = [pool.submit(visit, shop.url + "/cart", CART, next(ADDRESSES)) for _ in range(48)]
+        try:
+            eventually(lambda: len(waiting) == len(buyers), "all buyers wait")
+            yield
+        finally:
+            over.set()
+    assert all(session_of(shop, each.result()) for each in buyers)
+
+
+@pytest.mark.acceptance
+def test_everybody_shares_one_page(shop):
+    """No query, cookie or header makes a new cache entry, and no order enters the cache."""
+    cookies = visit(shop.url + "/cart", CART).history[-1].cookies
+    assert 'data-state="held"' in visit(shop.url + "/orders", cookies=cookies).text
+    assert 'data-state="held"' not in visit(shop.url + "/orders").text
+    pages, redirects = [], []
+    for n in range(20):
+        headers = {"Accept-Encoding": f"x{n}" + n % 2 * ", gzip", "Cache-Control": "no-cache"}
+        pages.append(page := visit(f"{shop.url}/?regular={n}", cookies=cookies, headers=headers))
+        assert "<select" in page.text and 'data-state="' not in page.text and not page.cookies
+        assert ("Content-Encoding" in page.headers) == n % 2
+        redirects.append(
+            visit(f"{shop.url}/?{n}", headers={"Host": f"w{n}"}, allow_redirects=False)
+        )
+    assert {each.headers["Location"] for each in redirects} == {shop.url + "/"}
+    for responses in pages, redirects:
+        statuses = {each.headers["Cache-Status"] for each in responses[1:]}
+        assert "HIT" in statuses and statuses <= {"HIT", "EXPIRED"}
+
+
+@pytest.mark.acceptance
+def test_concurrent_buyers_of_one_address_get_ten_holds(shop):
+    """The workers share the count, and ignore the visitor's X-Forwarded-For."""
+
+    def check_out(n):
+        forged = {"X-Forwarded-For": f"192.0.2.{n}"}
+        return session_of(shop, visit(shop.url + "/cart", CART, "127.0.0.3", headers=forged))
+
+    with ThreadPoolExecutor(16) as pool:
+        assert sum(map(bool, pool.map(check_out, range(16)))) == 10
+    assert session_of(shop, visit(shop.url + "/cart", CART))
+
+
+@pytest.mark.parametrize(
+    ("pattern", "status"),
+    [
+        ("192.0.2.10", 429),
+        ("192.0.3.{}", 200),
+        ("2001:db8:a::{}", 429),
+        ("2001:db8:0:{}::1", 200),
+        ("10.0.0.1", 200),
+    ],
+)
+def test_requests_are_limited_by_address(shop, pattern, status):
+    """The limit spares the cached page, the webhook, a payer's return and private addresses."""
+    for n in range(60):
+        sender = {"source": BALANCER, "headers": {"X-Forwarded-For": pattern.format(n)}}
+        response = visit(shop.url + "/orders", **sender)
+    assert (response.status_code, response.headers["Cache-Control"]) == (status, "no-store")
+    assert visit(shop.url, **sender).status_code == 200
+    assert visit(shop.url + "/webhook", "unsigned", **sender).status_code == 400
+    assert visit(shop.url + "/paid", allow_redirects=False, **sender).status_code == 303
+
+
+def test_a_crowd_blocks_neither_payments_nor_the_page(shop, browser):
+    """A further buyer's browser sends its form again by itself."""
+    session = shop.pay(session_of(shop, visit(shop.url + "/cart", CART)))
+    with closing(browser.chromium.new_page(viewport=PHONE)) as page:
+        page.goto(shop.url)
+        page.get_by_label("regular").select_option("2")
+        with crowded(shop):
+            with page.expect_response(lambda each: each.status == 503):
+                page.get_by_text("Check out").click()
+            picture(page, "buyer-busy")
+            assert shop.deliver(shop.event_of(session)) == 200
+            assert (
+                'data-state="confirmed"' in visit(f"{shop.url}/paid?session={session['id']}").text
+            )
+            eventually(lambda: visit(shop.url).headers["Cache-Status"] == "EXPIRED", "a refresh")
+        page.wait_for_url("**/pay/*")
+        assert session_of(shop, page)["amount_total"] == 200
