@@ -209,6 +209,15 @@ build/fuzz/installed: requirements/fuzz.txt $(READY)
 	  -r requirements/fuzz.txt
 	@touch $@
 
+# Its API version must be the version that docs/ticket_sale/billing.py pins.
+STRIPE_MOCK_VERSION := v0.203.0
+
+.PHONY: test-stripe
+test-stripe: $(READY) ## Check the ticket shop's Stripe calls against stripe-mock (needs Go)
+	@GOBIN="$(CURDIR)/build/stripe" go install github.com/stripe/stripe-mock@$(STRIPE_MOCK_VERSION)
+	@STRIPE_MOCK="$(CURDIR)/build/stripe/stripe-mock" $(RUN) -m pytest -q -m slow -k stripe_mock \
+	  services/tests/integration/test_ticket_sale_payments.py $(ARGS)
+
 .PHONY: test-typescript
 test-typescript: $(READY) build/typescript/installed ## Compile a client generated from the OpenAPI document (needs npm)
 	@$(RUN) services/tests/typescript/documents.py build/typescript
