@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, Self
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from emporium.client._attribute_fields import received, with_fields
 from emporium.client._types import OrderState
+from emporium.client._unwrap import Placed
 from emporium.contracts._attributes import LATER_ORDER_ATTRIBUTES
 
 READ, BUY, SELL, RESTOCK = "read", "buy", "sell", "restock"
@@ -30,7 +31,7 @@ Cart = Mapping[str, int] | Iterable[Line | tuple[str, int] | Mapping[str, Any]]
 
 @dataclass(frozen=True, slots=True)
 @with_fields(LATER_ORDER_ATTRIBUTES, compare=False)
-class Order:
+class Order(Placed):
     """An order as read. With several lines, `item` is empty and `quantity` is the sum.
     `request_id` and `customer` are empty if the caller may not see them. Times are RFC 3339.
     `repeated` is true if `place_order` found the order under its key, or `cancel` found it
@@ -54,10 +55,6 @@ class Order:
     if TYPE_CHECKING:  # the fields that the decorator adds
         replaces: int | None = None
         replaced_by: int | None = None
-
-    def unwrap(self) -> Self:
-        """This order. The other outcomes raise an error."""
-        return self
 
 
 def order_from(fields: Mapping[str, Any], *, repeated: bool = False) -> Order:

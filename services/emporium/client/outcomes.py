@@ -6,10 +6,11 @@ import dataclasses
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from http import HTTPStatus
-from typing import Any, Final, NoReturn, Self, cast
+from typing import Any, Final, NoReturn, cast
 
 from emporium.client import responses
 from emporium.client._types import OrderState, Reason, RefusedState
+from emporium.client._unwrap import Placed, mark_as_requested
 from emporium.client.errors import NoAnswerError, RejectedError
 from emporium.client.orders import CANCELLED, CONFIRMED, Order, order_from
 from emporium.client.responses import HttpAnswer
@@ -19,7 +20,7 @@ REASONS = {404: "unknown_item", 409: "out_of_stock", 422: "conflict"}
 
 
 @dataclass(frozen=True, slots=True)
-class Recorded:
+class Recorded(Placed):
     """A purchase that happened. `repeated`: the store had it already under this request id. `price`
     is that of one piece, in cents."""
 
@@ -31,10 +32,6 @@ class Recorded:
     repeated: bool
     price: int = 0
     state: OrderState = field(default=CONFIRMED, compare=False)  # a retry can find it cancelled
-
-    def unwrap(self) -> Self:
-        """This order. The other outcomes raise an error."""
-        return self
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,7 +100,8 @@ def of_transition(number: int, state: str, answer: HttpAnswer, key: str) -> Orde
         if answer.body.get("state") != state:
             return None
         repeated = state == CANCELLED and answer.headers.get("Emporium-Changed") == "false"
-        return order_from(answer.body, repeated=repeated)
+        mark_as_requested(order := order_from(answer.body, repeated=repeated))
+        return order
     if key and answer.body.get("request_id", key) != key:
         return None
     if responses.problem_of(answer) == "not-found":

@@ -4,6 +4,8 @@ import inspect
 import re
 import subprocess
 import sys
+from dataclasses import replace
+from functools import partial
 from unittest.mock import Mock
 
 import pytest
@@ -41,6 +43,24 @@ def test_unwrap_raises_for_anything_but_an_order(url):
             refused.unwrap()
         with pytest.raises(NoAnswerError, check=lambda error: error.request_id == KEY):
             unlucky.buy("ticket", request_id=KEY, deadline_s=0).unwrap()
+
+
+def test_unwrap_returns_an_order_without_stock_only_to_cancel():
+    """A retry finds its order in any state, and the backend must not charge for it."""
+    wired = WiredFrontend()
+    with gateway(forward(wired)) as address, Client(address, token=TOKEN) as client:
+        client.create_item("ticket", price=1, stock=2)
+        hold = partial(client.place_order, {"ticket": 1}, hold_seconds=1, request_id=KEY)
+        buy = partial(client.buy, "ticket", request_id=KEY[::-1])
+        held, bought = hold().unwrap(), buy().unwrap()
+        for _ in range(2):
+            assert client.cancel(bought.number).unwrap() == client.order(bought.number)
+        wired.wait(2_000)
+        for ended in (hold(), buy(), client.order(bought.number), client.confirm(held.number)):
+            with pytest.raises(RejectedError, check=lambda error: error.reason == "order_state"):
+                ended.unwrap()
+    with pytest.raises(NoAnswerError, check=lambda error: error.request_id == KEY):
+        replace(held, state="unknown").unwrap()
 
 
 def test_an_unknown_item_has_its_own_error(url):

@@ -1,0 +1,34 @@
+"""`unwrap` for the outcomes in which an order exists."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Self
+
+from emporium.client._types import OrderState
+from emporium.client.errors import NoAnswerError, RejectedError
+
+
+class Placed:
+    """The base of `Order` and `Recorded`."""
+
+    __slots__ = ("_requested",)  # not a field, so it stays out of `asdict` and the commands' JSON
+    if TYPE_CHECKING:
+        number: int
+        request_id: str
+        state: OrderState
+
+    def unwrap(self) -> Self:
+        """This order, if it is held or confirmed, or if `cancel` returned it. Otherwise raises
+        RejectedError, or NoAnswerError if its state is unknown."""
+        if self.state == "unknown":
+            error = NoAnswerError(f"order {self.number} exists, but its state is unknown")
+            error.request_id = self.request_id
+            raise error
+        if self.state not in ("held", "confirmed") and not hasattr(self, "_requested"):
+            raise RejectedError(f"order {self.number} is {self.state}", "order_state")
+        return self
+
+
+def mark_as_requested(order: Placed) -> None:
+    """The caller asked for the order's state, so `unwrap` accepts it."""
+    object.__setattr__(order, "_requested", True)
