@@ -56,9 +56,6 @@ class AsyncClient(BaseClient["AsyncTransport"]):
         """Close the connections of the running event loop. The client stays usable."""
         await self._transport.close()
 
-    def _new_call(self) -> Operations:
-        return Operations(self._shared, self._transport)
-
     def _new_transport(self, ca_file: str) -> AsyncTransport:
         try:
             from emporium.client._async_transport import AsyncTransport  # noqa: PLC0415 (optional)

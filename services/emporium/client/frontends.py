@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from contextvars import ContextVar
-from typing import Any, Self
+from typing import Self
 
 from emporium.client._base_client import BaseClient
 from emporium.client._blocking_transport import BlockingTransport
@@ -18,11 +16,9 @@ from emporium.client._calls import (
     MAX_REDIRECTS,
     MAX_RETRY_AFTER_S,
     PAUSE_S,
-    Call,
     Taken,
 )
-from emporium.client._operations import Operations, blocking, run
-from emporium.client.responses import HttpAnswer
+from emporium.client._operations import Operations, blocking
 
 __all__ = [
     "ANSWER_TIMEOUT_S",
@@ -37,9 +33,6 @@ __all__ = [
     "FrontendPool",
     "Taken",
 ]
-
-_fetching: ContextVar[Call] = ContextVar("fetching")
-"""Carries the call through an override of `_call`."""
 
 
 class FrontendPool(BaseClient[BlockingTransport]):
@@ -61,23 +54,3 @@ class FrontendPool(BaseClient[BlockingTransport]):
 
     def _new_transport(self, ca_file: str) -> BlockingTransport:
         return BlockingTransport(ca_file)
-
-    def _new_call(self) -> Operations:
-        async def fetch(call: Call, *request: Any) -> HttpAnswer:
-            before = _fetching.set(call)
-            try:
-                return self._call(*request)
-            finally:
-                _fetching.reset(before)
-
-        return Operations(self._shared, self._transport, fetch)
-
-    def _call(
-        self,
-        method: str,
-        url: str,
-        headers: Mapping[str, str] | None = None,
-        body: Mapping[str, Any] | None = None,
-    ) -> HttpAnswer:
-        """Every attempt passes here, for a subclass to observe. Raises RequestException."""
-        return run((_fetching.get(None) or self._new_call()).fetch(method, url, headers, body))

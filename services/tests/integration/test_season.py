@@ -5,6 +5,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from emporium.catalog.service import CatalogService
+from emporium.client._operations import Operations
 from emporium.client.http_client import Client
 from emporium.client.responses import HttpAnswer
 from emporium.local.folder import StoreFolder
@@ -26,9 +27,10 @@ class WiredStore:
 
     def __init__(self):
         self.wired, self.client = WiredFrontend(), Client("127.0.0.1:1", deadline_s=0)
-        self.shop, self.client._call = self.wired.shop, self.call
+        self.shop, client = self.wired.shop, self.client
+        client._new_call = lambda: Operations(client._shared, client._transport, self.fetch)
 
-    def call(self, method, url, headers=None, body=None):
+    async def fetch(self, _call, method, url, headers=None, body=None):
         path, query = urlsplit(url)[2:4]
         headers = {**(headers or {}), "Authorization": f"Bearer {TOKEN}"}
         reply = self.wired.client.open(f"{path}?{query}", method=method, json=body, headers=headers)

@@ -16,7 +16,8 @@ import msgspec
 import requests
 
 from emporium.client import connection_errors, responses
-from emporium.client._operations import run
+from emporium.client._calls import Call
+from emporium.client._operations import Operations, run
 from emporium.client.http_client import (
     DEADLINE_S,
     Client,
@@ -162,12 +163,16 @@ class Store(Client):
     def get_at(self, url: str) -> HttpAnswer:
         """Read any URL (a replica's own route) once, with a line in the log. Raises StoreError."""
         try:
-            return self._call("GET", url)
+            return run(self._fetch(self._new_call(), "GET", url))
         except requests.RequestException as error:
             raise StoreError(f"{url}: {connection_errors.describe(error)}") from error
 
-    def _call(
+    def _new_call(self) -> Operations:
+        return Operations(self._shared, self._transport, self._fetch)
+
+    async def _fetch(
         self,
+        call: Call,
         method: str,
         url: str,
         headers: Mapping[str, str] | None = None,
@@ -176,7 +181,7 @@ class Store(Client):
         if self._log is not None:
             self._log.write(f"{self.name}: Send request {url}")
         self._invoked = history.now_ns()
-        answer = super()._call(method, url, headers, body)
+        answer = await call.fetch(method, url, headers, body)
         if self._log is not None:
             self._log.write(f"{self.name}: Get response {answer.content}")
         return answer

@@ -8,6 +8,7 @@ import pytest
 from emporium import Client
 from emporium.cli import store_client
 from emporium.cli.main import main
+from emporium.client._operations import Operations
 from emporium.client.responses import HttpAnswer
 from tests.support.frontend import TOKEN
 from tests.support.sampling import sampled
@@ -27,7 +28,10 @@ class Shop(Client):
         self.create_item("show", price=3000, stock=50, uses={"hall": 1} if level >= 5 else None)
         self.level = level
 
-    def _call(self, method, url, headers=None, body=None):
+    def _new_call(self):
+        return Operations(self._shared, self._transport, self._fetch)
+
+    async def _fetch(self, _call, method, url, headers=None, body=None):
         is_write = method == "POST" and "/orders" in url
         if is_write and self.before:
             self.before.pop()()

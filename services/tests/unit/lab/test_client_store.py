@@ -13,6 +13,7 @@ from typing import Any, ClassVar
 import pytest
 
 import emporium
+from emporium.client._calls import Call
 from emporium.client.http_client import (
     Client,
     HttpAnswer,
@@ -40,11 +41,11 @@ def buy(monkeypatch: pytest.MonkeyPatch) -> Buy:
     ) -> Any:
         rest, ids = list(answers), []
 
-        def call(_client: Client, _method: str, _url: str, headers: Any, _body: Any) -> HttpAnswer:
+        async def fetch(_: Call, _method: str, _url: str, headers: Any, _body: Any) -> HttpAnswer:
             ids.append(headers["Idempotency-Key"])
             return HttpAnswer(*(rest.pop(0) if len(rest) > 1 else rest[0]), {})
 
-        monkeypatch.setattr(Client, "_call", call)
+        monkeypatch.setattr(Call, "fetch", fetch)
         with emporium.Client("http://frontend", deadline_s=deadline_s) as client:
             return client.buy("1", request_id=request_id), ids
 
