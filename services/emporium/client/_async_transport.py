@@ -122,8 +122,7 @@ class AsyncTransport:
         return response
 
     def _context(self) -> ssl.SSLContext:
-        bundle = os.environ.get("REQUESTS_CA_BUNDLE") or os.environ.get("CURL_CA_BUNDLE")
-        path = Path(self._ca_file or bundle or utils.DEFAULT_CA_BUNDLE_PATH)
+        path = Path(self._ca_file or _tls.environment_bundle() or utils.DEFAULT_CA_BUNDLE_PATH)
         version = None
         with contextlib.suppress(OSError):  # loading reports it
             status = path.stat()

@@ -53,6 +53,11 @@ def chosen(ca_file: str | os.PathLike[str] | None = None) -> str:
     return _defaults[-1] if ca_file is None else os.fspath(ca_file)
 
 
+def environment_bundle() -> str | None:
+    """The CAs that `requests` takes from the environment."""
+    return os.environ.get("REQUESTS_CA_BUNDLE") or os.environ.get("CURL_CA_BUNDLE")
+
+
 @contextlib.contextmanager
 def handshake() -> Iterator[None]:
     """Raises Unverified, with the remedy, if connecting in the block fails for a lasting reason."""

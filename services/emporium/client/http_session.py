@@ -93,6 +93,15 @@ def new_session(ca_file: str) -> requests.Session:
     return session
 
 
+def _request(
+    session: requests.Session, method: str, url: str, options: dict[str, Any]
+) -> requests.Response:
+    """`requests` would scan the environment twice for proxies that the options then override."""
+    overridden = {"http", "https", "all"} <= set(options.get("proxies") or ())
+    session.trust_env = not (overridden and options.get("auth"))
+    return session.request(method, url, **{"verify": _tls.environment_bundle() or True} | options)
+
+
 _Jobs = queue.SimpleQueue[Callable[[], None] | None]
 
 
@@ -130,7 +139,7 @@ class AbortableSession:
 
         def run() -> None:
             try:
-                future.set_result(session.request(method, url, **options))
+                future.set_result(_request(session, method, url, options))
             except Exception as error:  # noqa: BLE001 (the future raises it in the caller)
                 future.set_exception(error)
 

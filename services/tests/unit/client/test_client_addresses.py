@@ -49,6 +49,15 @@ def test_a_local_store_is_reached_directly(shop: Frontend, proxied: list[str]) -
     assert proxied == []
 
 
+def test_a_direct_request_does_not_scan_the_environment(
+    shop: Frontend, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The scan for proxies decodes every variable."""
+    monkeypatch.delattr("requests.utils.should_bypass_proxies")
+    with gateway(forward(shop)) as address, Client(address) as client:
+        assert isinstance(client.buy("1"), Recorded)
+
+
 def test_a_remote_store_is_reached_through_the_proxy(proxied: list[str]) -> None:
     """The login in .netrc applies only without a token."""
     for token in (TOKEN, ""):
