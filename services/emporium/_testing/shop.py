@@ -4,22 +4,20 @@ from __future__ import annotations
 
 import os
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from typing import IO, Final, cast
 
 from emporium._testing import serve
 from emporium.contracts.edition import SHOP
 from emporium.local import ports
-from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
-from emporium.local.layout import HOST, INTERNAL_OFFSET, Endpoint, Plan
+from emporium.local.layout import HEALTH_OFFSET, HOST, INTERNAL_OFFSET, Endpoint, Plan
 from emporium.local.readiness import wait_until_answers
 
 TIMEOUT_S: Final = 60.0
@@ -72,19 +70,13 @@ def advance_time(launcher: Launcher, stamp_ms: int) -> None:
 
 @contextmanager
 def _reserved_endpoints() -> Iterator[tuple[Endpoint, ...]]:
-    """Free ports, locked by binding the port below them. `ports.free_base` has ranges for only 12
-    processes, and xdist starts one per core."""
-    for base in range(ports.LAST, ports.LAST + INTERNAL_OFFSET, len(_ROLES) + 1):
-        found = tuple(Endpoint(role, 0, HOST, port) for port, role in enumerate(_ROLES, base + 1))
-        with socket.socket() as lock:
-            try:
-                lock.bind((HOST, base))
-            except OSError:
-                continue
-            if all(ports.is_free(HOST, port) for each in found for port in each.ports):
-                yield found
-                return
-    raise LocalError(f"no free ports for a temporary store from port {ports.LAST} on")
+    """The default ranges are enough for only 12 processes, and xdist starts one per core."""
+    size = len(_ROLES) + 1  # the last port is the lock
+    ranges = range(ports.LAST, ports.LAST + INTERNAL_OFFSET, size)
+    offsets = [use + n for use in (0, INTERNAL_OFFSET, HEALTH_OFFSET) for n in range(len(_ROLES))]
+    with closing(ports.PortBlocks(ranges[::-1], size, count=1)) as blocks:  # preset 002 has 30001
+        base = blocks.free_base(HOST, offsets)
+        yield tuple(Endpoint(role, 0, HOST, port) for port, role in enumerate(_ROLES, base))
 
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ import os
 import socket
 import threading
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 import psutil
 
@@ -69,8 +69,9 @@ class PortBlocks:
     it keeps bound, and returns a block again only after all its others.
     """
 
-    def __init__(self) -> None:
-        """Start without a range."""
+    def __init__(self, ranges: Sequence[int] = (), size: int = BLOCK, count: int = BLOCKS) -> None:
+        """Each of `ranges` (default: RANGES) is the first port of `count` blocks of `size`."""
+        self._ranges, self._size, self._count = ranges, size, count
         self._locks: list[socket.socket] = []
         self._bases: deque[int] = deque()
         self._mutex = threading.Lock()
@@ -94,15 +95,15 @@ class PortBlocks:
 
     def _lock_range(self, host: str) -> None:
         """Lock one more range. Raises LocalError when all are locked."""
-        for first in RANGES:
+        for first in self._ranges or RANGES:
             lock = _socket_for(host)
             try:
-                lock.bind((host, first + BLOCK - 1))
+                lock.bind((host, first + self._size - 1))
             except OSError:
                 lock.close()
                 continue
             self._locks.append(lock)
-            self._bases.extendleft(first + BLOCK * number for number in reversed(range(BLOCKS)))
+            self._bases.extendleft(first + self._size * n for n in reversed(range(self._count)))
             return
         raise LocalError("no block of free ports was found on this machine")
 
