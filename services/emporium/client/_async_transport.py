@@ -10,11 +10,12 @@ import asyncio
 import contextlib
 import functools
 import io
+import math
 import os
 import ssl
-from collections.abc import AsyncGenerator, Iterator, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Sequence
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import aiohttp
 import requests
@@ -26,29 +27,34 @@ from emporium.client.connection_errors import NotConnected
 from emporium.client.http_session import new_session
 
 MAX_CONNECTIONS: Final = 100
-"""For each frontend. More requests queue, because a process often has only 1,024 descriptors."""
+"""In use on each loop. More attempts queue, because a process often has only 1,024 files."""
+
+
+class _LoopState(NamedTuple):
+    session: aiohttp.ClientSession
+    owner: AsyncGenerator[object]
+    slots: asyncio.Semaphore
 
 
 class _Pool:
     """A session for each event loop, because a connection belongs to its loop."""
 
-    def __init__(self, limit: int) -> None:
-        self._limit = limit  # 0 is unlimited
-        self._open: dict[Any, tuple[aiohttp.ClientSession, AsyncGenerator[object]]] = {}
+    def __init__(self) -> None:
+        self._open: dict[Any, _LoopState] = {}
 
-    async def session(self) -> aiohttp.ClientSession:
+    async def current(self) -> _LoopState:
         if (loop := asyncio.get_running_loop()) not in self._open:
             for other in list(self._open):
                 if other.is_closed():  # without closing its generators
                     self._open.pop(other, None)
-            owner = self._own(loop)
-            self._open[loop] = await anext(owner), owner
-        return self._open[loop][0]
+            owner, slots = self._own(loop), asyncio.Semaphore(MAX_CONNECTIONS)
+            self._open[loop] = _LoopState(await anext(owner), owner, slots)
+        return self._open[loop]
 
     async def _own(self, loop: object) -> AsyncGenerator[aiohttp.ClientSession]:
         """A generator, so that `asyncio.run` closes the session when its loop ends."""
         async with aiohttp.ClientSession(
-            connector=aiohttp.TCPConnector(limit=0, limit_per_host=self._limit),
+            connector=aiohttp.TCPConnector(limit=0),
             cookie_jar=aiohttp.CookieJar(unsafe=True),  # also for IP addresses, as in requests
             middlewares=[_send_once],
         ) as session:
@@ -59,15 +65,14 @@ class _Pool:
 
     async def close(self) -> None:
         if found := self._open.get(asyncio.get_running_loop()):
-            await found[1].aclose()
+            await found.owner.aclose()
 
 
 class AsyncTransport:
     """A `Transport` that runs each request as a task."""
 
     def __init__(self, ca_file: str) -> None:
-        self._ca_file, self._pools = ca_file, (_Pool(MAX_CONNECTIONS), _Pool(0))
-        self.request, self.unqueued = (functools.partial(self._start, each) for each in self._pools)
+        self._ca_file, self._pool = ca_file, _Pool()
         self._preparer = new_session("")
         self._preparer.headers.clear()  # aiohttp knows which encodings it accepts
 
@@ -78,12 +83,23 @@ class AsyncTransport:
         await asyncio.sleep(seconds)
 
     async def close(self) -> None:
-        for pool in self._pools:
-            await pool.close()
+        await self._pool.close()
+
+    @contextlib.asynccontextmanager
+    async def slot(self, seconds: float) -> AsyncIterator[bool]:
+        slots, admitted = (await self._pool.current()).slots, False
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(seconds if math.isfinite(seconds) else None):
+                admitted = await slots.acquire()
+        try:
+            yield admitted
+        finally:
+            if admitted:
+                slots.release()
 
     @contextlib.contextmanager
-    def _start(self, pool: _Pool, method: str, url: str, **options: Any) -> Iterator[Pending]:
-        task = asyncio.create_task(self._send(pool, method, url, options))
+    def request(self, method: str, url: str, **options: Any) -> Iterator[Pending]:
+        task = asyncio.create_task(self._send(method, url, options))
         # Otherwise asyncio logs the error of an abandoned request.
         task.add_done_callback(lambda done: done.cancelled() or done.exception())
         try:
@@ -91,9 +107,7 @@ class AsyncTransport:
         finally:
             task.cancel()
 
-    async def _send(
-        self, pool: _Pool, method: str, url: str, options: dict[str, Any]
-    ) -> requests.Response:
+    async def _send(self, method: str, url: str, options: dict[str, Any]) -> requests.Response:
         parts = {name: options.get(name) for name in ("headers", "json", "auth")}
         request = self._preparer.prepare_request(requests.Request(method, url, **parts))
         response = requests.Response()
@@ -101,7 +115,7 @@ class AsyncTransport:
         url = utils.urldefragauth(response.url)  # a login is now in the headers
         proxy = utils.select_proxy(url, options.get("proxies") or utils.get_environ_proxies(url))
         try:
-            async with (await pool.session()).request(
+            async with (await self._pool.current()).session.request(
                 method,
                 url,
                 data=request.body,

@@ -44,7 +44,9 @@ class BlockingTransport:
             else:
                 session.close()
 
-    unqueued = request
+    def slot(self, _seconds: float) -> contextlib.nullcontext[bool]:
+        """The caller's threads are the limit."""
+        return contextlib.nullcontext(enter_result=True)
 
     async def wait(self, pending: Sequence[Any], seconds: float) -> None:
         futures.wait(pending, seconds, futures.FIRST_COMPLETED)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import contextlib
 import math
 import time
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Container, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC
 from email.utils import parsedate_to_datetime
@@ -58,10 +58,9 @@ class Transport(Protocol):
     ) -> contextlib.AbstractContextManager[Pending]:
         """Start a request. Leaving the block abandons it, and affects no other request."""
 
-    def unqueued(
-        self, method: str, url: str, **options: Any
-    ) -> contextlib.AbstractContextManager[Pending]:
-        """Like `request`, but outside any limit on connections: for probes and long polls."""
+    def slot(self, seconds: float, /) -> contextlib.AbstractAsyncContextManager[bool]:
+        """Hold one of the slots that limit concurrent attempts, or give False after `seconds`.
+        Probes and long polls need no slot."""
 
     async def wait(self, pending: Sequence[Any], seconds: float) -> None:
         """Wait until one of this transport's futures is done, or the time is over."""
@@ -99,6 +98,8 @@ class Call:
         self._shared, self._transport, self._fetch = shared, transport, fetch or Call.fetch
         self.current, self.frontend_count = shared.current, len(shared.urls)
         self.had_no_effect = False  # whether that is certain of the latest attempt
+        self.has_started = False  # whether any attempt has left the queue
+        self._is_queued = False  # whether the latest attempt is still without a slot
         self._poll_s = 0.0  # how long the current request asks the frontend to wait
         self._call_ends = math.inf  # by `deadline_s`
         self._request_ends = math.inf  # by `retry_s`, before `_extra_s` is added
@@ -118,11 +119,13 @@ class Call:
         """Send one request to the current frontend and never repeat it. Returns the response,
         whoever sent it, or None, and a text that begins with the status or the kind of failure."""
         self.limit(None)
-        return await self._attempt(method, path, request_id, body)
+        return await self._queue(method, path, request_id, body)
 
     async def next_frontend(self, answer: HttpAnswer | None) -> None:
         """Go on to the next frontend, with a pause after a whole round or where the answer asks for
         one. A pause that would outlast the deadline is skipped."""
+        if self._is_queued:  # no frontend has failed
+            return
         self._advance()
         if self._asks_too_much(answer):
             return
@@ -169,7 +172,7 @@ class Call:
         while self._left_s() and len(skipped := {*given_up, *unverified}) < self.frontend_count:
             while self.current in skipped:
                 self._advance()
-            answer, reason = await self._attempt(method, path, request_id, body)
+            answer, reason = await self._queue(method, path, request_id, body, skipped)
             if (taken := take(answer)) is not None:
                 return taken, reason
             reached = reached or answer is not None or not self.had_no_effect
@@ -198,6 +201,26 @@ class Call:
             return (await self._attempt("GET", path, "", None))[0]
         finally:
             self._poll_s = 0.0
+
+    async def _queue(
+        self,
+        method: str,
+        path: str,
+        request_id: str,
+        body: Mapping[str, Any] | None,
+        skipped: Container[int] = (),
+    ) -> tuple[HttpAnswer | None, str]:
+        """An attempt whose timeout starts when it has a slot. It follows a failover that happened
+        while it waited, or each batch of the queue would time out at the same frozen frontend."""
+        before, self._is_queued = self._shared.current, True
+        async with self._transport.slot(self._left_s()) as admitted:
+            if not admitted:
+                self.had_no_effect = True
+                return None, f"{connection_errors.TIME_OUT}: not sent, all connections were busy"
+            self.has_started, self._is_queued = True, False
+            if (current := self._shared.current) != before and current not in skipped:
+                self.current = current
+            return await self._attempt(method, path, request_id, body)
 
     async def _attempt(
         self, method: str, path: str, request_id: str, body: Mapping[str, Any] | None
@@ -252,8 +275,7 @@ class Call:
     async def _send(
         self, method: str, url: str, body: object, options: Mapping[str, Any]
     ) -> requests.Response:
-        start = self._transport.unqueued if self._poll_s else self._transport.request
-        with start(method, url, json=body, **options) as pending:
+        with self._transport.request(method, url, json=body, **options) as pending:
             if not await self._await(pending):
                 raise requests.Timeout(request=requests.Request(method, url))
             if pending.cancelled():  # the transport was closed
@@ -300,7 +322,7 @@ class Call:
         url = f"{shared.urls[self.current]}/v1/cluster"
         options = self._options(url, shared.authorization)
         with (
-            self._transport.unqueued("GET", url, **options) as query,
+            self._transport.request("GET", url, **options) as query,
             contextlib.suppress(OSError, ValueError, LookupError, TypeError),
         ):
             await self._transport.wait([query, pending], seconds)

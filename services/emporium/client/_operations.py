@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import logging
 import re
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from functools import partial, update_wrapper
@@ -61,6 +62,12 @@ R = TypeVar("R")
 class Operations(Call):
     """A call that can perform any one operation."""
 
+    generated_key = ""
+
+    def _key(self, request_id: str) -> str:
+        self.generated_key = "" if request_id else new_request_id()
+        return request_id or self.generated_key
+
     # --- purchases ---
 
     async def buy(
@@ -94,7 +101,7 @@ class Operations(Call):
         named = None if customer == "" else customer  # the store rejects an id such as 0
         body = _given(lines=request_lines(lines), customer=named, hold_seconds=hold_seconds)
         body |= sent(keywords(attributes, CART_ATTRIBUTES), CART_ATTRIBUTES)
-        judge, key = partial(outcomes.of_cart, body), request_id or new_request_id()
+        judge, key = partial(outcomes.of_cart, body), self._key(request_id)
         return await self._decide(
             "POST", "/v1/orders", body, judge, key, deadline_s, is_open=bool(request_id)
         )
@@ -144,7 +151,7 @@ class Operations(Call):
         deadline_s: float | None,
     ) -> PurchaseOutcome:
         """A purchase through any route."""
-        key = request_id or new_request_id()
+        key = self._key(request_id)
         return await self._decide(
             method, path, body, judge, key, deadline_s, is_open=bool(request_id)
         )
@@ -468,7 +475,7 @@ class Operations(Call):
         request_id: str,
         deadline_s: float | None,
     ) -> dict[str, Any]:
-        key, is_open = request_id or new_request_id(), bool(request_id)
+        key, is_open = self._key(request_id), bool(request_id)
         verb = "created" if method == "POST" else "changed"
 
         def take(answer: HttpAnswer | None) -> HttpAnswer | None:
@@ -529,7 +536,18 @@ def awaitable(
     """The operation as a method of `AsyncClient`."""
 
     async def method(self: Any, /, *arguments: P.args, **named: P.kwargs) -> R:
-        return await operation(self._new_call(), *arguments, **named)
+        call = self._new_call()
+        try:
+            return await operation(call, *arguments, **named)
+        except BaseException as error:
+            # The cancellation cannot carry the key: `gather` and `TaskGroup` discard it.
+            if not isinstance(error, Exception) and call.generated_key and call.has_started:
+                logging.getLogger("emporium.client").warning(
+                    "a cancelled %s may have taken effect; repeat it only with request_id=%r",
+                    operation.__name__,
+                    call.generated_key,
+                )
+            raise
 
     _describe(method, operation, "AsyncClient")
     return method
