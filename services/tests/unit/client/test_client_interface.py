@@ -132,6 +132,7 @@ MISTAKES = [
 @pytest.mark.acceptance
 def test_mypy_accepts_the_manual_and_every_attribute_but_no_mistake(tmp_path):
     """Declare a new attribute in client/_types.py, and in `ReadItem` or `Order`."""
+    pytest.importorskip("mypy")  # `make test-lowest` has no linters
     uses = {
         "item.{}": _attributes.SHOWN_ITEM_ATTRIBUTES,
         "order.{}": _attributes.ORDER_ATTRIBUTES,
