@@ -1,5 +1,6 @@
 """The fixture `emporium_store`, as a backend's tests use it."""
 
+import asyncio
 import os
 import re
 import signal
@@ -106,6 +107,20 @@ def test_tokens_are_enforced(emporium_store):
 
     tokens = "", store.read_token, store.sell_token, store.manage_token
     assert [allowed(each) for each in tokens] == [0, 1, 2, 3]
+
+
+@pytest.mark.acceptance
+def test_the_clients_manual_runs_in_a_private_shop(emporium_store, backend, tmp_path, monkeypatch):
+    """Each example ends with a confirmed order."""
+    (tmp_path / "shop").mkdir()
+    (tmp_path / "shop/sell-token").write_text(f"{emporium_store.sell_token}\n")
+    monkeypatch.setenv("HOME", str(tmp_path))
+    manual = (ROOT / "docs/selling/python-client.md").read_text("utf-8")
+    examples, names = re.findall(r"```python\n(.*?)```", manual, re.DOTALL), {}
+    for example in examples:
+        exec(re.sub(r"http://[\d.:]+", emporium_store.url, example), names)  # noqa: S102
+    asyncio.run(names["buy_ticket"]())
+    assert [each.state for each in backend.orders()] == ["confirmed"] * len(examples)
 
 
 def test_many_workers_get_distinct_ports():
