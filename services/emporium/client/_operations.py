@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import inspect
 import logging
-import re
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from functools import partial, update_wrapper
 from http import HTTPStatus
@@ -16,6 +15,7 @@ import msgspec
 from emporium.client import outcomes, responses
 from emporium.client._attribute_fields import keywords, sent
 from emporium.client._calls import Call
+from emporium.client._redaction import without_keys
 from emporium.client._types import CartKeywords, EditKeywords, ItemKeywords, Reason
 from emporium.client.catalog import Availability, ReadItem, item_from, request_item
 from emporium.client.errors import (
@@ -357,7 +357,7 @@ class Operations(Call):
         answer = await self._answer_to(path)
         if answer.status != HTTPStatus.OK:
             error = not_found if answer.status == HTTPStatus.NOT_FOUND else StoreError
-            raise error(f"{_without_key(path)}: {responses.describe(answer)}")
+            raise error(f"{without_keys(path)}: {responses.describe(answer)}")
         return answer.body, answer.cached
 
     async def _answer_to(self, path: str, *, any_route: bool = False) -> HttpAnswer:
@@ -373,14 +373,14 @@ class Operations(Call):
             unexpected.add(self.current)
             if len(unexpected) == self.frontend_count:
                 raise StoreError(
-                    f"{_without_key(path)}: unexpected response: {responses.describe(answer)}"
+                    f"{without_keys(path)}: unexpected response: {responses.describe(answer)}"
                 )
             return None
 
         answer, reason = await self.repeat(take, "GET", path)
         if answer is None:
             raise NoAnswerError(
-                f"the request to {_without_key(path)} timed out; last attempt: {reason}"
+                f"the request to {without_keys(path)} timed out; last attempt: {reason}"
             )
         return answer
 
@@ -568,11 +568,6 @@ def _is_transient(answer: HttpAnswer) -> bool:
 def _naming(request_id: str) -> str:
     """The query that names an order by its key. HTTP strips a key that is sent as a header."""
     return f"?request_id={quote(request_id.strip())}" if request_id else ""
-
-
-def _without_key(path: str) -> str:
-    """The path for an error message. An order's key is a credential."""
-    return re.sub(r"(\?request_id=|^/v1/purchases/).*", r"\1...", path)
 
 
 def _given(**fields: object) -> dict[str, Any]:

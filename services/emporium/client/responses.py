@@ -13,6 +13,7 @@ from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import unquote
 
+from emporium.client._redaction import without_keys
 from emporium.client.orders import BUY
 
 KEY_HEADER: Final = "Idempotency-Key"
@@ -101,8 +102,10 @@ def detail_of(answer: HttpAnswer) -> str:
 def describe(answer: HttpAnswer) -> str:
     """One line that begins with the status."""
     if HTTPStatus.MULTIPLE_CHOICES <= answer.status < HTTPStatus.BAD_REQUEST:
-        return f"{answer.status} redirect to {answer.headers.get('Location', '')!r}"
-    content = str(answer.content)[:200] if answer.content else "without a JSON document"
+        return f"{answer.status} redirect to {without_keys(answer.headers.get('Location', ''))!r}"
+    content = (
+        without_keys(str(answer.content))[:200] if answer.content else "without a JSON document"
+    )
     return f"{answer.status} {detail_of(answer) if problem_of(answer) else content}"
 
 

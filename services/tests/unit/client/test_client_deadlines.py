@@ -90,11 +90,17 @@ def test_default_limits_grow_for_a_slow_store(
         assert isinstance(client.buy("1"), Recorded)
 
 
-@pytest.mark.parametrize("status", [200, 503])
+@pytest.mark.parametrize("status", [200, 302, 503])
 def test_errors_do_not_contain_an_orders_key(status: int) -> None:
     """They end up in logs, and the key confirms and cancels the order."""
     key = "the-secret-key-of-an-order"
-    with serve(lambda _: json_response({}, status)) as url, Client(url, deadline_s=0) as client:
+
+    def echo(request: Request) -> Response:
+        response = json_response({"request_id": key}, status)
+        response.location = request.url
+        return response
+
+    with serve(echo) as url, Client(url, deadline_s=0) as client:
         for read in (lambda: client.order(1, request_id=key), lambda: client.purchase(key)):
             with pytest.raises(StoreError, match="/v1/") as raised:
                 read()
