@@ -6,7 +6,8 @@ import math
 from pathlib import Path
 from typing import Any
 
-from emporium.lab.bench._rush import INTERVAL_S, Result
+from emporium.lab.bench._rush import Result
+from emporium.lab.bench._rush_sale import INTERVAL_S
 from emporium.lab.report import plots
 
 PLOT = "rush.svg"

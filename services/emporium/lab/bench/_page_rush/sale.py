@@ -8,9 +8,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-import requests
-
 from emporium.admin._inspect.findings import Finding
+from emporium.client.addresses import direct_request
 from emporium.client.http_client import Client
 from emporium.lab.bench._page_rush.checks import Objects, wrong_outcomes, wrong_payments
 from emporium.lab.bench._page_rush.servers import GUNICORN, HOST, serving, shop_behind_nginx
@@ -95,15 +94,13 @@ def _cpu_seconds(pids: dict[str, int]) -> dict[str, float]:
 
 def _list(url: str, key: str, kind: str) -> Objects:
     found: list[dict[str, Any]] = []
-    with requests.Session() as session:
-        session.trust_env = False
-        session.headers["Authorization"] = f"Bearer {key}"
-        while True:
-            query = {"limit": "100"} | ({"starting_after": found[-1]["id"]} if found else {})
-            page = session.get(f"{url}/v1/{kind}", params=query, timeout=READ_S).json()
-            found += page["data"]
-            if not page["has_more"]:
-                return found
+    url, headers = f"{url}/v1/{kind}?limit=100", {"Authorization": f"Bearer {key}"}
+    while True:
+        after = f"&starting_after={found[-1]['id']}" if found else ""
+        page = direct_request("GET", url + after, headers=headers, timeout=READ_S).json()
+        found += page["data"]
+        if not page["has_more"]:
+            return found
 
 
 def _figures(visitors: Visitors) -> dict[str, float]:

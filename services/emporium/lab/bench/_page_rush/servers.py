@@ -17,10 +17,11 @@ from urllib.parse import urlsplit
 
 import psutil
 
-from emporium.lab.bench.rivals import POLL_S, START_S, background
+from emporium.lab.bench.rivals import background
 from emporium.local.errors import LocalError
 
 HOST: Final = "127.0.0.1"
+POLL_S, START_S = 0.05, 120.0
 NGINX: Final = shutil.which("nginx") or shutil.which("/usr/sbin/nginx")
 GUNICORN: Final = (sys.executable, "-m", "gunicorn", "--log-level", "warning")
 # Debian's settings, with the connection limit that the guide sets.

@@ -137,6 +137,7 @@ class Visitors:
         elif page.states or b"\r\nset-cookie:" in response.headers.lower():
             self.wrong.append("/ has an order or a cookie")
         elif page.options and page.options[TICKET] > (quantity := self._random.randint(1, LIMIT)):
+            connection.close()  # nginx would close it meanwhile
             self.buyers.append(Buyer(str(FIRST_ADDRESS + len(self.buyers)), quantity))
             yield from self._buy(self.buyers[-1], page.forms["/cart"] | {TICKET: str(quantity)})
 
@@ -194,5 +195,6 @@ class Visitors:
             if 0 < response.status < HTTPStatus.TOO_MANY_REQUESTS:
                 return response
             self.retries[response.status] += 1
+            connection.close()
             yield from sleep(self._random.uniform(*RETRY_S))
         raise TimeoutError(f"the sale stalled before {request[0]} {request[1]}")
