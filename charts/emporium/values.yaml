@@ -102,8 +102,10 @@ currency: ""
 # @schema {minimum: 0, maximum: 3}
 # -- Decimal places of the currency in the shop edition, such as 0 for yen. It cannot change later
 priceDecimals: 2
-# -- Require a token on every route with the store's data, even with an order's key. Use it for real sales
-private: false
+# @schema {type: [boolean, "null"]}
+# -- Require a token on every route with the store's data, even with an order's key. Use it for real sales.
+# Null means false, but is rejected if the installed store is private
+private: null
 # @schema {enum: [primary-backup, leader, raft]}
 # -- Election mode: `primary-backup` (lowest ID leads), `leader` (frontends nominate the highest ID)
 # or `raft`. Fixed when a group forms; see docs/operating/local.md

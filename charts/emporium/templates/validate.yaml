@@ -51,6 +51,9 @@
 {{- if and $installed.pods (ne (eq $edition "shop") (eq $v.edition "shop")) }}
 {{- fail (printf "edition is %s, but the installed store has edition %s, which cannot change. Set edition=%s, or upgrade with --reset-then-reuse-values" $v.edition $edition $edition) }}
 {{- end }}
+{{- if and (dig "env" "EMPORIUM_PRIVATE" "" $installed) (kindIs "invalid" $v.private) }}
+{{- fail "private is not set, but the installed store is private. Set private=true, or upgrade with --reset-then-reuse-values. To make the store public, set private=false" }}
+{{- end }}
 {{- if and (ne (int $v.priceDecimals) 2) (ne $v.edition "shop") }}
 {{- fail (printf "priceDecimals is %d: edition %s supports only 2. Set edition=shop" (int $v.priceDecimals) $v.edition) }}
 {{- end }}

@@ -69,6 +69,16 @@ kubernetesProvider:
             containers:
               - name: catalog
                 env: [{name: EMPORIUM_REVISION}, {name: EMPORIUM_EDITION, value: shop}]
+    - apiVersion: apps/v1
+      kind: StatefulSet
+      metadata: {name: bookstore-emporium-catalog, namespace: private}
+      spec:
+        replicas: 0.0
+        template:
+          spec:
+            containers:
+              - name: catalog
+                env: [{name: EMPORIUM_PRIVATE, value: "true"}]
 tests:
   - it: c35b047 must be stopped first
     template: validate.yaml
@@ -139,3 +149,20 @@ tests:
     set: {edition: shop, client.job.enabled: true}
     asserts:
       - failedTemplate: {errorPattern: "faults=true"}
+  - it: a private store does not become public by omission
+    template: validate.yaml
+    release: {namespace: private}
+    asserts:
+      - failedTemplate: {errorPattern: "private=true"}
+  - it: a private store can be upgraded
+    template: validate.yaml
+    release: {namespace: private}
+    set: {private: true}
+    asserts:
+      - hasDocuments: {count: 0}
+  - it: a private store can be made public
+    template: validate.yaml
+    release: {namespace: private}
+    set: {private: false}
+    asserts:
+      - hasDocuments: {count: 0}

@@ -75,6 +75,14 @@ def test_new_images_are_not_finalized_in_the_same_sync():
         shrunk(render("--set=image.tags.order=old"), finalizing)
 
 
+def test_only_an_explicit_value_makes_a_private_store_public():
+    """A values file may lose the line by accident."""
+    private = render("--set=private=true")
+    assert shrunk(private, private) is shrunk(private, render("--set=private=false")) is None
+    with pytest.raises(SystemExit, match="private=true"):
+        shrunk(private, render())
+
+
 @pytest.mark.parametrize(
     ("steps", "rejected"),
     [

@@ -24,5 +24,8 @@ data:
   {{- if eq .Values.secrets.tokenRotation "prepare" }}
   PREPARED_GENERATIONS: {{ include "emporium.syncGenerations" . | quote }}
   {{- end }}
+  {{- if .Values.private }}
+  PRIVATE: "true"
+  {{- end }}
   HOOKS: {{ toJson $hooks | sha256sum | quote }}
 {{- end }}

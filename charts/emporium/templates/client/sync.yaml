@@ -59,6 +59,9 @@ spec:
 {{- end }}
 {{- $container := first $pod.containers }}
 {{- $_ := set $container "envFrom" (list (dict "prefix" "INSTALLED_" "configMapRef" (dict "name" $name "optional" true))) }}
+{{- if kindIs "bool" .Values.private }}
+{{- $_ = set $container "env" (append $container.env (dict "name" "PRIVATE_IS_SET" "value" "true")) }}
+{{- end }}
 {{- if .Values.upgrade.finalize }}
 {{- $_ = set $container "env" (append $container.env (dict "name" "FINALIZED_IMAGES" "value" (include "emporium.syncImages" .))) }}
 {{- end }}
