@@ -53,6 +53,9 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         web.refuse_head()  # without a body there is no stream to follow
         web.parameters()
         viewer = dependencies.feed.enter(_last_event())
+        limits = dependencies.limits
+        if limits.private and (named := limits.named) and (digest := caller(limits).digest):
+            viewer.is_revoked = lambda: digest not in named.holders
         first = f"retry: {RETRY_MS}\n\n".encode() + viewer.new_events()
         return Reply(200, list(STREAM_HEADERS.items()), first, viewer)
 

@@ -133,16 +133,17 @@ class Viewer:
         self.seen = seen
         self.edition = 0  # of the state that it has had
         self.taken_over = False  # the worker continues the answer
+        self.is_revoked: Callable[[], bool] = lambda: False
         self._until = until
 
     @property
     def over(self) -> bool:
         """Whether its answer ends with the next events."""
-        return self.feed.ended or self.feed.late(self._until)
+        return self.feed.ended or self.feed.late(self._until) or self.is_revoked()
 
     def new_events(self) -> bytes:
         """The events that it hasn't had; empty when there are none."""
-        return self.feed.new_events(self)
+        return b"" if self.is_revoked() else self.feed.new_events(self)
 
     def leave(self) -> None:
         """Leave the feed."""
