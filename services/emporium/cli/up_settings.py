@@ -13,6 +13,7 @@ from typing import Final
 
 from emporium.cli._last_run import Run
 from emporium.cli._up_options import CONFIG, FRONTENDS, OPTIONS, REMEMBERED, add_option, chosen_text
+from emporium.local._private_format import fenced
 from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder, read_json, write_json
 from emporium.ops.config._archive_target import TARGET, is_url
@@ -67,7 +68,7 @@ def record_settings(
     """Remember these settings and this run for the next run. Returns a line that shows them."""
     names = [each.name for each in (*REMEMBERED, FRONTENDS, CONFIG)]
     kept = {name: settings[name] for name in names if name in settings}
-    write_json(folder.settings_file, kept | (run.record(folder) if run else {}))
+    write_json(folder.settings_file, fenced(kept) | (run.record(folder) if run else {}))
     shown = [f"{each.variable}={kept[each.name]}" for each in REMEMBERED if each.name in kept]
     return ["Settings: " + " ".join(shown)] if shown else []
 

@@ -44,6 +44,7 @@ from typing import Any
 from emporium.contracts._price_decimals import decimals_in
 from emporium.contracts.roles import GROUPS
 from emporium.local import processes
+from emporium.local._private_format import PRIVATE_FORMAT
 from emporium.local.errors import LocalError
 from emporium.local.layout import GROUP_SIZES
 from emporium.migrations import store_files
@@ -414,7 +415,7 @@ def read_json(path: Path) -> dict[str, Any] | None:
         raise LocalError(f"{path} is corrupt: invalid JSON", REMOVE_HINT) from None
     if not isinstance(content, dict):
         raise LocalError(f"{path} is corrupt: expected a JSON object", REMOVE_HINT)
-    if content.get("format") not in (store_files.FORMAT, FORMAT):
+    if content.get("format") not in (store_files.FORMAT, FORMAT, PRIVATE_FORMAT):
         raise LocalError(
             f"{path} was written by another version of Emporium: found format"
             f" {str(content.get('format'))[:40]}, expected {store_files.FORMAT} or {FORMAT}",

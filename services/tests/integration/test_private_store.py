@@ -1,20 +1,31 @@
 """A private store: every route of every role, and the commands."""
 
 import json
+import os
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
 from itertools import product
 
 import pytest
 
+from emporium import Client
 from emporium.admin import smoke
 from emporium.cli.main import main
+from emporium.cli.up_settings import record_settings
+from emporium.client.addresses import direct_request
 from emporium.contracts._archive import ROWS_PATH
 from emporium.editions import find_edition
+from emporium.http._web.feeds import LOOKING_MS
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.ops.config._token_files import archive_token
+from emporium_tools.releases import checkout
 from tests.integration.test_access import CART, CART_KEY, COUNTS, POLICIES, routes_of, send
+from tests.support.store_journals import logs_with, write_store
 from tests.support.up_process import Up, config_text
+from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.local
 
@@ -79,6 +90,72 @@ def test_every_route_needs_a_token(edition, tmp_path):
         for operation in (paths["/v1/items"]["get"], paths["/v1/orders"]["post"]):
             assert "401" in operation["responses"]
             assert operation["security"] and {} not in operation["security"]
+
+
+@pytest.fixture(scope="module")
+def shop():
+    """A private shop."""
+    settings = (("PRIVATE", "true"),)
+    with LocalCluster.fresh(COUNTS, edition="shop", faults=False, settings=settings) as store:
+        yield store
+
+
+@pytest.mark.slow
+def test_health_ports_show_no_item_or_order(shop):
+    """They need no token, so they have only totals."""
+    with Client(shop.frontends(), token=shop.operator_token()) as staff:
+        staff.create_item("surprise", price=1, stock=987_654_321)
+        staff.place_order({"surprise": 1}, "surprise-guest", request_id="surprise" * 2).unwrap()
+        staff.place_order({"another-surprise": 1})
+        staff.lookup("surprise")
+    paths = ("healthz", "readyz", "status", "metrics")
+    for endpoint, path in product(shop.launcher.plan.endpoints, paths):
+        text = direct_request("GET", f"http://{endpoint.health_address}/{path}", timeout=10).text
+        assert "surprise" not in text
+        assert "8765432" not in text
+
+
+@pytest.mark.slow
+def test_a_revocation_ends_a_cluster_stream(shop, capsys):
+    """It ends long before its usual lifetime."""
+    data, (frontend,) = f"--data={shop.folder.root}", shop.launcher.plan.of("frontend")
+    main(["token", "add", "alice", "--role=read", data])
+    token = capsys.readouterr().out.strip()
+    eventually(lambda: send(frontend, "GET", "/v1/cluster", None, token)[0] == 200, "a valid token")
+    url, headers = f"{frontend.url}/v1/cluster/events", {"Authorization": f"Bearer {token}"}
+    with ThreadPoolExecutor() as pool:
+        stream = pool.submit(direct_request, "GET", url, headers=headers, timeout=10)
+        status = smoke.getter(f"http://{frontend.health_address}")
+        eventually(lambda: status("/status")["viewers"], "an open stream")
+        main(["token", "revoke", "alice", data])
+        assert stream.result(LOOKING_MS / 2_000).status_code == 200
+
+
+@pytest.mark.slow
+def test_the_previous_release_refuses_a_private_store(tmp_path):
+    """It does not know the setting, so it would serve the data to anyone."""
+    source = checkout("5ca4d97d") / "services"
+
+    def old(*words):
+        command = [sys.executable, "-m", "emporium", *map(str, words)]
+        environ = os.environ | {"PYTHONPATH": str(source)}
+        return subprocess.run(
+            command, cwd=source, env=environ, capture_output=True, text=True, check=False
+        )
+
+    def refuses(root):
+        """The invalid option stops a start that has accepted the file."""
+        return "settings.json" in old("up", "--data", root, "--purchase-rate=x").stderr
+
+    folder, backup = StoreFolder(tmp_path / "store"), tmp_path / "backup"
+    write_store(folder, logs_with(3))
+    record_settings(folder, {"PRIVATE": "true"})
+    assert main(["backup", str(backup), f"--data={folder.root}"]) == 0
+    assert main(["restore", str(backup), f"--data={tmp_path / 'new'}"]) == 0
+    assert old("restore", backup, "--data", tmp_path / "old").returncode == 0
+    assert all(refuses(tmp_path / name) for name in ("store", "new", "old"))
+    record_settings(folder, {"PRIVATE": "false"})
+    assert not refuses(folder.root)
 
 
 @pytest.mark.slow

@@ -30,6 +30,7 @@ from emporium.admin._inspect.survey import PULLED
 from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
 from emporium.contracts.edition import COURSE
 from emporium.contracts.roles import GROUPS
+from emporium.local._private_format import fenced
 from emporium.local.errors import LocalError
 from emporium.local.folder import NOT_PULLED, StoreFolder, read_store, write_json
 from emporium.local.layout import GROUP_SIZES
@@ -95,11 +96,12 @@ class Pods:
         found: dict[str, Any] = json.loads(self.run("get", "statefulset", name, "-o", "json"))
         return found
 
-    def selector(self) -> str:
-        """The label selector of the four roles' pods. Raises LocalError."""
+    def selector(self, *more: str) -> str:
+        """The label selector of the pods of the four roles and `more`. Raises LocalError."""
         labels = self.statefulset("frontend")["spec"]["selector"]["matchLabels"]
+        roles = ",".join(("frontend", "cache", "catalog", "order", *more))
         return ",".join(
-            f"{key} in ({'frontend,cache,catalog,order' if key.endswith('/component') else value})"
+            f"{key} in ({roles if key.endswith('/component') else value})"
             for key, value in labels.items()
         )
 
@@ -377,6 +379,8 @@ def pull_checked(pods: Source, folder: StoreFolder) -> Iterator[tuple[str, bool]
             store["dialect"] = dialect
         configured = _decimals(statefulset)
     folder.make()
+    if private := _setting(statefulset, "PRIVATE", ""):
+        write_json(folder.settings_file, fenced({"PRIVATE": private}))
     store["made"] = f"{pods.namespace}/{pods.store}, {time.strftime('%Y-%m-%d %H:%M:%S')}"
     write_json(folder.store_file, store | decimals_record(configured))
     recorded: list[int] = []

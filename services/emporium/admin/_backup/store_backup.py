@@ -46,6 +46,7 @@ from emporium.contracts.roles import GROUPS
 from emporium.editions import EditionError, find_edition
 from emporium.ledger.sales import keys_of_rows
 from emporium.local import modes
+from emporium.local._private_format import fenced
 from emporium.local.errors import LocalError
 from emporium.local.folder import FORCED_ROLE, StoreFolder, read_json, read_store, write_json
 from emporium.local.launcher import Launcher
@@ -271,7 +272,7 @@ def _settings(folder: StoreFolder) -> dict[str, str]:
 def portable_settings(folder: StoreFolder) -> dict[str, str]:
     """Without the archive's target, to which a copy that is restored for a drill must not write,
     and without this machine's files and ports."""
-    return _portable(_settings(folder))
+    return fenced(_portable(_settings(folder)))
 
 
 def _portable(settings: dict[str, str]) -> dict[str, str]:
@@ -544,7 +545,7 @@ def restore(
         done = _replace_groups(folder, backup, progress)
         write_json(folder.store_file, {**store, "made": f"the backup of {backup.made}"})
         if settings:
-            write_json(folder.settings_file, settings)
+            write_json(folder.settings_file, fenced(settings))
         record_formed(folder)
         folder.restoring_file.unlink()
         sync_folder(folder.root)
