@@ -39,6 +39,7 @@ from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_store
 from emporium.ops.errors import DataFolderInUse
 from emporium.ops.files import sync_folder
+from emporium.ops.telemetry._audit_log import AuditLog
 
 ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 ANSWER_S: Final = 60.0
@@ -187,6 +188,7 @@ def make_backup(pods: Source, folder: Path, say: Callable[[str], object]) -> Pat
         raise LocalError(f"{folder}: {error.strerror}") from None
     except DataFolderInUse as error:
         raise LocalError(str(error)) from None
+    AuditLog("backup", 0, "").write("backed_up", [{"to": made.name}])
     size = made.stat().st_size
     say(f"{made.name}: {found.orders('order')} orders, {size:,} bytes, verified")
     return made

@@ -15,11 +15,14 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
+from emporium.admin._inspect.standalone import StandaloneFolder
+from emporium.cli._stored_data import data_of
 from emporium.cli.console import Console
 from emporium.cli.options import folder_of, store_in
 from emporium.contracts.text import in_a_line
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import StoreFolder
+from emporium.ops._paths import exists
 from emporium.ops.telemetry import _audit_log
 
 if TYPE_CHECKING:
@@ -29,10 +32,23 @@ _FOLLOW_S: Final = 0.2
 
 
 def record(folder: StoreFolder, message: str, **fields: object) -> None:
-    """Add the line of a command that has worked on the files of this user's store."""
-    if os.access(folder.output, os.W_OK) and folder.output.stat().st_uid == os.geteuid():
-        user = os.environ.get("SUDO_USER") or os.environ.get("USER") or os.geteuid()
-        _audit_log.AuditLog("cli", 0, str(folder.output)).write(message, [{"user": user, **fields}])
+    """Add the line of a command that has worked on a store's files. It goes to standard error if
+    they belong to another user, whose processes could not write beside it."""
+    if not (isinstance(folder, StandaloneFolder) or exists(folder.output)):
+        return  # a copy that has never run
+    output = next(filter(_is_own, _outputs(folder)), "")
+    if not (output or exists(folder.output)) and _is_own(folder.root):
+        output = folder.output
+    user = os.environ.get("SUDO_USER") or os.environ.get("USER") or os.geteuid()
+    _audit_log.AuditLog("cli", 0, str(output)).write(message, [{"user": user, **fields}])
+
+
+def _outputs(folder: StoreFolder) -> list[Path]:
+    return [*(folder.outputs() if isinstance(folder, StandaloneFolder) else ()), folder.output]
+
+
+def _is_own(directory: Path) -> bool:
+    return os.access(directory, os.W_OK) and directory.stat().st_uid == os.geteuid()
 
 
 def show(arguments: argparse.Namespace, release: Pods | None, console: Console) -> int:
@@ -46,9 +62,14 @@ def show(arguments: argparse.Namespace, release: Pods | None, console: Console) 
             _print(list(Path(directory).iterdir()), arguments.lines, console)
         return 0 if complete else 1
     if not (folder := folder_of(arguments)).token():
-        store_in(folder)
+        folder = data_of(arguments)
+        if not isinstance(folder, StandaloneFolder):
+            store_in(folder)
     # A process that cannot write its audit file falls back to its log.
-    places = (folder.output / _audit_log.DIRECTORY, folder.root / "logs")
+    places = (
+        *(each.resolve() / _audit_log.DIRECTORY for each in _outputs(folder)),
+        folder.root / "logs",
+    )
 
     def files() -> list[Path]:
         found = {path for at in places for name in names for path in at.glob(f"{name}.log*")}
@@ -100,11 +121,14 @@ def _read(path: Path, start: int, end: int) -> Iterator[str]:
 def _download(release: Pods, directory: Path) -> bool:
     """Save the logs that Kubernetes still has, and say how far back they reach."""
     notes, beginnings = Console(sys.stderr), []
-    pods = json.loads(release.run("get", "pods", "-l", release.selector(), "-o", "json"))["items"]
-    complete = bool(pods)
+    selector = release.selector("backup")
+    pods = json.loads(release.run("get", "pods", "-l", selector, "-o", "json"))["items"]
+    complete = True
     for pod in pods:
         name, statuses = pod["metadata"]["name"], pod["status"].get("containerStatuses", ())
         role = pod["metadata"]["labels"]["app.kubernetes.io/component"]
+        if role == "backup" and pod["status"].get("phase") != "Succeeded":
+            continue
         own: dict[str, Any] = next((each for each in statuses if each["name"] == role), {})
         restarted = own.get("restartCount") and "waiting" not in own["state"]
         for flags in ([], ["--previous"]) if restarted else ([],):
@@ -115,9 +139,9 @@ def _download(release: Pods, directory: Path) -> bool:
                     notes.line(f"Not included: {error}")
                     complete = False
                 file.seek(0)
-                if not flags:
+                if not flags and role != "backup":
                     times = (line.split()[0][5:] for line in file if line.startswith(b"time="))
                     beginnings.append(next(times, b"").decode())
     since = max(beginnings, default="") or "now"
     notes.line(f"Lines of deleted pods, and lines before {since}, may be only in your log system.")
-    return complete
+    return complete and bool(beginnings)

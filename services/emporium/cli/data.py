@@ -238,7 +238,7 @@ def export_store(arguments: argparse.Namespace, console: Console) -> int:
         folder, names, _edition(edition), target, console.progress, like=like, decimals=decimals
     )
     for number, line in enumerate(lines):
-        if number == 0 and not isinstance(folder, StandaloneFolder):  # a later file may fail
+        if number == 0:  # a later file may fail
             _audit.record(folder, "exported", to=arguments.folder)
         console.line(line)
     return 0

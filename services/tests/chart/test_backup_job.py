@@ -69,6 +69,12 @@ def test_a_backup_holds_every_order_and_leaves_nothing_else(tmp_path: Path) -> N
     assert any("order-1: NOT pulled" in line for line in lines)
 
 
+def test_a_backup_is_audited(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """The line goes to the pod's log, like those of the store."""
+    made = make_backup(Volumes(tmp_path / "made"), tmp_path, print)
+    assert f"logger=audit message=backed_up to={made.name}" in capsys.readouterr().err
+
+
 def test_what_a_killed_pod_left_goes_with_the_next_backup(tmp_path: Path) -> None:
     """It may be most of the volume. What another backup uses stays."""
     folder = tmp_path / "backups"

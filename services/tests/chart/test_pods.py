@@ -53,6 +53,11 @@ match words[2:]:
     case ["get", "pvc", name, "--ignore-not-found", "-o", "name"]:
         if (root / "claims" / name).exists():
             print("persistentvolumeclaim/" + name)
+    case ["get", "pods", "-l", selector, "-o", "json"]:
+        pods = json.loads((root / "pods").read_text())
+        print(json.dumps({{"items": [pod for role, pod in pods if role in selector]}}))
+    case ["logs", name, "-c", _]:
+        print((root / name).read_text())
     case ["create", "-f", "-"]:
         pod = json.load(sys.stdin)
         (root / pod["metadata"]["name"]).write_text(json.dumps(pod))
@@ -448,3 +453,28 @@ def test_volumes_decide_the_price_decimals(root: Path, tmp_path: Path, run: Run)
     assert json.loads((tmp_path / "yen/store.json").read_text())["price_decimals"] == 0
     run(*pods("place", tmp_path / "restored", ACCEPT))
     assert {stored_decimals(volume) for volume in volumes} == {None}
+
+
+def test_a_backup_of_a_private_release_stays_private(root: Path, tmp_path: Path, run: Run) -> None:
+    """`up` may serve it in a drill."""
+    variable = '{"name": "EMPORIUM_PRIVATE", "value": "true"}, '
+    for path in root.glob("*.json"):
+        path.write_text(path.read_text().replace('"env": [', f'"env": [{variable}'))
+    run(*pods("pull", tmp_path / "pulled"))
+    run("backup", tmp_path / "file", "--data", tmp_path / "pulled")
+    run("restore", tmp_path / "file", "--data", tmp_path / "restored")
+    assert json.loads((tmp_path / "restored/settings.json").read_text())["PRIVATE"] == "true"
+
+
+def test_the_audit_log_includes_finished_backups(root: Path, run: Run) -> None:
+    """A waiting backup has no log, and a recent backup does not shorten the period covered."""
+    found = []
+    for role, phase in (("frontend", "Running"), ("backup", "Succeeded"), ("backup", "Pending")):
+        metadata = {"name": phase, "labels": {"app.kubernetes.io/component": role}}
+        found.append((role, {"metadata": metadata, "status": {"phase": phase}}))
+    (root / "pods").write_text(json.dumps(found))
+    line = "time=2026 level=info role=backup id=0 trace_id=- logger=audit message=backed_up"
+    (root / "Succeeded").write_text(line)
+    (root / "Running").write_text("time=2025 level=info")
+    output = run("logs", "--audit", "--namespace", "shop", "--store", "bookstore-emporium")
+    assert all(each in output for each in (line, "before 2025", "exit 0")), output

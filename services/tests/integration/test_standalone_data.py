@@ -1,5 +1,7 @@
 """The offline commands on the data directories of replicas that were started by hand."""
 
+import json
+import re
 import shutil
 from pathlib import Path
 
@@ -40,6 +42,16 @@ def test_a_backup_finds_the_same_replicas(words):
     assert main(["backup", "file", *words]) == 0
     assert main(["restore", "file", "--data", "restored"]) == 0
     assert state_at_start(Path("restored/replicas/order-2"), "order").orders.orders == 3
+
+
+@pytest.mark.parametrize("output", ["", "elsewhere"])
+def test_backups_and_exports_are_audited(data, output, capsys):
+    """The lines join those of the replicas, if these have an output directory."""
+    Path(output).mkdir(exist_ok=True)
+    (data / "third/service.json").write_text(json.dumps({"output": output}))
+    assert main(["backup", "file"]) == main(["export", "out"]) == main(["logs", "--audit"]) == 0
+    assert re.findall(r"message=(\w+)", capsys.readouterr().out) == ["backed_up", "exported"]
+    assert Path(output or "data/output", "audit/cli-0.log").exists()
 
 
 def test_force_new_replaces_both_groups_in_place(data):

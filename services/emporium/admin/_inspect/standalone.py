@@ -142,6 +142,11 @@ class StandaloneFolder(StoreFolder):
         """Whether every replica has a process."""
         return all(map(_in_use, self.directories.values()))
 
+    def outputs(self) -> list[Path]:
+        """The output directories that the replicas were last started with."""
+        recorded = {_record(data).output for data in self.directories.values()}
+        return sorted(map(Path, recorded - {""}))
+
     def csv_file(self, name: str, file: str) -> Path:
         """The CSV file that a replica writes."""
         data = self.replica(name)
