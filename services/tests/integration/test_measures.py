@@ -30,6 +30,8 @@ from emporium.lab.bench import (
     systems_under_test,
     throughput,
     viewers,
+    wrk,
+    wrk_workloads,
 )
 from emporium.lab.bench.throughput import Effort
 from emporium.lab.workload import generator
@@ -213,6 +215,18 @@ def test_bench_measures_many_connections(monkeypatch):
     found = {each.name: each.value for each in _connections.measure(print, quick=True)}
     ratio = found["16 connections: throughput"] / found["4 connections: throughput"]
     assert found["16 connections: relative throughput"] == pytest.approx(ratio)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not shutil.which("wrk"), reason="requires wrk")
+def test_the_hold_workload_writes_no_audit_lines():
+    """A backend's confirmations do not either."""
+    with systems_under_test.store(1, "frontend", items=wrk_workloads.ITEMS_FILE) as store:
+        address = systems_under_test.frontends_of(store)[0]
+        token = store.folder.sell_token_file.read_text().strip()
+        result = wrk.run(address, wrk_workloads.HOLD_AND_CONFIRM, 2, 2, token=token)
+        assert result.completed and not result.failed
+        assert "/confirm" not in (store.folder.output / "audit/frontend-0.log").read_text()
 
 
 def test_bench_measures_the_gap_that_a_kill_leaves() -> None:

@@ -36,6 +36,7 @@ from emporium.lab.cluster.local import LocalCluster
 from emporium.local.errors import LocalError
 from emporium.local.layout import HOST
 from emporium.local.ports import free_base
+from emporium.ops.config._token_files import token_to_send
 
 SCENARIOS = (
     Scenario("order", wrk_workloads.ORDER, 1, 0.5),
@@ -59,6 +60,7 @@ class System:
 
     address: str
     pids: Callable[[], dict[str, int]]
+    token: str = ""
 
 
 def run(effort: Effort, progress: Progress) -> Iterator[Comparison]:
@@ -73,7 +75,8 @@ def run(effort: Effort, progress: Progress) -> Iterator[Comparison]:
             )
             cluster = stack.enter_context(store)
             address = systems_under_test.frontends_of(cluster)[0]
-            systems[mode] = System(address, partial(_store_pids, cluster))
+            token = token_to_send(cluster.folder.sell_token_file)
+            systems[mode] = System(address, partial(_store_pids, cluster), token)
         for number, scenario in enumerate(SCENARIOS, 1):
             progress(f"Scenario {number} of {len(SCENARIOS)}: {scenario.name}/{scenario.clients}")
             turns = {
@@ -88,7 +91,7 @@ def run(effort: Effort, progress: Progress) -> Iterator[Comparison]:
 def _measure(system: System, scenario: Scenario, seconds: int) -> Round:
     pids = system.pids()
     before = {role: cpu_time.tree_ms(pid) for role, pid in pids.items()}
-    load = wrk.run(system.address, scenario.workload, scenario.clients, seconds)
+    load = wrk.run(system.address, scenario.workload, scenario.clients, seconds, token=system.token)
     used = {role: cpu_time.tree_ms(pid) - before[role] for role, pid in pids.items()}
     drain(system.address)
     return Round(load, used, leader_changed=system.pids() != pids)
@@ -136,4 +139,4 @@ def _baseline(bin_dir: Path) -> Iterator[System]:
         rivals.wait_until_serving(port)
         pids = {"app": app, "primary": nodes.pid("primary")}
         pids |= {f"standby {n}": nodes.pid(name) for n, name in enumerate(rivals.STANDBYS, 1)}
-        yield System(f"{HOST}:{port}", lambda: pids)
+        yield System(f"{HOST}:{port}", lambda: pids, secrets.token_hex())

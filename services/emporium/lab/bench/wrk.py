@@ -73,7 +73,13 @@ def require() -> None:
 
 
 def run(
-    address: str, workload: Workload, clients: int, seconds: int, scheme: str = "http"
+    address: str,
+    workload: Workload,
+    clients: int,
+    seconds: int,
+    scheme: str = "http",
+    *,
+    token: str = "",
 ) -> WrkResult:
     """Load `address` from one thread with `clients` connections. Raises LocalError."""
     # Keys ascend within and across runs, which is the best case for a B-tree index.
@@ -81,6 +87,7 @@ def run(
     options = ("-t1", f"-c{clients}", f"-d{seconds}s", f"--timeout={TIMEOUT_S}s")
     url = f"{scheme}://{address}{workload.path}"
     with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=".lua") as script:
+        script.write(f"local bearer = {json.dumps(f'Bearer {token}') if token else 'nil'}\n")
         script.write(_PRELUDE + workload.script)
         script.flush()
         try:

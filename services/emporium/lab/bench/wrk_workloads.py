@@ -1,6 +1,6 @@
 """The requests that wrk sends, as Lua scripts, and the items that they order.
 
-`wrk.run` defines `next_key()` for the scripts. All systems receive the same requests.
+`wrk.run` defines `next_key()` and `bearer` for the scripts. All systems receive the same requests.
 """
 
 from __future__ import annotations
@@ -32,8 +32,9 @@ local function next_item()
   return position + 1
 end
 
-local function post(path, key, body)
+local function post(path, key, body, authorization)
   local headers = {{["Content-Type"] = "application/json", ["Idempotency-Key"] = key}}
+  headers.Authorization = authorization
   return wrk.format("POST", path, headers, body)
 end
 
@@ -60,7 +61,8 @@ function request()
 end
 """
 
-# wrk has no state per connection, so the next free connection confirms each hold.
+# wrk has no state per connection, so the next free connection confirms each hold. Like a backend,
+# it sends the sell token: a confirmation by key alone would write an audit line.
 _HOLD = """
 local confirmations = {}
 completed = 0
@@ -74,7 +76,7 @@ end
 function response(status, headers, body)
   if status == 201 then
     local path = "/v1/orders/" .. body:match('"number": ?(%d+)') .. "/confirm"
-    table.insert(confirmations, post(path, body:match('"request_id": ?"([^"]+)"'), "{}"))
+    table.insert(confirmations, post(path, body:match('"request_id": ?"([^"]+)"'), "{}", bearer))
   elseif status == 200 and body:match('"state": ?"confirmed"') then
     completed = completed + 1
   end
