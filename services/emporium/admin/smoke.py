@@ -14,7 +14,6 @@ import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
-from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import quote
 
@@ -198,14 +197,11 @@ def outside_in(found: settings.CommonSettings) -> IsOutside:
 
 
 def getter(base: str, token: str = "") -> Get:
-    """A function that reads JSON from one frontend, given by its base URL. It sends the token
-    only if the frontend asks for it."""
+    """A function that reads JSON from one frontend, given by its base URL."""
+    headers = {"Authorization": f"Bearer {token}"} if token else {}
 
     def get(path: str) -> Any:
-        answer = direct_request("GET", f"{base}{path}", timeout=ANSWER_S)
-        if token and answer.status_code == HTTPStatus.UNAUTHORIZED:
-            headers = {"Authorization": f"Bearer {token}"}
-            answer = direct_request("GET", f"{base}{path}", timeout=ANSWER_S, headers=headers)
+        answer = direct_request("GET", f"{base}{path}", timeout=ANSWER_S, headers=headers)
         answer.raise_for_status()
         return answer.json()
 
