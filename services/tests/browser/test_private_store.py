@@ -24,6 +24,7 @@ def test_both_pages_work_after_a_sign_in(browser: Browser, tmp_path: Path) -> No
             page.wait_for_selector(":text('surprise'):visible")
             page.reload()
             page.wait_for_selector(":text('surprise'):visible")
+            assert page.locator("a[href='v1/items']").is_hidden()
             page.locator("#sign-out").click()
             reaches(page, "#link", "locked")
             assert "surprise" not in page.inner_text("body")

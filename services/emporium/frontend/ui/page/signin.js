@@ -2,8 +2,8 @@
 
 import { hasScope, isLocked, signIn } from "./access.js";
 import { askFirst } from "./confirm.js";
-import { make, report } from "./dom.js";
-import { on } from "./model.js";
+import { byId, make, report } from "./dom.js";
+import { model, on } from "./model.js";
 
 const UNENCRYPTED =
   `This page uses plain HTTP, so anyone on the network between you and ${location.hostname} ` +
@@ -47,6 +47,7 @@ export function startGate() {
   const form = tokenForm("read", "This store is private. Enter your token.");
   const gate = make("div", { class: "card gate", role: "main" }, make("h2", {}, "Sign in"), form);
   on("access", () => {
+    byId("public-links").hidden = model.private; // a link cannot send the token
     if (!isLocked()) gate.remove();
     else if (!gate.isConnected) {
       document.querySelector("dialog")?.close();
