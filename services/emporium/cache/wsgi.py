@@ -10,7 +10,7 @@ from emporium.cache.app import CacheDependencies, create_app
 from emporium.cache.service import CacheService
 from emporium.contracts.edition import Edition
 from emporium.http._process.health import Health, HealthServer
-from emporium.http._web import web
+from emporium.http._web import audit, web
 from emporium.leases.client import CacheClient
 from emporium.leases.holder import LeaseHolder
 from emporium.net import outgoing
@@ -52,6 +52,7 @@ def build(settings: CacheSettings, edition: Edition) -> Flask:
     cache_client.start()
     connections.start()
     limits = web.limits_of(settings)
+    audit.start(limits, settings)
     return create_app(CacheDependencies(service, cache_client, limits, metrics), edition)
 
 

@@ -36,7 +36,7 @@ from emporium.frontend.routing.traced_client import TracedClusterClient
 from emporium.frontend.routing.view import ClusterView
 from emporium.http._overload.request_queue import Line, RequestPermits
 from emporium.http._process.health import Health, HealthServer
-from emporium.http._web import web
+from emporium.http._web import audit, web
 from emporium.http._web.feeds import Feed
 from emporium.http._web.loop_routes import ON_LOOP_START
 from emporium.leases.client import CacheClient
@@ -105,8 +105,10 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         supervisor = SupervisorClient(address, token, faults, observer.observe, observer.show_steps)
         supervisor.ticker.start()
         PROCESS.on_stop(supervisor.ticker.stop)
+    limits = web.limits_of(settings)
+    audit.start(limits, settings)
     dependencies = FrontendDependencies(
-        limits=web.limits_of(settings),
+        limits=limits,
         edition=edition,
         modes=settings.modes,
         cluster=cluster,

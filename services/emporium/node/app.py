@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from flask import Flask
 
 from emporium.contracts.edition import Edition
-from emporium.http._web import replica_routes, web
+from emporium.http._web import audit, replica_routes, web
 from emporium.http._web.application import make_app
 from emporium.http._web.edition_routes import add_edition
 from emporium.http._web.replica_routes import Replica
@@ -29,6 +29,7 @@ class ReplicaDependencies:
 def dependencies_of(settings: ReplicaSettings, replica: ReplicaHandle) -> ReplicaDependencies:
     """Those of a running replica."""
     limits = web.limits_of(settings)
+    audit.start(limits, settings)
     timeout_ms = float(settings.request_timeout_ms + settings.store_delay_ms)
     return ReplicaDependencies(settings.role, replica, limits, timeout_ms, replica.metrics)
 

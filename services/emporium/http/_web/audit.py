@@ -11,14 +11,17 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
-from emporium.http._web import access, audit_fields
+from emporium.http._web import access, audit_fields, shared_tokens
 from emporium.http._web.current import current_request
 from emporium.http._web.limits import Limits
 from emporium.http._web.request_spans import ROUTE
 from emporium.ops import errors
-from emporium.ops.config._named_tokens import ANONYMOUS, Holder
+from emporium.ops.config._named_tokens import ANONYMOUS, ROLES, Holder
+from emporium.ops.config.settings import CommonSettings
+from emporium.ops.lifecycle import PROCESS
 from emporium.ops.telemetry._audit_log import FINISHED, STARTED, AuditLog
 from emporium.ops.telemetry._key_digests import key_digest
+from emporium.ops.ticker import Ticker
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIEnvironment
@@ -40,6 +43,15 @@ class _Write:
     log: AuditLog
     lines: list[dict[str, object]]
     result: dict[str, object] = field(default_factory=dict)
+
+
+def start(limits: Limits, settings: CommonSettings) -> None:
+    """Write the sums until the process stops. A frontend also records changed shared tokens."""
+    if log := limits.audit:
+        Ticker("audit", log.flush).start()
+        PROCESS.on_stop(log.flush)
+        if settings.role == "frontend":
+            shared_tokens.record(log, {role: getattr(settings, f"{role}_tokens") for role in ROLES})
 
 
 def begin_write(limits: Limits, *, cancels: bool = False) -> None:

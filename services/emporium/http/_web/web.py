@@ -29,16 +29,13 @@ from emporium.contracts.edition import SHOP
 from emporium.contracts.text import RULE, is_text
 from emporium.http._overload import request_queue
 from emporium.http._overload.rates import ADDRESS, PurchaseRate
-from emporium.http._web import access, audit, cross_site, documents, shared_tokens
+from emporium.http._web import access, audit, cross_site, documents
 from emporium.http._web.current import current_request, header
 from emporium.http._web.limits import Limits as Limits  # noqa: PLC0414 (a public name of this module)
 from emporium.http._web.named_tokens import NamedTokens
 from emporium.ops import errors
-from emporium.ops.config._named_tokens import ROLES
 from emporium.ops.config.settings import CommonSettings
-from emporium.ops.lifecycle import PROCESS
 from emporium.ops.telemetry._audit_log import AuditLog
-from emporium.ops.ticker import Ticker
 
 LONGEST_QUERY: Final = 3_072
 """Bytes: 200 characters of a topic are up to 2,400, as `%F0%9F%98%80` for each."""
@@ -62,13 +59,8 @@ class Counted(Protocol):
 
 
 def limits_of(settings: CommonSettings) -> Limits:
-    """The limits in the settings. Starts the audit log, and follows the file of named tokens."""
+    """The limits in the settings. Starts to follow the file of named tokens."""
     audit_log, named = AuditLog(settings.role, settings.replica, settings.output_dir), None
-    Ticker("audit", audit_log.flush).start()
-    PROCESS.on_stop(audit_log.flush)
-    if settings.role == "frontend":
-        shared = {role: getattr(settings, f"{role}_tokens") for role in ROLES}
-        shared_tokens.record(audit_log, shared)
     if settings.tokens_file:
         named = NamedTokens(
             settings.tokens_file, audit_log if settings.role == "frontend" else None

@@ -138,3 +138,9 @@ def test_a_backend_is_rate_limited_only_by_key(folder, rank, absent):
     order_twice("address")
     with pytest.raises(TooMany):
         order_twice("key")
+
+
+def test_reading_the_limits_writes_no_audit_line(folder, capsys):
+    """Only a process that starts reports its tokens."""
+    web.limits_of(settings_of(folder))
+    assert not capsys.readouterr().err
