@@ -1,4 +1,4 @@
-"""The manual's commands for Compose run a store, which sells while replicas are killed.
+"""The manual's commands for Compose run a private store, which sells while replicas are killed.
 
 Compose drives Docker where it answers, else Podman. With Podman, Compose builds each image on top
 of its counterpart in the archive of `make images`, which needs no registry.
@@ -15,10 +15,10 @@ import subprocess
 import tempfile
 from collections.abc import Callable, Iterator
 from functools import partial
+from http import HTTPStatus
 from pathlib import Path
 
 import pytest
-import requests
 
 import emporium
 from emporium.client.addresses import direct_request
@@ -87,6 +87,7 @@ def compose(folder: Path) -> Iterator[Compose]:
 
 def _store(environment: dict[str, str], *options: str) -> Iterator[Compose]:
     command = ("docker-compose", "--project-name", "emporium-test", "--file", FILE, *options)
+    environment = environment | {"EMPORIUM_PRIVATE": "true"}
 
     def composed(*arguments: str) -> bytes:
         return run([*command, *arguments], COMMAND_S, env=environment)
@@ -129,9 +130,14 @@ def test_a_store_in_containers_sells_while_its_primaries_are_killed(compose: Com
     if shutil.which("micromamba") and "BASE_IMAGE" not in os.environ:  # otherwise Debian's may run
         assert python.startswith(f"Python {interpreter.VERSION}.")
     bought = 0
-    with emporium.Client(SHOPS[0]) as one, emporium.Client(SHOPS[1]) as other:
+    token = compose(*show_token).decode()
+    assert len(token) == TOKEN_BYTES
+    one, other = (emporium.Client(each, token=token) for each in SHOPS)
+    with one, other:
         for shop in (one, other):
             eventually(partial(answers, shop), "a frontend answers", START_S)
+        anonymous = direct_request("GET", f"{SHOPS[0]}/v1/items", timeout=5)
+        assert anonymous.status_code == HTTPStatus.UNAUTHORIZED
         for command in (kill, ["kill", "order-0"]):
             compose(*command)
             for shop in (one, other):
@@ -141,12 +147,11 @@ def test_a_store_in_containers_sells_while_its_primaries_are_killed(compose: Com
 
         def good() -> bool:
             try:
-                audit = direct_request("GET", f"{SHOPS[1]}/v1/audit", timeout=5).json()
-            except requests.RequestException:
+                audit = other.get("/v1/audit")
+            except emporium.StoreError:
                 return False
             sold = [each["bought"] for each in audit.get("items", ()) if each["item"] == "4"]
             return bool(audit.get("good")) and sold == [bought]
 
         eventually(good, "all replicas are equal and have every purchase", START_S)
-    assert len(compose(*show_token)) == TOKEN_BYTES
     compose(*down)

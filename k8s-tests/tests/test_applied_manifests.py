@@ -15,6 +15,7 @@ from emporium_e2e.workload import CHART, READY_S, RELEASE, STORE, Shop
 from emporium_tools.releases import checkout
 
 PODS = {"frontend": 1, "cache": 0, "catalog": 1, "order": 1}
+PRIVATE = "--set=private=true"  # so the sync Jobs need their token
 OPTIONS = (
     "--skip-tests",
     f"--values={CHART / 'ci' / 'minimal-values.yaml'}",
@@ -49,11 +50,11 @@ def buy(shop: Shop, key: int) -> None:
 def test_the_secret_survives_repeated_applies(empty: Shop, steps: Steps) -> None:
     """A restarted pod would otherwise read a secret that its peers do not accept."""
     with steps.step("apply the rendered chart repeatedly"), empty.evidence_of_failure():
-        secret = apply(empty)
+        secret = apply(empty, PRIVATE)
         buy(empty, 1)
-        assert apply(empty) == secret
+        assert apply(empty, PRIVATE) == secret
         empty.kubectl.text("delete", "jobs", "--all")  # Argo CD reruns hooks at every sync
-        assert apply(empty) == secret
+        assert apply(empty, PRIVATE) == secret
         empty.kubectl.text("delete", "pod", f"{STORE}-order-0")
         buy(empty, 2)
         assert len(empty.orders()) == 2

@@ -35,11 +35,11 @@ Sale = tuple[float, Order]
 
 
 def install(shop: Shop, bucket: Bucket) -> None:
-    """A shop with an archive and backups, and no more pods than the test needs."""
+    """A private shop with an archive and backups, and no more pods than the test needs."""
     name = bucket.server.bucket
     shop.install(
         *("--set=edition=shop,frontend.replicas=1,cache.mode=frontend", "--set-literal=items="),
-        f"--set=archive.url=s3://{name}/archive,restore.ifExists=true",
+        f"--set=archive.url=s3://{name}/archive,restore.ifExists=true,private=true",
         f"--set=backup.enabled=true,backup.s3.bucket={name},backup.s3.prefix=backups/",
         *bucket.grant(shop.kubectl),
     )
@@ -167,6 +167,7 @@ def test_orders_survive_the_loss_of_the_namespace(
             expect_restored(connect, sold)
             expect_archived_sale(connect, bucket)
             wait_for_backups(empty, bucket, 2)
+            assert "message=backed_up" in empty.operate("logs", "--audit")
             assert "verified at" in empty.smoke()
             assert history.items() <= bucket.objects("archive/").items()
         with (
