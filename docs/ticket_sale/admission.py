@@ -20,7 +20,7 @@ from flask import session as cookie
 from flask.typing import ResponseReturnValue
 
 from billing import PAGE_PREFIX
-from common import HOLD_SECONDS, SHOP_URL, key_for, store
+from common import HOLD_SECONDS, SHOP_URL, key_for, store, store_id
 
 IS_LOCAL = urlsplit(SHOP_URL).hostname in {"localhost", "127.0.0.1", "::1"}
 HOLDS_FILE = os.environ.get("HOLDS_FILE") or f"{gettempdir()}/holds-{key_for('holds')[:16]}.db"
@@ -38,10 +38,13 @@ TAKE = """INSERT INTO slots SELECT NULL, :address, :buyer, :done WHERE :most >
 
 def customer() -> str:
     """The buyer's id, or "" for a new visitor. With a login, use PAGE_PREFIX and an opaque id."""
+    if "store" in cookie and cookie["store"] != store_id():
+        cookie.clear()  # Stripe may remember this buyer's keys from the other store
     seeds = [name for name in request.cookies if name.startswith("new-buyer-")]
     if seeds and "customer" not in cookie:
         cookie.permanent = True
-        cookie["customer"] = PAGE_PREFIX + key_for(seeds[0])[:32]
+        cookie["customer"] = PAGE_PREFIX + key_for(seeds[0] + store_id())[:32]
+        cookie["store"] = store_id()
     return cookie.get("customer", "")
 
 

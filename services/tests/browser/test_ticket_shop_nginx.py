@@ -117,6 +117,7 @@ def test_concurrent_buyers_of_one_address_get_ten_holds(shop):
         ("2001:db8:a::{}", 429),
         ("2001:db8:0:{}::1", 200),
         ("10.0.0.1", 200),
+        ("127.0.0.1", 200),
     ],
 )
 def test_requests_are_limited_by_address(shop, pattern, status):
