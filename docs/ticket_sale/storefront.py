@@ -35,6 +35,7 @@ from carts import Cart
 from common import SHOP_URL, money, store, timestamp
 from offers import MAX_QUANTITY, Offers
 
+MAX_PRICE = 100_000_000  # the store's limit
 STALE = "Your orders have changed since you opened the page. Check them before you continue."
 RETURNING = "You have ordered before. To buy more tickets, check out again below."
 CROWDED = "Your network has too many unpaid orders. Try again when one is paid or released."
@@ -186,6 +187,8 @@ def place(cart: Cart, quantities: dict[str, int]) -> str:
         Line(item, units, request.form.get(f"_price_{item}", type=int))
         for item, units in quantities.items()
     ]
+    if any(not 0 <= (line.price or 0) <= MAX_PRICE for line in lines):
+        return "The form had an invalid price. Please check out again."
     with nullcontext(enter_result=True) if cart.hold else hold_slot(cart.customer) as admitted:
         if not admitted:
             return CROWDED

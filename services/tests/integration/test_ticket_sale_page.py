@@ -3,7 +3,6 @@
 import copy
 import gzip
 import re
-import sys
 import threading
 import uuid
 from concurrent.futures import ThreadPoolExecutor
@@ -56,7 +55,7 @@ class Buyer:
         store.create_item(self.item, topic="tickets", price=100, stock=9, uses={self.hall: 1})
         self.app = shop.load("backend").app
         self.app.config["SERVER_NAME"] = shop.url.removeprefix("http://")
-        sys.modules["offers"].KEEP_SECONDS = 0
+        shop.enter_context(mock.patch("offers.KEEP_SECONDS", 0))
         self.browser = self.app.test_client()
         self.reload("/")
 
@@ -64,7 +63,7 @@ class Buyer:
         """Another browser with the same form."""
         other = copy.copy(self)
         other.browser = self.app.test_client()
-        other.browser.environ_base |= {"REMOTE_ADDR": address, **environ}
+        other.browser.environ_base.update(environ, REMOTE_ADDR=address)
         return other
 
     def reload(self, path="/orders"):
@@ -213,7 +212,9 @@ def test_a_hold_that_staff_reduce_keeps_its_page(buyer, shop, store):
 def test_a_buyer_pays_only_the_price_that_the_form_showed(buyer, store):
     """A held ticket type keeps its price."""
     store.change(buyer.item, price=777)
-    assert (buyer.submit(2), buyer.orders()) == (303, [])
+    for price in 100, -1, 10**30:
+        buyer.form[f"_price_{buyer.item}"] = price
+        assert (buyer.submit(2), buyer.orders()) == (303, [])
     buyer.reload()
     assert buyer.submit(2)["amount_total"] == 2 * 777
     store.change(buyer.item, price=555)
