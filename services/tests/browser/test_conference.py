@@ -39,7 +39,7 @@ def backend(store: RunningStore, tmp_path: Path) -> Iterator[TicketShop]:
     urls = [each.rstrip("/") for each in store.addresses]
     cluster = SimpleNamespace(frontends=lambda: urls, folder=StoreFolder(store.data))
     with TicketShop.replicated(cluster, tmp_path) as shop:
-        shop.start(TOPIC="")
+        shop.start()
         yield shop
 
 
@@ -58,7 +58,8 @@ def set_up(page: Any, store: RunningStore) -> None:
     for item, (title, price, stock) in TICKETS.items():
         window = {"sale_starts_at": "2040-03-01T10:00"}
         window |= {"sale_ends_at": "2040-04-01T00:00"} if item == "early" else {}
-        staff.add_item(page, "hall", item=item, title=title, price=price, stock=stock, **window)
+        fields = {"title": title, "topic": "tickets", "price": price, "stock": stock}
+        staff.add_item(page, "hall", item=item, **fields, **window)
     early = store.get("v1/items/early")
     assert (early["price"], early["uses"]) == (19900, {"hall": 1})
     assert early["sale_starts_at"] == "2040-03-01T09:00:00.000Z"

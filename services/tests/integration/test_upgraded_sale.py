@@ -66,13 +66,13 @@ def test_seats_sales_and_payments_agree(tmp_path, monkeypatch):
     with running(tmp_path) as (cluster, store), TicketShop.replicated(cluster, tmp_path) as shop:
         staff("upgrade", "finalize", "--wait", "60")
         staff("import", str(workbook))
-        shop.environment["TOPIC"] = ""
+        shop.environment["TOPIC"] = "shop"  # the default of an import
         shop.start(HOLD_SECONDS="1")
         for item in TYPES:
             assert shop.checkout("eager", item, **{item: 1}) == "not_on_sale"
             staff("edit-item", item, "--sale-starts-at", "")
             assert shop.checkout("greedy", item, **{item: 5}) == "customer_limit"
-        staff("add-item", "vip", "--price", "50", "--stock", "50")
+        staff("add-item", "vip", "--topic", "shop", "--price", "50", "--stock", "50")
         late = [shop.checkout_briefly(f"late{n}", vip=2) for n in range(4)]
         eventually(lambda: store.lookup("vip").held == 0, "the holds expire")
         shop.stop()
