@@ -25,6 +25,7 @@ from common import (
     store_id,
     timestamp,
 )
+from offers import Offers
 
 # The page's customers, references and keys start with this. The JSON checkout allows no colon.
 PAGE_PREFIX = "web:"
@@ -54,7 +55,7 @@ def session_parameters(order: Order, reference: str) -> dict:
             "price_data": {
                 "currency": CURRENCY,
                 "unit_amount": line.price,
-                "product_data": {"name": store.lookup(line.item).title.strip() or line.item},
+                "product_data": {"name": Offers.recent().title(line.item)},
             },
         }
         for line in order.lines

@@ -53,10 +53,10 @@ events: list[Json] = []
 processing: set[str] = set()  # ids of sessions with an undecided debit
 saved: dict[str, tuple[object, bytes, int]] = {}  # idempotency key: request, response, status
 admitted: deque[float] = deque()  # times of the last second's requests
-lock, waiting = threading.Lock(), threading.Lock()
-senders = ThreadPoolExecutor(8)
+lock = threading.Lock()
+senders = ThreadPoolExecutor(48)
 # The retry replaces a connection that the backend has just closed.
-http = urllib3.PoolManager(maxsize=16, timeout=60, retries=urllib3.Retry(1, allowed_methods=None))
+http = urllib3.PoolManager(maxsize=48, timeout=60, retries=urllib3.Retry(1, allowed_methods=None))
 app = Flask(__name__)
 template = app.jinja_env.from_string(PAGE)
 
@@ -249,13 +249,9 @@ def emit(kind: str, subject: Json) -> None:
 
 @app.after_request
 def send_webhook(response: Response) -> Response:
-    """Deliver the request's event. Only one request waits for its delivery, because the backend
-    calls the API, which needs a free thread."""
+    """Deliver the request's event. Like Stripe's payment page, wait up to 10 seconds for that."""
     if "event" in g:
-        delivery = senders.submit(deliver, g.event)
-        if waiting.acquire(blocking=False):
-            wait([delivery], timeout=5)
-            waiting.release()
+        wait([senders.submit(deliver, g.event)], timeout=10)
     return response
 
 

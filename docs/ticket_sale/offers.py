@@ -8,7 +8,7 @@ from emporium import StoreError
 from common import store, ticket_types
 
 MAX_QUANTITY = 10
-KEEP_SECONDS = 0.1
+KEEP_SECONDS = 0.5
 
 
 class Offers:
@@ -34,6 +34,10 @@ class Offers:
             return cls._latest
         finally:
             cls._lock.release()
+
+    def title(self, item: str) -> str:
+        """An item's name for buyers."""
+        return (self.items.get(item) or store.lookup(item)).title.strip() or item
 
     def limits(self, ticket: str) -> list[int]:
         """The customer limits of a ticket type and the items that it uses, in tickets."""

@@ -181,7 +181,7 @@ def objection(cart: Cart) -> str:
 
 def place(cart: Cart, quantities: dict[str, int]) -> str:
     """Hold the tickets at the prices that the buyer saw. Returns the rejection, or ""."""
-    while isinstance(store.purchase(cart.key(cookie.setdefault("attempt", 0))), Refused):
+    while "attempt" in cookie and isinstance(store.purchase(cart.key(cookie["attempt"])), Refused):
         cookie["attempt"] += 1  # the store remembers a rejection, so that key cannot order
     lines = [
         Line(item, units, request.form.get(f"_price_{item}", type=int))
@@ -192,7 +192,7 @@ def place(cart: Cart, quantities: dict[str, int]) -> str:
     with nullcontext(enter_result=True) if cart.hold else hold_slot(cart.customer) as admitted:
         if not admitted:
             return CROWDED
-        if not isinstance(outcome := cart.place(lines, cookie["attempt"]), Refused):
+        if not isinstance(outcome := cart.place(lines, cookie.setdefault("attempt", 0)), Refused):
             return ""
     is_held = outcome.item in cart.quantities
     advice = "Release your tickets to order at the new price." if is_held else "Please check it."
