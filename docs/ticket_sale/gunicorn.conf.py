@@ -1,11 +1,33 @@
 """Serves the shop to nginx: gunicorn --config gunicorn.conf.py."""
 
+import os
 from pathlib import Path
+
+from gunicorn.arbiter import Arbiter
+from gunicorn.workers.base import Worker
 
 wsgi_app = "backend:app"
 pythonpath = str(Path(__file__).parent)
-bind = "unix:/run/ticket-shop/gunicorn.sock"  # the shop trusts X-Forwarded-For only on a socket
+sockets = os.environ.get("RUNTIME_DIRECTORY", "/run/ticket-shop")
+# The shop trusts X-Forwarded-For only on a Unix socket.
+bind = [f"unix:{sockets}/shop.sock", f"unix:{sockets}/cart.sock"]
 preload_app = True  # a wrong setting stops the start
-workers = 2  # one for each core
-threads = 160  # the sum of max_conns in nginx.conf, because one worker may get every request
+workers = 2  # one for each core, and at least one for each socket
+threads = 160  # the sum of max_conns for shop.sock in nginx.conf
+cart_threads = 8  # each waits for one request to Stripe, which limits their rate too
 control_socket_disable = True  # it needs a home directory
+
+
+def pre_fork(server: Arbiter, worker: Worker) -> None:
+    """Give each socket its own workers, so that queued checkouts delay nothing else."""
+    if server.num_workers > 1:
+        # During a reload, the older workers are about to stop.
+        newest = sorted(server.WORKERS.values(), key=lambda each: -each.age)
+        served = [each.sockets[0] for each in newest[: server.num_workers - 1]]
+        worker.sockets = [min(server.LISTENERS, key=served.count)]
+
+
+def post_fork(server: Arbiter, worker: Worker) -> None:
+    """Admit checkouts no faster than the other workers can confirm them."""
+    if server.LISTENERS[0] not in worker.sockets:
+        worker.cfg.set("threads", cart_threads)

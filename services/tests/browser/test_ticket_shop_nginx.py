@@ -22,6 +22,7 @@ pytestmark = pytest.mark.skipif(
 
 BALANCER = "127.0.0.2"
 ADDRESSES = (f"127.1.{n // 250}.{n % 250 + 1}" for n in itertools.count())
+CART_THREADS = 8
 CART = {"regular": 1}
 
 
@@ -32,6 +33,7 @@ def shop(tmp_path_factory):
         ("# set_real_ip_from 10.0.0.0/8", f"set_real_ip_from {BALANCER}"),
         ("# real_ip_header", "real_ip_header"),
         ("gunzip on;", "gunzip on; add_header Cache-Status $upstream_cache_status;"),
+        ("max_conns=2000", f"max_conns={CART_THREADS}"),
         ("rate=5r/s", "rate=1r/m"),
     )
     with TemporaryStore() as store, TicketShop(store, tmp_path_factory.mktemp("shop")) as made:
@@ -56,7 +58,7 @@ def session_of(shop, response):
 
 @contextmanager
 def crowded(shop):
-    """Fill the buyers' share of the threads with checkouts that wait for Stripe."""
+    """Fill the shortened queue with checkouts that wait for Stripe."""
     stripe, waiting, over = shop.stripe.app.wsgi_app, set(), threading.Event()
 
     def stall(environ, start_response):
@@ -65,8 +67,14 @@ def crowded(shop):
             over.wait(60)
         return stripe(environ, start_response)
 
-    with mock.patch.object(shop.stripe.app, "wsgi_app", stall), ThreadPoolExecutor(48) as pool:
-        buyers = [pool.submit(visit, shop.url + "/cart", CART, next(ADDRESSES)) for _ in range(48)]
+    with (
+        mock.patch.object(shop.stripe.app, "wsgi_app", stall),
+        ThreadPoolExecutor(CART_THREADS) as pool,
+    ):
+        buyers = [
+            pool.submit(visit, shop.url + "/cart", CART, next(ADDRESSES))
+            for _ in range(CART_THREADS)
+        ]
         try:
             eventually(lambda: len(waiting) == len(buyers), "all buyers wait")
             yield
@@ -98,13 +106,13 @@ def test_everybody_shares_one_page(shop):
 
 @pytest.mark.acceptance
 def test_concurrent_buyers_of_one_address_get_ten_holds(shop):
-    """The workers share the count, and ignore the visitor's X-Forwarded-For."""
+    """The count is exact, and ignores the visitor's X-Forwarded-For."""
 
     def check_out(n):
         forged = {"X-Forwarded-For": f"192.0.2.{n}"}
         return session_of(shop, visit(shop.url + "/cart", CART, "127.0.0.3", headers=forged))
 
-    with ThreadPoolExecutor(16) as pool:
+    with ThreadPoolExecutor(CART_THREADS) as pool:
         assert sum(map(bool, pool.map(check_out, range(16)))) == 10
     assert session_of(shop, visit(shop.url + "/cart", CART))
 

@@ -24,8 +24,9 @@ HOST: Final = "127.0.0.1"
 POLL_S, START_S = 0.05, 120.0
 NGINX: Final = shutil.which("nginx") or shutil.which("/usr/sbin/nginx")
 GUNICORN: Final = (sys.executable, "-m", "gunicorn", "--log-level", "warning")
-# Debian's settings, with the connection limit that the guide sets.
+# Debian's settings, with the connection limits that the guide sets.
 MAIN: Final = """daemon off; pid pid; error_log error.log; worker_processes auto;
+worker_rlimit_nofile 20000;
 events { worker_connections 8192; }
 http {
     sendfile on; tcp_nopush on; gzip on; access_log access.log;
@@ -69,7 +70,7 @@ def shop_behind_nginx(
     Yields the process ids by name."""
     url = urlsplit(settings["SHOP_URL"])
     with tempfile.TemporaryDirectory(prefix="emporium-") as folder:
-        site, address = (example / "nginx.conf").read_text("utf-8"), f"{folder}/gunicorn.sock"
+        site, address = (example / "nginx.conf").read_text("utf-8"), f"{folder}/cart.sock"
         for old, new in (
             *edits,
             ("/var/lib/nginx", folder),
@@ -77,8 +78,8 @@ def shop_behind_nginx(
             ("shop.example", str(url.hostname)),
         ):
             site = site.replace(old, new)
-        options = "--config", str(example / "gunicorn.conf.py"), "--bind", f"unix:{address}"
-        settings = {"HOLDS_FILE": f"{folder}/holds", **settings}
+        options = "--config", str(example / "gunicorn.conf.py")
+        settings = {"RUNTIME_DIRECTORY": folder, "HOLDS_FILE": f"{folder}/holds", **settings}
         with (
             serving(address, *GUNICORN, *options, **settings) as backend,
             nginx(site, url.port or 80, Path(folder)) as proxy,
