@@ -20,7 +20,7 @@ from flask import session as cookie
 from flask.typing import ResponseReturnValue
 
 from billing import PAGE_PREFIX
-from common import HOLD_SECONDS, SHOP_URL, key_for, store, store_id
+from common import HOLD_SECONDS, SHOP_URL, key_for, store
 
 IS_LOCAL = urlsplit(SHOP_URL).hostname in {"localhost", "127.0.0.1", "::1"}
 HOLDS_FILE = os.environ.get("HOLDS_FILE") or f"{gettempdir()}/holds-{key_for('holds')[:16]}.db"
@@ -28,7 +28,7 @@ if not (setting := os.environ.get("HOLDS_PER_ADDRESS", "10")).isdecimal():
     sys.exit(f"HOLDS_PER_ADDRESS must be a positive integer, or 0 for no limit, not {setting!r}")
 HOLDS_PER_ADDRESS = int(setting)
 IN_FLIGHT_SECONDS = 60  # an order with an unknown outcome may still appear
-SCHEMA = """PRAGMA synchronous = OFF;
+SCHEMA = """PRAGMA synchronous = OFF; PRAGMA journal_mode = PERSIST;
     CREATE TABLE IF NOT EXISTS slots (id INTEGER PRIMARY KEY AUTOINCREMENT, address, buyer, done);
     CREATE INDEX IF NOT EXISTS by_address ON slots (address);
     CREATE INDEX IF NOT EXISTS by_time ON slots (done)"""
@@ -38,13 +38,10 @@ TAKE = """INSERT INTO slots SELECT NULL, :address, :buyer, :done WHERE :most >
 
 def customer() -> str:
     """The buyer's id, or "" for a new visitor. With a login, use PAGE_PREFIX and an opaque id."""
-    if "store" in cookie and cookie["store"] != store_id():
-        cookie.clear()  # Stripe may remember this buyer's keys from the other store
     seeds = [name for name in request.cookies if name.startswith("new-buyer-")]
     if seeds and "customer" not in cookie:
         cookie.permanent = True
-        cookie["customer"] = PAGE_PREFIX + key_for(seeds[0] + store_id())[:32]
-        cookie["store"] = store_id()
+        cookie["customer"] = PAGE_PREFIX + key_for(seeds[0])[:32]
     return cookie.get("customer", "")
 
 

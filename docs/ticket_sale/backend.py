@@ -1,6 +1,6 @@
 """A conference's ticket shop, with Emporium for the seats and Stripe Checkout for payment.
 
-The shop has no database. This file has the JSON checkout and the webhook.
+The shop stores no orders or payments itself. This file has the JSON checkout and the webhook.
 """
 
 import hmac
@@ -16,7 +16,7 @@ from emporium import Line, Refused, StoreError
 
 sys.path.insert(0, str(Path(__file__).parent))  # a WSGI server may start in another directory
 
-from billing import hold_key, is_ours, order_of, release, session_of, settle
+from billing import fulfil, hold_key, is_ours, order_of, release, session_of
 from common import (
     CHECKOUT_SECRET,
     HOLD_SECONDS,
@@ -102,7 +102,7 @@ def webhook() -> ResponseReturnValue:
         return {"error": "invalid signature"}, 400
     if event.type.startswith("checkout.session.") and is_ours(session := event.data.object):
         if session.payment_status == "paid":
-            _, difference = settle(session)
+            _, difference = fulfil(session)
             if difference:  # a retry would not resolve it
                 app.logger.error("%s: %s", session.id, difference)
         elif event.type in ABANDONED:

@@ -173,9 +173,11 @@ def confirm(session: Session) -> Order | None:
 
 
 def fulfil(session: Session) -> tuple[Order | None, str]:
-    """Like `settle`, but without a request to Stripe if the webhook has issued the tickets."""
-    order = order_of(session)
-    return (order, "") if order and order.state == "confirmed" else settle(session)
+    """Like `settle`, but without a request to Stripe if the tickets match the payment."""
+    order, matching = confirm(session), ("confirmed", session.amount_total, session.currency)
+    if order and (order.state, order.total, CURRENCY) == matching:
+        return order, ""
+    return settle(session)
 
 
 def refund_totals(refunds: list[stripe.Refund]) -> tuple[int, int]:
@@ -193,9 +195,6 @@ def settle(session: Session) -> tuple[Order | None, str]:
     paid = session.amount_total - refunded + failed
     if not order and paid:
         raise StoreError(f"no order matches {session.id}; check KEY_SECRET and recent restores")
-    if order and order.state == "confirmed" and order.total and not paid:
-        store.cancel(order.number, order.request_id).unwrap()
-        return settle(session)
     # The store forgets rejections, so without this check a refunded payment could get seats later.
     if refunded < session.amount_total and order.state == "expired" and not order.replaced_by:
         outcome = replace(order, order.lines, require_on_sale=True)

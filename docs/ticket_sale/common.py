@@ -7,7 +7,7 @@ import sys
 from datetime import datetime
 from functools import cache
 
-from emporium import Client, Order, ReadItem, Refused, StoreError, Unknown
+from emporium import Client, Order, Refused, StoreError, Unknown
 
 FRONTENDS = os.environ["FRONTENDS"].split(",")
 CA_FILE = os.environ.get("EMPORIUM_HTTPS_CA_FILE")
@@ -79,8 +79,3 @@ def key_for(purpose: str) -> str:
 def decided(outcome: Order | Refused | Unknown) -> Order | Refused:
     """Raise StoreError for an unknown outcome, which must never be taken for a rejection."""
     return outcome.unwrap() if isinstance(outcome, Unknown) else outcome
-
-
-def ticket_types(items: list[ReadItem]) -> dict[str, ReadItem]:
-    """The items to offer, by id. Their sale windows may be closed."""
-    return {each.item: each for each in items if each.topic == TOPIC and each.on_sale}

@@ -5,22 +5,25 @@ from time import monotonic
 
 from emporium import StoreError
 
-from common import store, ticket_types
+from common import TOPIC, store
 
 MAX_QUANTITY = 10
 KEEP_SECONDS = 0.5
 
 
 class Offers:
-    """All items, and the availability of the ticket types among them."""
+    """The ticket types and the items that they use, and the availability of those on sale."""
 
     _latest: "Offers | None" = None
     _lock = threading.Lock()
 
     def __init__(self) -> None:
-        items = store.items()
+        items = [each for each in store.items(TOPIC) if each.topic == TOPIC]
         self.items = {each.item: each for each in items}
-        self.tickets = {each.item: each for each in store.availability(ticket_types(items))}
+        on_sale = [each for each in items if each.on_sale]
+        used = {name for each in on_sale for name in each.uses or ()} - self.items.keys()
+        self.items |= {name: store.lookup(name) for name in used}
+        self.tickets = {each.item: each for each in store.availability([x.item for x in on_sale])}
         self.read_at = monotonic()
 
     @classmethod

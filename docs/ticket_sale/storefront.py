@@ -114,10 +114,10 @@ def show(**context: object) -> str:
     return render_template("shop.html", offers=Offers.recent(), refunded=refunded, **context)
 
 
-def reject(message: str) -> ResponseReturnValue:
-    """Show the form again with its selection. A new visitor costs only this one request."""
-    if not customer():
-        return show(cart=load_cart(), chosen=selection(), messages=[message]), 409
+def reject(cart: Cart, message: str) -> ResponseReturnValue:
+    """Show the form again with its selection. A latecomer costs only this one request."""
+    if not cart.orders and "attempt" not in cookie:
+        return show(cart=cart, chosen=selection(), messages=[message]), 409
     flash(message)
     return redirect(f"/orders?{urlencode(selection())}", 303)
 
@@ -147,21 +147,22 @@ def orders() -> str:
 @page.post("/cart")
 def order() -> ResponseReturnValue:
     """Hold the chosen tickets, and go to the payment page."""
-    chosen, tickets = selection(), Offers.recent().tickets
+    chosen, tickets, cart = selection(), Offers.recent().tickets, load_cart()
     if not chosen or not {*chosen.values()} <= {str(n + 1) for n in range(MAX_QUANTITY)}:
-        return reject(f"Choose 1 to {MAX_QUANTITY} tickets of at least one type.")
-    cart, quantities = load_cart(), {item: int(value) for item, value in chosen.items()}
+        return reject(cart, f"Choose 1 to {MAX_QUANTITY} tickets of at least one type.")
+    quantities = {item: int(value) for item, value in chosen.items()}
     if quantities != cart.quantities:
         if quantities.keys() - tickets.keys():
-            return reject(REJECTIONS["not_on_sale"])
-        if not cart.customer:  # this cannot be a retry, so the availability can answer it
+            return reject(cart, REJECTIONS["not_on_sale"])
+        if not cart.orders:  # this is no retry, so the availability can answer it
             for item, units in quantities.items():
                 if units > tickets[item].available:
                     is_open = tickets[item].reason in {None, "out_of_stock"}
-                    return reject(REJECTIONS["out_of_stock" if is_open else "not_on_sale"])
+                    return reject(cart, REJECTIONS["out_of_stock" if is_open else "not_on_sale"])
+        if not cart.customer:
             return sign_in()
         if problem := objection(cart) or place(cart, quantities):
-            return reject(problem)
+            return reject(cart, problem)
     with suppress(StoreError, stripe.StripeError):
         return redirect(payment_url(cart) or "/orders", 303)
     return redirect("/pay", 303)  # which retries by itself

@@ -128,12 +128,11 @@ def test_each_difference_is_reported_until_it_is_resolved(store, shop):
     shop.stripe.refunds[-1]["status"] = "failed"
 
     report = run(shop, "reconcile", status=1)
-    assert tickets(store, "b") == {}
     assert f"order {unpaid.number}:" in report
-    for session in excess, failed:
+    for session in excess, restored, failed:
         assert session["id"] in report
         assert shop.deliver(shop.event_of(session)) == 200
-        assert session["id"] in shop.log.read_text()
+    assert failed["id"] in shop.log.read_text()
     run(shop, "refund", restored["id"], "--keep", "early", "1", status=1)
     run(shop, "refund", restored["id"])
     run(shop, "refund", excess["id"], "--keep", "early", "2")

@@ -331,16 +331,6 @@ def test_two_first_forms_name_one_buyer(buyer):
     assert buyer.submit(1) is session
 
 
-def test_a_cookie_belongs_to_one_store(buyer, monkeypatch):
-    """A cookie of an earlier release names no store, and stays valid."""
-    first, earlier = buyer.submit(1), buyer.other()
-    with earlier.browser.session_transaction() as cookie:
-        cookie["customer"] = buyer.orders()[0].customer
-    monkeypatch.setattr("admission.store_id", lambda: "another")
-    assert buyer.submit(1)["id"] != first["id"]
-    assert earlier.submit(1) is first
-
-
 def test_a_browser_without_cookies_orders_nothing(buyer):
     """It gets an error instead of endless redirects."""
     buyer.browser = buyer.app.test_client(use_cookies=False)

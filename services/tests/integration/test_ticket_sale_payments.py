@@ -28,6 +28,7 @@ class Shop(TicketShop):
         self.app = self.load("backend", directory, **settings).app
         self.carts, self.billing = sys.modules["carts"], sys.modules["billing"]
         self.stripe.http = mock.Mock(request=self._webhook)
+        self.enter_context(mock.patch("offers.KEEP_SECONDS", 0))
         return self
 
     def _webhook(self, *_, body, headers):
@@ -109,7 +110,7 @@ def test_the_json_route_needs_its_secret_and_sells_one_topic(store, shop):
 
 
 def test_a_payment_keeps_its_seats_while_stripe_throttles(emporium_store, store, shop):
-    """A refunded payment ends without seats, whether its hold was open or had expired."""
+    """A refunded payment revives no expired hold. If its hold was open, `reconcile` reports it."""
     names = ("late", "plain", "reduced", "refunded")
     paid = [shop.pay(shop.checkout(name, seat=2)) for name in names]
     emporium_store.expire_hold(store.place_order({"seat": 2}, hold_seconds=9, replaces=1).number)
@@ -117,9 +118,10 @@ def test_a_payment_keeps_its_seats_while_stripe_throttles(emporium_store, store,
     for session in paid[0], paid[3]:
         shop.call_stripe("/v1/refunds", payment_intent=session["payment_intent"])
     with shop.throttled():
-        assert list(map(shop.notify, paid)) == [503] * 4
+        assert list(map(shop.notify, paid)) == [503, 200, 503, 200]
     assert [tickets(store, name) for name in names[:3]] == [{}, {"seat": 2}, {"seat": 1}]
     assert list(map(shop.notify, paid * 2)) == [200] * 8
+    assert (shop.staff("reconcile"), shop.staff("refund", paid[3]["id"])) == (1, 0)
     assert [tickets(store, name) for name in names] == [{}, {"seat": 2}, {"seat": 1}, {}]
     assert list(map(shop.refunds, paid)) == [[200], [], [100], [200]]
 
