@@ -80,6 +80,13 @@ class Result:
         return asdict(self)
 
 
+def other_items(size: Size) -> str:
+    """The items file of the shop, without the tickets."""
+    return "".join(
+        f"init,sku-{n},100,25,topic{n % TOPICS},Souvenir number {n}\n" for n in range(size.items)
+    )
+
+
 def run(size: Size, progress: Progress) -> Result:
     """Run and check a rush. Raises LocalError if it cannot be measured."""
     require_open_files(size.connections + size.browsers + 2 * size.dashboards)
@@ -87,9 +94,7 @@ def run(size: Size, progress: Progress) -> Result:
         f"Rush: starting a store for {size.buyers:,} buyers, {size.connections:,} connections"
         f" and {size.tickets:,} tickets"
     )
-    items = "".join(
-        f"init,sku-{n},100,25,topic{n % TOPICS},Souvenir number {n}\n" for n in range(size.items)
-    )
+    items = other_items(size)
     try:
         with (
             LocalCluster.fresh(DEFAULT_COUNTS, items=items, edition="shop", faults=False) as shop,

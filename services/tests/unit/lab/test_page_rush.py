@@ -42,6 +42,8 @@ def test_payments_must_match_each_order(sessions, refunded, orders, wrong):
     [
         ((2, "a", True, ["confirmed"]), "confirmed", 0),
         ((2, "a", False, ["cancelled"]), "cancelled", 0),
+        ((2, "a", True, [], True), "confirmed", 0),
+        ((2, "a", True, [], True), "held", 1),
         ((1, "a", True, ["confirmed"]), "confirmed", 1),
         ((2, "a", True, ["confirmed"]), "expired", 1),
         ((2, "a", True, []), "confirmed", 1),

@@ -38,7 +38,7 @@ def wrong_outcomes(
     for buyer in buyers:
         owned, seen = tickets.pop(numbers.get(buyer.session, 0), 0), buyer.states.count(CONFIRMED)
         paid = buyer.quantity * buyer.has_paid
-        if (owned, seen) != (paid, buyer.has_paid):
+        if (owned, seen) != (paid, buyer.has_paid and not buyer.closes_tab):
             yield f"{buyer.address} paid for {paid} tickets, has {owned}, and saw {buyer.states}"
     for number in tickets:
         yield f"no buyer was told of order {number}"

@@ -14,6 +14,7 @@ from emporium.client.http_client import Client
 from emporium.lab.bench._page_rush.checks import Objects, wrong_outcomes, wrong_payments
 from emporium.lab.bench._page_rush.servers import GUNICORN, HOST, serving, shop_behind_nginx
 from emporium.lab.bench._page_rush.visitors import Visitors
+from emporium.lab.bench._rush import other_items
 from emporium.lab.bench._rush_checks import check_sale, finding
 from emporium.lab.bench._rush_sale import READ_S, Progress, Sale, require_open_files
 from emporium.lab.bench.cpu_time import tree_ms
@@ -44,7 +45,9 @@ def run(example: Path, size: Size, progress: Progress) -> Result:
     require_open_files(2 * size.connections)
     progress(f"Page: starting a store, the shop and nginx for {size.buyers:,} visitors")
     with (
-        LocalCluster.fresh(DEFAULT_COUNTS, edition="shop", faults=False, settings=PRIVATE) as store,
+        LocalCluster.fresh(
+            DEFAULT_COUNTS, items=other_items(size), edition="shop", faults=False, settings=PRIVATE
+        ) as store,
         Client(store.frontends(), token=store.operator_token(), direct=True) as client,
     ):
         client.create_item(

@@ -21,7 +21,6 @@ from ipaddress import IPv4Address
 from typing import Final
 from urllib.parse import urlencode, urljoin, urlsplit
 
-from emporium.contracts.events import CONFIRMED
 from emporium.lab.workload import _crowd, event_loop
 from emporium.lab.workload._crowd import CANCEL, CHECKOUTS, CONFIRM, LIMIT, TICKET, Size
 from emporium.lab.workload.connection import LoadConnection, LoadRequest, LoadResponse
@@ -31,7 +30,9 @@ FIRST_ADDRESS: Final = IPv4Address("127.1.0.1")
 HEADERS: Final = {"Accept-Encoding": "gzip"}
 VIEW: Final = ("GET", "/", None, HEADERS)
 COOKIE: Final = re.compile(r"(?i)\r\nset-cookie: *([^=]+)=([^;\r]*)")
-TIMEOUT_S: Final = 90.0
+BUSY: Final = {0, HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE}
+CLOSE_TAB: Final = 0.05  # the fraction of payers who do not return
+TIMEOUT_S: Final = 200.0
 RETRY_S: Final = (3.0, 10.0)  # the range in which the busy page reloads itself
 
 
@@ -74,6 +75,7 @@ class Buyer:
     session: str = ""
     has_paid: bool = False
     states: list[str] = field(default_factory=list)  # of the orders on their last page
+    closes_tab: bool = False  # after paying, so that only the webhook can confirm the order
     cookies: dict[str, str] = field(default_factory=dict)
 
 
@@ -150,7 +152,7 @@ class Visitors:
             yield from sleep(self._random.uniform(*_crowd.CHECKOUT_SHARE) * self.size.hold_s)
             checkout = self._random.choices(list(CHECKOUTS), list(CHECKOUTS.values()))[0]
             if checkout == CONFIRM:
-                buyer.has_paid = True
+                buyer.has_paid, buyer.closes_tab = True, self._random.random() < CLOSE_TAB
                 _, page = yield from self._open(buyer, url, {"action": "pay_by_card"})
             elif checkout == CANCEL:
                 _, page = yield from self._open(buyer, f"{self._shop}/orders")
@@ -160,14 +162,15 @@ class Visitors:
                 url = f"{self._stripe}/v1/checkout/sessions/{buyer.session}/expire"
                 yield from self._open(buyer, url, {}, Authorization=f"Bearer {self._stripe_key}")
         buyer.states = page.states
-        if CONFIRMED in page.states:
+        if buyer.has_paid:
             self.confirmed += buyer.quantity
             self.last_sale_s = self._progress_s = self.now()
 
     def _open(
         self, buyer: Buyer, url: str, form: dict[str, str] | None = None, **headers: str
     ) -> Steps[tuple[str, Page]]:
-        """Open a page or send a form, and follow redirects. Returns the last URL and its page."""
+        """Open a page or send a form, and follow redirects to the shop. Returns the last URL, and
+        its page if that was loaded."""
         while True:
             target = urlsplit(url)
             origin = f"{target.scheme}://{target.netloc}"
@@ -185,14 +188,15 @@ class Visitors:
                 if response.status not in (HTTPStatus.OK, HTTPStatus.CONFLICT):
                     self.wrong.append(f"{target.path} has the status {response.status}")
                 return url, _page(connection.body())
-            url = urljoin(url, location)
+            if (url := urljoin(url, location)).startswith(self._stripe) or buyer.closes_tab:
+                return url, _page(b"")
             form = form if response.status == HTTPStatus.TEMPORARY_REDIRECT else None
 
     def _exchange(self, connection: LoadConnection, request: LoadRequest) -> Steps[LoadResponse]:
         """Repeat a request until it has an answer. Raises TimeoutError if the sale stalls."""
         while not self._stalled:
             response = yield from connection.exchange(request)
-            if 0 < response.status < HTTPStatus.TOO_MANY_REQUESTS:
+            if response.status not in BUSY:
                 return response
             self.retries[response.status] += 1
             connection.close()
