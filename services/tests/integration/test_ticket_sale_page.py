@@ -159,11 +159,12 @@ def test_concurrent_tabs_hold_one_cart(buyer, quantities):
 def test_a_rejection_does_not_block_the_next_attempt(buyer, store):
     """That holds even if the rejection's cookie is lost."""
     buyer.browser.post("/cart", data={buyer.item: 1})
+    store.change(buyer.hall, restock=1, limit_per_customer=4)
     buyer.submit(5)
     cookie = buyer.browser.get_cookie("buyer", HOST)
     assert [buyer.submit(5), buyer.submit(5)] == [303, 303]
     buyer.browser.set_cookie("buyer", cookie.value, domain=HOST)
-    store.change(buyer.hall, restock=1)
+    store.change(buyer.hall, limit_per_customer=5)
     assert buyer.submit(5)["amount_total"] == 500
 
 

@@ -28,7 +28,8 @@ class Shop(TicketShop):
         self.app = self.load("backend", directory, **settings).app
         self.carts, self.billing = sys.modules["carts"], sys.modules["billing"]
         self.stripe.http = mock.Mock(request=self._webhook)
-        self.enter_context(mock.patch("offers.KEEP_SECONDS", 0))
+        if directory == EXAMPLES:
+            self.enter_context(mock.patch("offers.KEEP_SECONDS", 0))
         return self
 
     def _webhook(self, *_, body, headers):
@@ -250,6 +251,7 @@ def test_a_restored_store_keeps_its_payments(tmp_path, request):
         shop.deploy(FRONTENDS=cluster.frontends()[0])
         assert shop.checkout("c", seat=1) is not lost
         assert (shop.notify(refunded), shop.notify(lost), shop.staff("reconcile")) == (200, 503, 1)
+        assert (shop.staff("refund", refunded["id"]), shop.refunds(refunded)) == (0, [100])
         assert states(store) == ["confirmed", "cancelled", "held"]
 
 

@@ -124,12 +124,12 @@ class TicketShop(ExitStack):
     def _flask(self, *arguments, **settings):
         command = [sys.executable, "-m", "flask", "--app", EXAMPLES / "backend.py", *arguments]
         with self.log.open("a") as log:
-            self._newest = subprocess.Popen(
+            process = self._newest = subprocess.Popen(
                 command, env=self.environment | settings, stdout=log, stderr=log
             )
-        self.enter_context(self._newest)
-        self.callback(self._newest.kill)
-        return self._newest
+        self.enter_context(process)
+        self.callback(process.kill)
+        return process
 
     def start(self, **settings):
         """Start the backend."""
