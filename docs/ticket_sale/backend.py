@@ -16,7 +16,7 @@ from emporium import Line, Refused, StoreError
 
 sys.path.insert(0, str(Path(__file__).parent))  # a WSGI server may start in another directory
 
-from billing import fulfil, hold_key, is_ours, order_of, release, session_of
+from billing import check_key_secret, fulfil, hold_key, is_ours, order_of, release, session_of
 from common import (
     CHECKOUT_SECRET,
     HOLD_SECONDS,
@@ -45,6 +45,7 @@ app.config.update(
 app.register_blueprint(page)
 app.register_blueprint(commands)
 check_currency()
+check_key_secret()
 if not any(each.topic == TOPIC for each in store.items(TOPIC)):
     app.logger.warning("nothing is sold until an item has the topic %r; see TOPIC", TOPIC)
 

@@ -6,6 +6,7 @@ repeatedly and concurrently.
 
 import logging
 import os
+import sys
 from collections.abc import Callable, Iterable, Iterator
 
 import click
@@ -124,6 +125,19 @@ def hold_key(reference: str) -> str:
     """A checkout's key. The page's keys include the reference, to find an order's session."""
     key = key_for(f"hold {reference}")
     return f"{reference}.{key}" if reference.startswith(PAGE_PREFIX) else key
+
+
+def check_key_secret() -> None:
+    """Exit if the page's first order has another secret. Its payment could not be settled."""
+    after = os.environ.get("KEY_SECRET_AFTER", "0")
+    for order in store.get(f"/v1/orders?after={after}")["orders"]:  # only the first page
+        if (key := order["request_id"]).startswith(PAGE_PREFIX):
+            if key == hold_key(key.rpartition(".")[0]):
+                return
+            sys.exit(
+                f"order {order['number']} was placed with another KEY_SECRET. Restore it, or,"
+                " after its last refund, set KEY_SECRET_AFTER to the number of its last order."
+            )
 
 
 def is_for(session: Session, order: Order) -> bool:

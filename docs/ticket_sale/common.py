@@ -9,6 +9,9 @@ from functools import cache
 
 from emporium import Client, Order, Refused, StoreError, Unknown
 
+REQUIRED = "FRONTENDS SELL_TOKEN KEY_SECRET WEBHOOK_SECRET SHOP_URL STRIPE_API STRIPE_KEY"
+if missing := [name for name in REQUIRED.split() if not os.environ.get(name)]:
+    sys.exit(f"set these environment variables: {', '.join(missing)}")
 FRONTENDS = os.environ["FRONTENDS"].split(",")
 CA_FILE = os.environ.get("EMPORIUM_HTTPS_CA_FILE")
 SELL_TOKEN = os.environ["SELL_TOKEN"]

@@ -37,7 +37,8 @@ from offers import MAX_QUANTITY, Offers
 
 MAX_PRICE = 100_000_000  # the store's limit
 STALE = "Your orders have changed since you opened the page. Check them before you continue."
-RETURNING = "You have ordered before. To buy more tickets, check out again below."
+RETURNING = "Check your earlier orders. To place a new order, check out again below."
+RELEASE = "Release your tickets to order at the new price."
 CROWDED = "Your network has too many unpaid orders. Try again when one is paid or released."
 REJECTIONS = {
     "out_of_stock": "There are not enough tickets left for that selection.",
@@ -163,6 +164,8 @@ def order() -> ResponseReturnValue:
             return sign_in()
         if problem := objection(cart) or place(cart, quantities):
             return reject(cart, problem)
+    elif any(request.form.get(f"_price_{x}", held, int) < held for x, held in cart.prices.items()):
+        return reject(cart, REJECTIONS["price_changed"].format(advice=RELEASE))
     with suppress(StoreError, stripe.StripeError):
         return redirect(payment_url(cart) or "/orders", 303)
     return redirect("/pay", 303)  # which retries by itself
@@ -196,7 +199,7 @@ def place(cart: Cart, quantities: dict[str, int]) -> str:
         if not isinstance(outcome := cart.place(lines, cookie.setdefault("attempt", 0)), Refused):
             return ""
     is_held = outcome.item in cart.quantities
-    advice = "Release your tickets to order at the new price." if is_held else "Please check it."
+    advice = RELEASE if is_held else "Please check it."
     message = REJECTIONS.get(outcome.reason, "We cannot hold those tickets now.")
     return message.format(limit=outcome.limit, advice=advice)
 
@@ -238,6 +241,8 @@ def paid() -> ResponseReturnValue:
     if order and order.state == "confirmed" and order.customer == customer():
         return show(orders=[order])  # the webhook came first, which saves a request to Stripe
     if not (session := find_session(session_id)):
+        if session_id:
+            flash("That payment is not for this sale. If you were charged, please contact us.")
         payment_url(load_cart())
         return redirect("/orders", 303)
     is_paid = session.payment_status == "paid"

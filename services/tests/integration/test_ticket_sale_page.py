@@ -448,3 +448,11 @@ def test_a_challenge_is_checked_once_before_a_hold(buyer):
     with mock.patch("storefront.passes_challenge", side_effect=[False, True]):
         assert not buyer.holds() and not buyer.orders()
         assert buyer.holds()
+
+
+def test_a_form_with_a_lower_price_does_not_lead_to_a_higher_payment(buyer):
+    """The public page shows today's price, while the hold keeps its own."""
+    buyer.submit(1)
+    for price, is_payable in (99, False), (100, True), (101, True):
+        form = {buyer.item: 1, f"_price_{buyer.item}": price}
+        assert ("/pay/" in buyer.browser.post("/cart", data=form).location) == is_payable

@@ -284,3 +284,13 @@ def test_stripe_mock_accepts_every_call(store, shop):
         response = requests.request(**call, timeout=60)
         assert response.status_code == 200, (call, response.text)
     assert requests.request(**calls[0][1] | {"data": "typo=1"}, timeout=60).status_code == 400
+
+
+def test_another_key_secret_stops_the_start(shop):
+    """The backend could not confirm or refund the earlier orders."""
+    shop.cart()
+    with pytest.raises(SystemExit, match="KEY_SECRET"):
+        shop.deploy(KEY_SECRET="new")
+    shop.deploy(KEY_SECRET="new", KEY_SECRET_AFTER="1").cart("web:bob")
+    with pytest.raises(SystemExit, match="WEBHOOK_SECRET"):
+        shop.deploy(WEBHOOK_SECRET="")
