@@ -191,7 +191,7 @@ def test_only_unpaid_holds_are_released(store, shop):
     shop.pay(shop.cart("web:paid").payment())
     shop.cart("web:without-session")
     store.place_order({"seat": 1}, "box-office", 600)
-    assert shop.deploy(KEY_SECRET="mistyped").staff("release-holds") == 1
+    assert shop.deploy(KEY_SECRET="mistyped", KEY_SECRET_AFTER="99").staff("release-holds") == 1
     with shop.throttled():
         assert shop.deploy().staff("release-holds") == 1
     assert states(store) == ["held"] * 7
