@@ -97,6 +97,7 @@ class LoadConnection:
         local address to connect from."""
         self.latency_ms = 0.0  # of the last request
         self._received = b""  # the last response
+        self._parsed = "", LoadResponse(0)  # the last method and response
         self._source = source
         self._address = address
         self._timeout_s = timeout_s
@@ -148,11 +149,13 @@ class LoadConnection:
                 yield sock, EVENT_READ, time.monotonic() + self._timeout_s
                 data = sock.recv(READ_BYTES)
                 received += data
-                response = parse(received, ended=not data, method=request[0])
+                method, response = self._parsed  # a cache repeats its response byte for byte
+                if received != self._received or method != request[0] or response.closes:
+                    response = parse(received, ended=not data, method=request[0])
         except OSError:
             response = LoadResponse(0)
         self.latency_ms = round((time.perf_counter() - began) * 1000, 4)
-        self._received = received
+        self._received, self._parsed = received, (request[0], response)
         if response.closes:
             self.close()
         return response

@@ -93,7 +93,7 @@ class Visitors:
         self.last_sale_s = 0.0
         self._shop, self._stripe, self._stripe_key = shop_url, stripe_url, stripe_key
         self._random = random.Random(_crowd.SEED)
-        self._arriving = iter(range(size.buyers))
+        self._arriving = iter(range(1, size.buyers + 1))
         self._serving = size.connections
         self._began = time.monotonic()
         self._progress_s = 0.0
@@ -117,31 +117,37 @@ class Visitors:
     def _serve(self, number: int) -> Steps[None]:
         with closing(LoadConnection(urlsplit(self._shop).netloc, TIMEOUT_S)) as connection:
             try:
-                for _ in self._arriving:
-                    yield from self._visit(connection)
-                    self.answered += 1
-                    self._progress_s = self.now()
-                # Some visitors keep reloading for the tickets that others give up.
-                while number < _crowd.LATE_CONNECTIONS and self.confirmed < self.size.tickets:
-                    yield from self._visit(connection)
-                    yield from sleep(_crowd.POLL_S)
+                yield from self._visit(connection, stays=number < _crowd.LATE_CONNECTIONS)
             except TimeoutError as error:
                 self.wrong.append(str(error))
         self._serving -= 1
 
-    def _visit(self, connection: LoadConnection) -> Steps[None]:
-        began = time.monotonic()
-        response = yield from self._exchange(connection, VIEW)
-        self.views_ms.append(1000 * (time.monotonic() - began))
-        page = _page(connection.body())
+    def _visit(self, connection: LoadConnection, *, stays: bool) -> Steps[None]:
+        """If the last visitor `stays`, they keep reloading for the tickets that others give up."""
+        seen, page = None, _page(b"")
+        while (is_new := next(self._arriving, 0)) or (stays and self.confirmed < self.size.tickets):
+            began = self.now()
+            response = yield from self._exchange(connection, VIEW)
+            self.views_ms.append(1000 * (self.now() - began))
+            if response is not seen:  # the connection reuses the object for identical bytes
+                seen, page = response, self._public_page(response, connection.body())
+            if page.options and page.options[TICKET] > (units := self._random.randint(1, LIMIT)):
+                connection.close()  # nginx would close it meanwhile
+                self.buyers.append(Buyer(str(FIRST_ADDRESS + len(self.buyers)), units))
+                yield from self._buy(self.buyers[-1], page.forms["/cart"] | {TICKET: str(units)})
+            if is_new:
+                self.answered += 1
+                self._progress_s = self.now()
+            else:
+                yield from sleep(_crowd.POLL_S)
+
+    def _public_page(self, response: LoadResponse, body: bytes) -> Page:
+        page = _page(body)
         if response.status != HTTPStatus.OK or "/cart" not in page.forms:
             self.wrong.append(f"/ has the status {response.status}, and the forms {[*page.forms]}")
-        elif page.states or b"\r\nset-cookie:" in response.headers.lower():
+        elif page.states or response.header("Set-Cookie"):
             self.wrong.append("/ has an order or a cookie")
-        elif page.options and page.options[TICKET] > (quantity := self._random.randint(1, LIMIT)):
-            connection.close()  # nginx would close it meanwhile
-            self.buyers.append(Buyer(str(FIRST_ADDRESS + len(self.buyers)), quantity))
-            yield from self._buy(self.buyers[-1], page.forms["/cart"] | {TICKET: str(quantity)})
+        return page
 
     def _buy(self, buyer: Buyer, form: dict[str, str]) -> Steps[None]:
         began = time.monotonic()
