@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from http import HTTPStatus
 from typing import Any
 
+from emporium.admin.upgrade import Frontends
 from emporium.cli.status import ProcessReport, divergence_note, frontend_health
 from emporium.client.http_client import Client, StoreError
 from emporium.contracts._health.processes import current_facts
@@ -18,19 +20,29 @@ from emporium.ops.config._token_files import rejection_hint
 DEADLINE_S = 5.0
 
 
-def read_reports(url: str, token: str = "", token_file: str = "") -> list[ProcessReport]:
-    """The processes in the frontend's `/v1/cluster`. Raises LocalError."""
+def _read_cluster(url: str, token: str = "") -> dict[str, Any]:
     try:
         client = Client(url, token=token, deadline_s=DEADLINE_S)
     except ValueError as error:
         raise CommandLineError(f"--url: {error}") from None
     try:
         with client:
-            cluster = client.get("/v1/cluster")
+            return client.get("/v1/cluster")
     except StoreError as error:
         raise LocalError(f"cannot read the status of {url}: {error}") from None
-    if cluster.get("status") == HTTPStatus.UNAUTHORIZED:
-        raise LocalError(f"{url}: {cluster.get('detail')}", rejection_hint(token_file))
+
+
+def read_reports(
+    url: str, credentials: Callable[[], Frontends] | None = None
+) -> list[ProcessReport]:
+    """The processes in the frontend's `/v1/cluster`. `credentials` is called only if the store is
+    private. Raises LocalError."""
+    cluster = _read_cluster(url)
+    if credentials and cluster.get("status") == HTTPStatus.UNAUTHORIZED:
+        store = credentials()
+        cluster = _read_cluster(url, store.token)
+        if cluster.get("status") == HTTPStatus.UNAUTHORIZED:
+            raise LocalError(f"{url}: {cluster.get('detail')}", rejection_hint(store.token_file))
     try:
         frontends = [row | {"role": "frontend"} for row in cluster["frontends"]]
         leaders = cluster.get("leaders") or cluster["reigns"]

@@ -14,7 +14,7 @@ from emporium.admin._inspect.replay import has_sales
 from emporium.cli import remote_status, status, status_health
 from emporium.cli._lossy_output import lossy_output
 from emporium.cli._selection import advice
-from emporium.cli._selection.connection import frontends_of, remote_urls, token_source
+from emporium.cli._selection.connection import frontends_of, remote_urls
 from emporium.cli._selection.options import ONE_URL, add_routes
 from emporium.cli.console import Console
 from emporium.cli.item_files import add_item_options
@@ -258,15 +258,9 @@ def _read_status(
         launcher = Launcher.running(folder_of(arguments))
         folder, reports = launcher.folder, status.read_reports(launcher)
         return str(folder.root), reports, status_health.assess(reports, folder.command)
-    try:
-        token = frontends_of(arguments).token
-    except LocalError:
-        if vars(arguments).get("token_file"):
-            raise
-        token = ""  # a variable may name an unreadable file, which a public store does not need
     while True:
         try:
-            reports = remote_status.read_reports(urls[0], token, token_source(arguments))
+            reports = remote_status.read_reports(urls[0], lambda: frontends_of(arguments))
         except LocalError as error:
             if not (arguments.watch and vars(arguments).get("namespace")):
                 raise
