@@ -7,6 +7,7 @@ import hmac
 import re
 import sys
 from pathlib import Path
+from time import time
 
 import stripe
 from flask import Flask, request
@@ -31,6 +32,7 @@ from common import (
 from staff import commands
 from storefront import page
 
+QUEUE_SECONDS = 150  # less than proxy_read_timeout in nginx.conf
 ABANDONED = ("checkout.session.expired", "checkout.session.async_payment_failed")
 
 app = Flask(__name__, root_path=str(Path(__file__).parent))
@@ -48,6 +50,13 @@ check_currency()
 check_key_secret()
 if not any(each.topic == TOPIC for each in store.items(TOPIC)):
     app.logger.warning("nothing is sold until an item has the topic %r; see TOPIC", TOPIC)
+
+
+@app.before_request
+def drop_late_request() -> None:
+    """Hold no seats for a buyer who has already been told to try again."""
+    if request.headers.get("X-Request-Start", time(), float) < time() - QUEUE_SECONDS:
+        raise StoreError("the request has waited too long for a worker")
 
 
 @app.errorhandler(StoreError)

@@ -1,6 +1,7 @@
 """Serves the shop to nginx: gunicorn --config gunicorn.conf.py."""
 
 import os
+import signal
 from pathlib import Path
 
 from gunicorn.arbiter import Arbiter
@@ -25,6 +26,12 @@ def pre_fork(server: Arbiter, worker: Worker) -> None:
         newest = sorted(server.WORKERS.values(), key=lambda each: -each.age)
         served = [each.sockets[0] for each in newest[: server.num_workers - 1]]
         worker.sockets = [min(server.LISTENERS, key=served.count)]
+
+
+def nworkers_changed(server: Arbiter, new: int, old: int | None) -> None:
+    """SIGTTOU may stop a socket's only worker, so return to the configured workers."""
+    if old and new < old:
+        os.kill(server.pid, signal.SIGHUP)
 
 
 def post_fork(server: Arbiter, worker: Worker) -> None:

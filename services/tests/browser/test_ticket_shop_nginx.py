@@ -1,12 +1,14 @@
 """The example shop under gunicorn and nginx, with the guide's configuration."""
 
 import itertools
+import signal
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from unittest import mock
 
+import psutil
 import pytest
 import requests
 
@@ -38,7 +40,7 @@ def shop(tmp_path_factory):
     )
     with TemporaryStore() as store, TicketShop(store, tmp_path_factory.mktemp("shop")) as made:
         store.client.create_item("regular", topic="tickets", price=100, stock=999)
-        with shop_behind_nginx(EXAMPLES, made.environment | {"no_proxy": "*"}, *edits):
+        with shop_behind_nginx(EXAMPLES, made.environment | {"no_proxy": "*"}, *edits) as made.pids:
             yield made
 
 
@@ -156,3 +158,14 @@ def test_a_crowd_blocks_neither_payments_nor_the_page(shop, browser):
             eventually(lambda: visit(shop.url).headers["Cache-Status"] == "EXPIRED", "a refresh")
         page.wait_for_url("**/pay/*")
         assert session_of(shop, page)["amount_total"] == 200
+
+
+@pytest.mark.parametrize("number", [signal.SIGHUP, signal.SIGTTOU])
+def test_both_sockets_keep_a_worker(shop, number):
+    """Otherwise the shop could sell without receiving its payments."""
+    master = psutil.Process(shop.pids["backend"])
+    before = set(master.children())
+    master.send_signal(number)
+    eventually(lambda: not before <= set(master.children()), "a worker stops")
+    assert visit(shop.url + "/orders").status_code == 200
+    assert session_of(shop, visit(shop.url + "/cart", CART))

@@ -456,3 +456,10 @@ def test_a_form_with_a_lower_price_does_not_lead_to_a_higher_payment(buyer):
     for price, is_payable in (99, False), (100, True), (101, True):
         form = {buyer.item: 1, f"_price_{buyer.item}": price}
         assert ("/pay/" in buyer.browser.post("/cart", data=form).location) == is_payable
+
+
+def test_a_form_that_the_proxy_has_given_up_holds_nothing(buyer):
+    """Its buyer may have left, and a hold would block the seats."""
+    request = {"data": {buyer.item: 1}, "headers": {"X-Request-Start": "1000.5"}}
+    buyer.browser.post("/cart", data=request["data"])
+    assert (buyer.browser.post("/cart", **request).status_code, buyer.orders()) == (503, [])

@@ -109,7 +109,7 @@ def _list(url: str, key: str, kind: str) -> Objects:
 def _figures(visitors: Visitors) -> dict[str, float]:
     waits = {"page": visitors.views_ms, "payment page or rejection": visitors.checkouts_ms}
     return {
-        "time until the last ticket is confirmed, s": visitors.last_sale_s,
+        "time until the last ticket is paid, s": visitors.last_sale_s,
         "visitors who sent the form": len(visitors.buyers),
         **{
             f"wait for the {name}, p{rank}, ms": percentile(values, rank / 100)
