@@ -127,7 +127,7 @@ def _download(release: Pods, directory: Path) -> bool:
     for pod in pods:
         name, statuses = pod["metadata"]["name"], pod["status"].get("containerStatuses", ())
         role = pod["metadata"]["labels"]["app.kubernetes.io/component"]
-        if role == "backup" and pod["status"].get("phase") != "Succeeded":
+        if role == "backup" and pod["status"].get("phase") not in ("Succeeded", "Failed"):
             continue
         own: dict[str, Any] = next((each for each in statuses if each["name"] == role), {})
         restarted = own.get("restartCount") and "waiting" not in own["state"]

@@ -466,15 +466,16 @@ def test_a_backup_of_a_private_release_stays_private(root: Path, tmp_path: Path,
     assert json.loads((tmp_path / "restored/settings.json").read_text())["PRIVATE"] == "true"
 
 
-def test_the_audit_log_includes_finished_backups(root: Path, run: Run) -> None:
+@pytest.mark.parametrize("result", ["Succeeded", "Failed"])
+def test_the_audit_log_includes_finished_backups(root: Path, run: Run, result: str) -> None:
     """A waiting backup has no log, and a recent backup does not shorten the period covered."""
     found = []
-    for role, phase in (("frontend", "Running"), ("backup", "Succeeded"), ("backup", "Pending")):
+    for role, phase in (("frontend", "Running"), ("backup", result), ("backup", "Pending")):
         metadata = {"name": phase, "labels": {"app.kubernetes.io/component": role}}
         found.append((role, {"metadata": metadata, "status": {"phase": phase}}))
     (root / "pods").write_text(json.dumps(found))
     line = "time=2026 level=info role=backup id=0 trace_id=- logger=audit message=backed_up"
-    (root / "Succeeded").write_text(line)
+    (root / result).write_text(line)
     (root / "Running").write_text("time=2025 level=info")
     output = run("logs", "--audit", "--namespace", "shop", "--store", "bookstore-emporium")
     assert all(each in output for each in (line, "before 2025", "exit 0")), output
