@@ -29,6 +29,7 @@ from common import (
     key_for,
     store,
 )
+from offers import ticket_types
 from staff import commands
 from storefront import page
 
@@ -48,7 +49,7 @@ app.register_blueprint(page)
 app.register_blueprint(commands)
 check_currency()
 check_key_secret()
-if not any(each.topic == TOPIC for each in store.items(TOPIC)):
+if not ticket_types():
     app.logger.warning("nothing is sold until an item has the topic %r; see TOPIC", TOPIC)
 
 
@@ -83,7 +84,7 @@ def checkout(checkout_id: str) -> ResponseReturnValue:
         return {"error": "order 1 to 99 tickets of at least one type, naming each type once"}, 400
 
     lines, key = [Line(item, int(cart[item])) for item in cart], hold_key(reference)
-    if unknown := cart.keys() - {each.item for each in store.items(TOPIC) if each.topic == TOPIC}:
+    if unknown := cart.keys() - ticket_types().keys():
         return {"error": "unknown_item", "item": min(unknown)}, 400
     order = decided(store.place_order(lines, customer, HOLD_SECONDS, key))
     if isinstance(order, Refused):

@@ -3,12 +3,17 @@
 import threading
 from time import monotonic
 
-from emporium import StoreError
+from emporium import ReadItem, StoreError
 
 from common import TOPIC, store
 
 MAX_QUANTITY = 10
 KEEP_SECONDS = 0.5
+
+
+def ticket_types() -> dict[str, ReadItem]:
+    """The items of the shop's topic by id, including those that are not on sale."""
+    return {each.item: each for each in store.items(TOPIC) if each.topic == TOPIC}
 
 
 class Offers:
@@ -18,9 +23,8 @@ class Offers:
     _lock = threading.Lock()
 
     def __init__(self) -> None:
-        items = [each for each in store.items(TOPIC) if each.topic == TOPIC]
-        self.items = {each.item: each for each in items}
-        on_sale = [each for each in items if each.on_sale]
+        self.items = ticket_types()
+        on_sale = [each for each in self.items.values() if each.on_sale]
         used = {name for each in on_sale for name in each.uses or ()} - self.items.keys()
         self.items |= {name: store.lookup(name) for name in used}
         self.tickets = {each.item: each for each in store.availability([x.item for x in on_sale])}
