@@ -2,7 +2,9 @@
 
 import threading
 import time
+from contextlib import suppress
 
+import requests
 from common import CATALOG, FRONTEND, Reply, call, error, load, save
 from flask import Flask, request
 
@@ -36,4 +38,18 @@ def deduct() -> Reply:
     return {}, 200
 
 
+def restock() -> None:
+    """Every 10 seconds, refill the toys that are sold out."""
+    while True:
+        time.sleep(10)
+        with lock:
+            refilled = {name: 100 for name in stock if stock[name] == 0}
+            stock.update(refilled)
+            save("catalog", stock)
+        for toy in refilled:
+            with suppress(requests.ConnectionError):  # a frontend restarts with an empty cache
+                call(FRONTEND, "/invalidate", {"name": toy})
+
+
+threading.Thread(target=restock, daemon=True).start()
 app.run(port=CATALOG)

@@ -165,7 +165,7 @@ def test_each_bug_of_the_lesson_fails_its_check(tmp_path, bug):
     ("check", "change", "rule"),
     [
         ("restart", ("order.py", 'save(f"order-{ID}", orders)', "pass"), "lost_order"),
-        ("restart", ("catalog.py", 'save("catalog", stock)', "pass"), "wrong_stock"),
+        ("restart", ("catalog.py", 'load("catalog"', 'load("absent"'), "wrong_stock"),
         ("pause", ("lab.toml", "setup =", "timeout_seconds = 5\nsetup ="), "unavailable"),
         ("load", ("catalog.py", "sleep(0.03)", "sleep(0.2)"), "wrong_stock"),
     ],
