@@ -35,6 +35,7 @@ STANDARD: Final[dict[str, dict[str, Any]]] = {
     },
 }
 """The requests of each edition."""
+LABS: Final = ("microservices", "replication", "fault-tolerance")
 
 
 class Api(Struct, frozen=True):
@@ -81,6 +82,7 @@ class ProcessSpec(Struct, frozen=True):
     port: Annotated[int, Meta(ge=1, le=65535)]
     cwd: str = "."
     env: dict[Word, str | int | float] = {}
+    host: str = ""  # empty for the url's host
 
 
 class Lab(Struct, frozen=True):
@@ -91,6 +93,7 @@ class Lab(Struct, frozen=True):
     items: Annotated[tuple[Word | int, ...], Meta(min_length=1)]
     api: Api
     process: tuple[ProcessSpec, ...] = ()
+    lab: str = ""
     setup: str = ""
     startup_seconds: Seconds = 30
     timeout_seconds: Annotated[float, Meta(gt=0, le=3600)] = 15
@@ -133,8 +136,11 @@ def read(path: Path) -> Lab:
         for each in table["process"] if isinstance(table.get("process"), list) else ():
             _known_keys(each, ProcessSpec, "below [[process]]")
         _one_of("edition", table.get("edition", ""), *STANDARD)
+        if table.get("lab"):
+            _one_of("lab", table["lab"], *LABS)
         if isinstance(api := table.get("api", {}), dict):
-            table["api"] = STANDARD[table["edition"]] | api
+            unasked = {"order": ""} if table.get("lab") == "microservices" else {}
+            table["api"] = STANDARD[table["edition"]] | unasked | api
         lab = msgspec.convert(table, Lab)
         _validate(lab, path.parent)
         _validate_api(lab.api)
@@ -159,11 +165,11 @@ def _known_keys(table: object, kind: type[Struct], where: str) -> None:
 
 
 def _validate(lab: Lab, directory: Path) -> None:
-    _, port = address_of(lab.url)
+    host, port = address_of(lab.url)
     for what, values in (
         ("item", [str(each).casefold() for each in lab.items]),
         ("process name", [each.name for each in lab.process]),
-        ("port", [str(each.port) for each in lab.process]),
+        ("port", [f"{each.port} of host {each.host or host}" for each in lab.process]),
     ):
         if repeated := [each for each in values if values.count(each) > 1]:
             raise ValueError(f"{what} {repeated[0]} is listed more than once")
@@ -174,8 +180,9 @@ def _validate(lab: Lab, directory: Path) -> None:
         if not lab.setup and not (directory / each.cwd).is_dir():
             raise ValueError(f"the cwd of {each.name} is not a directory: {directory / each.cwd}")
     # Otherwise the requests could go to another store than the faults, which would always pass.
-    if lab.process and port not in [each.port for each in lab.process if each.role == "frontend"]:
-        raise ValueError(f'url has port {port}, but no process with role "frontend" has that port')
+    frontends = [(each.host or host, each.port) for each in lab.process if each.role == "frontend"]
+    if lab.process and (host, port) not in frontends:
+        raise ValueError(f'url has port {port} of {host}, but no process with role "frontend" does')
 
 
 def _validate_api(api: Api) -> None:

@@ -1,0 +1,44 @@
+"""The settings of lab.toml that select a lab and place its processes."""
+
+import pytest
+
+from emporium.editions.text_files import FileError
+from emporium.lab._check_lab import lab_file
+
+MINIMAL = 'edition = "toys"\nurl = "http://127.0.0.1:1"\nitems = ["Tux"]\n'
+
+
+@pytest.fixture
+def read(tmp_path):
+    """Reads the minimal file with further lines."""
+
+    def parse(*lines):
+        (tmp_path / "lab.toml").write_text(MINIMAL + "\n".join(lines))
+        return lab_file.read(tmp_path / "lab.toml")
+
+    return parse
+
+
+def process(role, host=""):
+    """A process on the url's port."""
+    return (
+        f'[[process]]\nname = "{role}"\nrole = "{role}"\ncommand = "x"\nport = 1\nhost = "{host}"'
+    )
+
+
+def test_the_microservices_lab_has_no_order_lookup_by_default(read):
+    """An unknown lab is refused."""
+    assert read().api.order and read('lab = "fault-tolerance"').api.order
+    assert not read('lab = "microservices"').api.order
+    assert read('lab = "microservices"', 'api.order = "GET /o/{number}"').api.order
+    with pytest.raises(FileError, match="fault-tolerance"):
+        read('lab = "3"')
+
+
+def test_processes_on_different_hosts_may_share_a_port(read):
+    """The url must still lead to the frontend."""
+    assert read(process("frontend"), process("order", "127.0.0.2")).process[1].host == "127.0.0.2"
+    with pytest.raises(FileError, match="more than once"):
+        read(process("frontend"), process("order", "127.0.0.1"))
+    with pytest.raises(FileError, match="url"):
+        read(process("frontend", "127.0.0.2"), process("order"))
