@@ -14,7 +14,8 @@ from typing import Final
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
 from emporium.lab._check_lab import lab_file, report
-from emporium.lab._check_lab.runner import ALL, DEFAULT, NOT_CHECKED, Run
+from emporium.lab._check_lab.labs import ALL
+from emporium.lab._check_lab.runner import NOT_CHECKED, Run
 from emporium.lab.report import writer
 from emporium.lab.report.results import FAILED, PASSED
 from emporium.local.errors import CommandLineError
@@ -48,8 +49,7 @@ def register(commands: Commands) -> None:
         type=_checks,
         action="extend",
         metavar="NAMES",
-        help=f"all, or a comma-separated list from {', '.join(ALL)} (default: those of the first"
-        f" {len(DEFAULT)} that apply)",
+        help=f"all, or a comma-separated list from {', '.join(ALL)} (default: those of the lab)",
     )
     parser.add_argument(
         "--seed",
@@ -72,7 +72,7 @@ def _checks(text: str) -> list[str]:
     if unknown := [each for each in names if each not in (*ALL, "all")]:
         allowed = ", ".join(ALL)
         raise argparse.ArgumentTypeError(f"unknown check {unknown[0]!r}; allowed: all, {allowed}")
-    return list(ALL) if "all" in names else names
+    return names
 
 
 def check_lab(arguments: argparse.Namespace, console: Console) -> int:

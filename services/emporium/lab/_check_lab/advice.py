@@ -14,6 +14,12 @@ class Advice(NamedTuple):
 
 _LESSON: Final = "docs/teaching/fix-a-store.md#"
 _ATOMIC: Final = f"{_LESSON}4-atomic-updates"
+_HANDOUT: Final = f"{_LESSON}the-rest-of-the-handout"
+_REPLICATION: Final = Advice(
+    "The followers do not receive or store each update, drop or misplace updates that arrive out of"
+    " order, or do not advance their order number. If they only lag, raise stale_seconds.",
+    f"{_LESSON}6-replication",
+)
 _NUMBERING: Final = Advice(
     "Choosing an order's number and storing the order are not one locked step, or the number is"
     " used as a position in a list, or a field is not stored.",
@@ -32,8 +38,33 @@ ADVICE: Final = {
         f"{_LESSON}2-cache-invalidation",
     ),
     "stale_fill": Advice(
-        "A lookup reads the catalog before a purchase, and fills the cache after its invalidation.",
+        "A lookup reads the catalog before a purchase, and fills the cache after its invalidation."
+        " Or concurrent misses add duplicate entries, and an invalidation removes only one.",
         f"{_LESSON}3-late-cache-fills",
+    ),
+    "no_cache": Advice(
+        "The cache is turned off, or the frontend never stores or never finds its entries.",
+        _HANDOUT,
+    ),
+    "no_invalidation": Advice(
+        "The catalog sends no invalidation, or the frontend removes the wrong cache entry.",
+        _HANDOUT,
+    ),
+    "no_restock": Advice(
+        "The catalog's restock task does not run, or runs only once. If its period is longer,"
+        " raise restock_seconds.",
+        _HANDOUT,
+    ),
+    "stale_restock": Advice("The catalog sends no invalidation after a restock.", _HANDOUT),
+    "unused_replicas": Advice(
+        "The frontend does the replicas' work itself, or reports a failed request as a success."
+        " Or the lab file omits a replica.",
+        _HANDOUT,
+    ),
+    "failed_restart": Advice(
+        "The process cannot read the files that it wrote, or fails while it catches up. A step"
+        " that works only once belongs in `setup`.",
+        f"{_LESSON}7-catching-up",
     ),
     "oversold": Advice(
         "Comparing and reducing the stock are not one locked step. If the store restocked"
@@ -59,11 +90,8 @@ ADVICE: Final = {
         f"{_LESSON}5-failover",
     ),
     # After a fault, its kind says more about the cause than the symptom does.
-    "crash": Advice(
-        "The followers do not receive or store each update, drop updates that arrive out of"
-        " order, or do not advance their order number. If they only lag, raise stale_seconds.",
-        f"{_LESSON}6-replication",
-    ),
+    "crash": _REPLICATION,
+    "replicas": _REPLICATION,
     "recovery": Advice(
         "A restarted replica does not reload its data, fetch what it missed, or advance its order"
         " number. If it only needs longer, raise recovery_seconds. Wrong stock can also mean that"
@@ -90,4 +118,5 @@ ADVICE: Final = {
 def advice_for(check: str, rule: str) -> Advice:
     """The advice for a rule that was violated in a check."""
     failover = rule == "unavailable" and check in ("crash", "recovery", "load")
-    return ADVICE[check if check in ADVICE and not failover else rule]
+    specific = failover or rule in ("failed_restart", "unused_replicas")
+    return ADVICE[check if check in ADVICE and not specific else rule]

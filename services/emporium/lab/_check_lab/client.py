@@ -38,6 +38,11 @@ class Call:
         return self.meaning.outcome == OK
 
     @property
+    def seconds(self) -> float:
+        """Its duration."""
+        return (self.received - self.sent) / 1e9
+
+    @property
     def change(self) -> int:
         """The units that it adds to the stock if it takes effect."""
         return self.quantity if self.kind == SELL else -self.quantity

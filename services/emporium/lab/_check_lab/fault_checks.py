@@ -9,24 +9,27 @@ from contextlib import contextmanager, suppress
 from typing import Final
 
 from emporium.lab._check_lab.client import Call
-from emporium.lab._check_lab.problems import Failure, NotChecked
+from emporium.lab._check_lab.problems import Failure, Inconclusive, NotChecked, Problem
 from emporium.lab._check_lab.processes import Processes
+from emporium.lab._check_lab.races import crowd, too_few_orders
 from emporium.lab._check_lab.shopper import Shopper, concurrently
 from emporium.lab.checkers.history import now_ns
 from emporium.ops.terminal import plural
 
 BUYERS: Final = 4
+STREAK: Final = 6
+"""Consecutive purchases after a fault if the stock allows, in case replicas are chosen at random."""
 _DIVERGED: Final = "The replicas diverged. Fix Recovery first."
 
 
 class FaultChecks:
-    """Each check returns what it verified, or raises a `Problem`. Except in `restart`, at most one
-    process is down at a time."""
+    """Each check returns what it verified, or raises a `Problem`. Except in `restart` and
+    `replicas`, at most one process is down at a time."""
 
     def __init__(
         self, shopper: Shopper, processes: Processes, progress: Callable[[str], None]
     ) -> None:
-        self.recovery_failure: Failure | None = None  # found during the Crash check
+        self.revised: dict[str, Problem] = {}  # what a check has found out about other checks
         self._shopper, self._processes, self._progress = shopper, processes, progress
         self._lab = shopper.lab
         self._replicas = [name for group in self._lab.groups() for name in group]
@@ -38,28 +41,64 @@ class FaultChecks:
     def crash(self) -> str:
         """Kill each replica in turn. From the second kill on, a restarted replica may take over,
         and its faults are the subject of the Recovery check."""
+        doubt = self._buy_concurrently()
         for group in self._lab.groups():
             for name in group:
                 try:
-                    self._prepare(must_buy=self._lab.shows_data_of(name))
+                    self._prepare(buy=self._lab.shows_data_of(name))
                     self._kill_and_serve(name)
                 except Failure as failure:
-                    if self.recovery_failure:
+                    if failure.rule == "failed_restart":
+                        raise
+                    if "recovery" in self.revised:
                         raise NotChecked(_DIVERGED) from None
                     first_kill = name == group[0] and name in self._processes.down
                     if first_kill or not self._is_due_to_restart(failure):
                         raise
-                    self.recovery_failure = failure
+                    self.revised["recovery"] = failure
                     if failure.rule in ("wrong_stock", "oversold"):  # may be replication too
                         raise NotChecked(_DIVERGED) from None
-                    self._shopper.orders.clear()
+                    self._shopper.forget_orders()
                     self._finish_turn(name)
                 self._restart(name)
+        self._require_order_lookup()
+        if doubt:
+            raise doubt
         return f"{len(self._replicas)} replicas killed in turn"
+
+    def _buy_concurrently(self) -> Inconclusive | None:
+        """Let updates reach the followers out of order. Returns a reason to doubt a pass."""
+        shopper = self._shopper
+        self._wait_for_recovery()
+        try:
+            for _ in crowd(shopper):
+                self._progress("placing concurrent orders")
+            doubt = too_few_orders(shopper)
+        except Failure as failure:
+            self.revised["race"] = failure
+            shopper.forget_orders()
+            doubt = Inconclusive(
+                f"Concurrent orders fail without faults: {failure}", *failure.calls
+            )
+        shopper.accept_stock(*shopper.accounts)  # lost updates are the subject of Race
+        return doubt
+
+    def _require_order_lookup(self) -> None:
+        if self._lab.edition != "bookstore" and not self._lab.api.order:
+            raise Inconclusive("Lost orders cannot be seen, because api.order is empty.")
+
+    def involves_no_fault(self, failure: Failure) -> bool:
+        """Whether two orders got the same number with no fault between them."""
+        if failure.rule != "reused_number":
+            return False
+        first, second = failure.calls
+        return not any(first.sent < each.at < second.received for each in self._processes.events)
 
     def _is_due_to_restart(self, failure: Failure) -> bool:
         """A bad restart loses the oldest order or those of an outage, but keeps new orders. Bad
         replication loses new orders, or leaves gaps elsewhere."""
+        if self.involves_no_fault(failure):
+            return False
         orders = list(self._shopper.orders.values())
         missed = [each for each in orders if any(each.sent in span for span in self._outages)]
         if not self._processes.down or failure.calls[0] in missed:
@@ -89,10 +128,11 @@ class FaultChecks:
         # After 3, 2 and 1, killing 2 and 3 hits a leader whether the highest or lowest ID leads.
         victims = [name for group in groups for name in reversed(group[:-1])]
         for name in victims:
-            self._prepare(must_buy=False)
+            self._prepare(buy=False)  # replicating a purchase could repair the restarted replica
             self._kill_and_serve(name)
             self._restart(name)
         self._verify_at_rest()
+        self._require_order_lookup()
         return f"{plural(len(victims), 'more kill')} after every replica had restarted"
 
     def load(self) -> str:
@@ -143,6 +183,30 @@ class FaultChecks:
         self._serve(read_first=False)
         return f"{plural(len(names), 'process', 'processes')} killed together"
 
+    def replicas(self) -> str:
+        """The last replica gives no wrong answer, and without it nothing can be bought."""
+        shopper, (*others, last) = self._shopper, self._lab.groups()[0]
+        self._prepare()
+        item = shopper.pick(2)
+        for name in others:
+            self._inject(self._processes.kill, name)
+        try:
+            # A refusal may look like a missing order, so read only from a replica that sells.
+            shopper.buy(1, item)
+            self._verify()
+        except Problem as problem:
+            if isinstance(problem, Failure) and problem.rule != "unavailable":
+                raise
+            shopper.notes.append(
+                f"{last} did not serve alone, which is allowed, so its data was not examined."
+            )
+        self._inject(self._processes.kill, last)
+        if (call := shopper.client.trade(item, 1)).ok:
+            unused = NotChecked("The kills prove nothing, because the store needs no replica.")
+            self.revised |= dict.fromkeys(("crash", "recovery", "load", "pause"), unused)
+            raise Failure("unused_replicas", "A purchase succeeded without any replica.", call)
+        return f"no purchase after all {len(others) + 1} replicas were killed"
+
     def _wait_for_recovery(self) -> None:
         left_s = self._lab.recovery_seconds - (now_ns() - self._processes.events[-1].at) / 1e9
         if left_s > 0:
@@ -150,12 +214,12 @@ class FaultChecks:
             time.sleep(left_s)
         self._processes.require_running()
 
-    def _prepare(self, *, must_buy: bool = True) -> None:
+    def _prepare(self, *, buy: bool = True) -> None:
         """Buy while all replicas are up, and allow for asynchronous replication."""
         shopper = self._shopper
         self._wait_for_recovery()
         try:
-            self._fresh = shopper.buy(max(min(shopper.scale - 1, 2), must_buy))
+            self._fresh = shopper.buy(min(shopper.scale, 2) * buy)
             if not shopper.faulty:
                 self._verify()
         except Failure as failure:
@@ -177,7 +241,10 @@ class FaultChecks:
     def _serve(self, *, read_first: bool) -> None:
         if read_first:
             self._shopper.verify_orders()
-        placed = self._shopper.buy(min(self._shopper.scale, 3))
+        # With fewer purchases than replicas, a frontend that rotates may never try the dead one.
+        replicas = max(map(len, self._lab.groups()), default=1)
+        affordable = self._shopper.units() // (3 * len(self._replicas) or 1)
+        placed = self._shopper.buy(max(replicas, min(affordable, STREAK)))
         self._verify(placed if read_first else None)
 
     def _restart(self, name: str) -> None:

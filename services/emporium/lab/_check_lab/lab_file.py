@@ -112,13 +112,14 @@ class Lab(Struct, frozen=True):
         """Whether this process may store or cache the stock."""
         return any(each.name == name and each.role != "order" for each in self.process)
 
+    def names(self, role: str) -> list[str]:
+        """The processes of a role, with the labs' leader, the highest ID, first."""
+        return sorted((each.name for each in self.process if each.role == role), key=_numbers)[::-1]
+
     def groups(self) -> list[list[str]]:
-        """The names in each replicated role, with the labs' leader, the highest ID, first.
-        Frontends are left out, because all requests go to one of them."""
-        groups = [
-            sorted((each.name for each in self.process if each.role == role), key=_numbers)[::-1]
-            for role in ("order", "catalog", "cache")
-        ]
+        """The names in each replicated role. Frontends are left out, because all requests go to
+        one of them."""
+        groups = map(self.names, ("order", "catalog", "cache"))
         return [group for group in groups if len(group) > 1]
 
 

@@ -1,4 +1,4 @@
-"""The two ways in which a check ends without passing."""
+"""The ways in which a check ends without passing."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _REQUEST_SETTINGS: Final = {
     READ: "items and api.lookup",
     BUY: "api.buy, api.body, api.fields and api.first_order",
     SELL: "api.types",
-    ORDER: 'api.order ("" if orders cannot be looked up)',
+    ORDER: 'api.order (in a lab without order lookups, set lab = "microservices")',
 }
 _NUMBER_SETTINGS: Final = "api.number_field (api.accepted if there are no order numbers)"
 _RESPONSE_SETTINGS: Final = {
@@ -34,6 +34,10 @@ class Problem(Exception):
 
 class NotChecked(Problem):
     """The check cannot reach a verdict."""
+
+
+class Inconclusive(NotChecked):
+    """The check ran to its end without a violation, but could have missed one."""
 
 
 class Failure(Problem):

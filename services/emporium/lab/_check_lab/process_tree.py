@@ -29,6 +29,7 @@ class ProcessTree:
 
     def __init__(self, command: str, cwd: Path, env: Mapping[str, str], output: bytearray) -> None:
         """Raises OSError."""
+        self._known: set[psutil.Process] = set()  # from the latest search
         self._marker = uuid.uuid4().hex
         # The shell is reaped only in `kill`, so no other process can get its group's ID.
         self._shell = subprocess.Popen(
@@ -75,6 +76,7 @@ class ProcessTree:
                 if each.pid in group or each.environ().get(MARKER) == self._marker:
                     found.add(each)
                     found |= {c for c in each.children(recursive=True) if c.status() != "zombie"}
+        self._known = found
         return found
 
     def ports(self) -> set[int]:
@@ -96,6 +98,17 @@ class ProcessTree:
                 if os.getpgid(each.pid) != self._key.pid:
                     each.send_signal(number)
         return bool(members)
+
+    def pause(self) -> None:
+        """Stop the group and the known processes. A search would outlast a short cache lease."""
+        with suppress(OSError):
+            os.killpg(self._key.pid, signal.SIGSTOP)
+        deadline = time.monotonic() + 1
+        for each in self._known:
+            with suppress(psutil.Error):
+                each.suspend()
+                while each.status() not in ("stopped", "zombie") and time.monotonic() < deadline:
+                    time.sleep(0.001)
 
     def kill(self) -> int:
         """End all processes. Returns the command's exit status."""

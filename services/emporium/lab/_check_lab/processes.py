@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 import signal
+import socket
 import time
 from collections import defaultdict
 from collections.abc import Callable
@@ -13,7 +15,7 @@ from typing import Final, NamedTuple
 import psutil
 
 from emporium.lab._check_lab.lab_file import Lab
-from emporium.lab._check_lab.problems import NotChecked
+from emporium.lab._check_lab.problems import Failure, NotChecked, Problem
 from emporium.lab._check_lab.process_tree import ProcessTree
 from emporium.lab._check_lab.transport import address_of
 from emporium.lab.checkers.history import now_ns
@@ -24,6 +26,7 @@ from emporium.local.interrupts import shielded
 SETUP: Final = "the setup command"
 TIME_WAIT_S: Final = 65
 SHUTDOWN_S: Final = 2
+_PORT_TAKEN: Final = re.compile(rb"already in use|EADDRINUSE|failed to bind", re.IGNORECASE)
 
 
 class Event(NamedTuple):
@@ -41,17 +44,18 @@ def _within(seconds: float, condition: Callable[[], object]) -> bool:
     return False
 
 
-def _is_lingering(port: int) -> bool:
+def _is_lingering(host: str, port: int) -> bool:
     """Whether only closed connections occupy a port."""
-    with suppress(psutil.Error):
-        sockets = psutil.net_connections("tcp")
-        states = {each.status for each in sockets if each.laddr and each.laddr.port == port}
-        return bool(states) and psutil.CONN_LISTEN not in states
+    with suppress(psutil.Error, OSError):
+        sockets = [each for each in psutil.net_connections("tcp") if each.laddr[1:] == (port,)]
+        listeners = {each.laddr[0] for each in sockets if each.laddr and each.status == "LISTEN"}
+        return bool(sockets) and not listeners & {socket.gethostbyname(host), "0.0.0.0", "::"}  # noqa: S104
     return False
 
 
 class Processes:
-    """Methods raise NotChecked if a process does not run as the file says."""
+    """Methods raise NotChecked if a process does not run as the file says, and Failure if it did
+    so until it was killed."""
 
     def __init__(self, lab: Lab, directory: Path, progress: Callable[[str], None]) -> None:
         self.events: list[Event] = []
@@ -76,12 +80,15 @@ class Processes:
         for name in self._specs:
             self.start(name)
 
+    def _host(self, name: str) -> str:
+        return self._specs[name].host or address_of(self._lab.url)[0]
+
     def _wait_for_ports(self, name: str) -> None:
-        host, deadline = address_of(self._lab.url)[0], time.monotonic() + TIME_WAIT_S
+        host, deadline = self._host(name), time.monotonic() + TIME_WAIT_S
         for port in self._ports[name]:
             while (
                 not ports.is_free(host, port)
-                and _is_lingering(port)
+                and _is_lingering(host, port)
                 and time.monotonic() < deadline
             ):
                 self._progress(f"waiting up to a minute for port {port}; SO_REUSEADDR avoids this")
@@ -116,8 +123,15 @@ class Processes:
         """Verify that no process has ended by itself, and learn the ports of each."""
         for name, tree in self._trees.items():
             if not tree.alive():
-                raise self._problem(name, f"exited with status {self._end(name)}")
+                raise self._exited(name)
             self._ports[name] = {self._specs[name].port, *tree.ports()}
+
+    def _exited(self, name: str) -> Problem:
+        what = f"exited with status {self._end(name)}"
+        was_killed = any((each.process, each.what) == (name, "killed") for each in self.events)
+        if was_killed and not _PORT_TAKEN.search(self.output[name][-4000:]):
+            return Failure("failed_restart", str(self._problem(name, f"{what} after its restart")))
+        return self._problem(name, what)
 
     def _problem(self, name: str, what: str) -> NotChecked:
         lines = self.output[name][-1000:].decode(errors="replace").splitlines()[-8:]
@@ -131,7 +145,7 @@ class Processes:
 
     def pause(self, name: str) -> None:
         """Stop a process until `resume`."""
-        self._trees[name].send(signal.SIGSTOP)
+        self._trees[name].pause()
         self._record(name, "paused")
 
     def resume(self, name: str) -> None:

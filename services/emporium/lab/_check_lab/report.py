@@ -8,7 +8,6 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from emporium.lab._check_lab.advice import advice_for
 from emporium.lab._check_lab.problems import Failure, Problem
 from emporium.lab._check_lab.runner import NOT_CHECKED, Result, Run, title
 from emporium.lab.checkers.history import now_ns
@@ -60,7 +59,7 @@ def to_plain(run: Run) -> dict[str, Any]:
 def _check(run: Run, name: str, result: Result) -> Plain:
     outcome = result.outcome
     rule = outcome.rule if isinstance(outcome, Failure) else ""
-    cause, lesson = advice_for(name, rule) if rule else ("", "")
+    cause, lesson = result.advice
     return {
         "name": name,
         "verdict": result.verdict,

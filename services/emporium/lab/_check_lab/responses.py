@@ -46,6 +46,7 @@ class Meaning:
     number: str = ""  # of a purchase; empty if the store has no order numbers
     quantity: int = 0  # the stock of an item, or the units of an order
     names: tuple[str, ...] = ()  # in an order, of which one is its item; lowercase
+    numbers: tuple[int, ...] = ()  # in an order, of which one is its own
     side: str = ""  # of an order, if it says so
 
 
@@ -144,7 +145,9 @@ def _content(api: Api, kind: str, body: _Body, text: str) -> Meaning | None:
         side = sides.get(str(body.field("", ("type", "trade_type"))).casefold(), "")
         if not names or quantity is None:
             return None
-        return Meaning(OK, quantity=abs(quantity), names=names, side=side)
+        fields = [each for each in (api.number_field, *_NUMBER) if each != api.quantity_field]
+        numbers = tuple(n for each in fields if (n := integer(body.field(each))) is not None)
+        return Meaning(OK, quantity=abs(quantity), names=names, numbers=numbers, side=side)
     if not api.numbered:
         if api.accepted:
             return Meaning(OK) if _has(text, api.accepted) else None

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 import traceback
 from collections.abc import Callable, Sequence
 from contextlib import closing
@@ -12,26 +11,32 @@ from pathlib import Path
 from typing import Final
 
 from emporium.editions.text_files import FileError
-from emporium.lab._check_lab import basic_checks, lab_file
+from emporium.lab._check_lab import basic_checks, cache_probe, lab_file, labs, races
+from emporium.lab._check_lab.advice import Advice, advice_for
 from emporium.lab._check_lab.client import Call
 from emporium.lab._check_lab.fault_checks import FaultChecks
-from emporium.lab._check_lab.problems import Failure, NotChecked, Problem
+from emporium.lab._check_lab.problems import Failure, Inconclusive, NotChecked, Problem
 from emporium.lab._check_lab.processes import Processes
 from emporium.lab._check_lab.shopper import Shopper
 from emporium.lab.checkers.history import now_ns
 from emporium.lab.report.results import FAILED, PASSED
 
 NOT_CHECKED: Final = "not checked"
-BASIC: Final = {"api": basic_checks.api, "cache": basic_checks.cache, "race": basic_checks.race}
+BASIC: Final = {
+    "api": basic_checks.api,
+    "cache": basic_checks.cache,
+    "race": races.race,
+    "restock": basic_checks.restock,
+}
+PROBES: Final = {"hits": cache_probe.hits, "invalidation": cache_probe.invalidation}
 WITH_FAULTS: Final = {
     "crash": FaultChecks.crash,
     "recovery": FaultChecks.recovery,
     "load": FaultChecks.load,
     "pause": FaultChecks.pause,
     "restart": FaultChecks.restart,
+    "replicas": FaultChecks.replicas,
 }
-DEFAULT: Final = (*BASIC, "crash", "recovery")
-ALL: Final = (*BASIC, *WITH_FAULTS)
 
 
 def title(check: str) -> str:
@@ -47,6 +52,8 @@ class Result:
     seconds: float = 0.0
     notes: Sequence[str] = ()
     required: bool = True  # false for a default check that does not apply to this store
+    began: int = 0  # 0 if it did not run
+    advice: Advice = field(default=Advice("", ""))
 
     @property
     def verdict(self) -> str:
@@ -62,8 +69,11 @@ class Run:
 
     path: Path
     seed: int
-    selected: Sequence[str]  # empty for the default checks
+    selected: Sequence[str]  # names or "all"; empty for the checks of the lab
     progress: Callable[[str], None]
+    read: Callable[[Path], lab_file.Lab] = lab_file.read
+    lab: lab_file.Lab | None = None
+    started: bool = False  # whether the store answered
     results: dict[str, Result] = field(default_factory=dict)
     calls: list[Call] = field(default_factory=list)
     processes: Processes | None = None
@@ -72,12 +82,9 @@ class Run:
 
     def execute(self) -> None:
         """Give every check a result, and leave no process behind."""
-        wanted = {*(self.selected or DEFAULT)}
-        if wanted & {"crash", "recovery"}:  # they share their kills
-            wanted |= {"crash", "recovery"}
-        names = [name for name in ALL if name in wanted]
         try:
-            lab = lab_file.read(self.path)
+            self.lab = lab = self.read(self.path)
+            names = labs.checks_of(lab, self.selected)
             self.processes = Processes(lab, self.path.parent, self.progress)
             with closing(self.processes):
                 self._check_all(names, Shopper(lab, self.seed), self.processes)
@@ -92,59 +99,79 @@ class Run:
             raise
         except Exception:  # noqa: BLE001 - a traceback's exit status, 1, would blame the store
             reason = NotChecked(f"This is a bug in Emporium:\n{traceback.format_exc()}")
-        for name in names:
+        for name in labs.checks_of(self.lab, self.selected):
             self.results.setdefault(name, Result(reason))
 
     def _check_all(self, names: Sequence[str], shopper: Shopper, processes: Processes) -> None:
-        self.calls = shopper.client.calls
+        lab, self.calls = shopper.lab, shopper.client.calls
+        shopper.reserve *= max(len(lab.groups()), 1) * (1 + len({*names} & {*labs.OPTIONAL}))
         processes.start_all()
-        self.progress(f"trying lookups and a purchase at {shopper.lab.url}")
+        self.progress(f"trying lookups and a purchase at {lab.url}")
         shopper.open()
-        faults, damaged_by = FaultChecks(shopper, processes, self.progress), ""
+        self.started = True
+        faults = FaultChecks(shopper, processes, self.progress)
+        checks = {name: partial(check, shopper) for name, check in BASIC.items()}
+        checks |= {name: partial(check, shopper, processes) for name, check in PROBES.items()}
+        checks |= {name: partial(check, faults) for name, check in WITH_FAULTS.items()}
         for name in names:
-            if name in BASIC:
-                result = self._check(name, partial(BASIC[name], shopper), shopper)
-            elif name in self.results:
-                result = self.results[name]
-            elif reason := _inapplicable(name, shopper.lab):
-                self.results[name] = Result(NotChecked(reason), required=name in self.selected)
-                continue
-            elif damaged_by:
-                result = Result(NotChecked(f"{title(damaged_by)} must pass first."))
+            if name in self.results:
+                pass  # an earlier check has found its violation
+            elif reason := labs.inapplicable(name, lab):
+                required = bool(lab.lab or {name, "all"} & {*self.selected})
+                self.results[name] = Result(NotChecked(reason), required=required)
+            elif obstacle := self._obstacle(name):
+                self.results[name] = Result(NotChecked(f"{title(obstacle)} must pass first."))
             else:
-                result = self._check(name, partial(WITH_FAULTS[name], faults), shopper)
-            if name in WITH_FAULTS and result.verdict != PASSED:
-                damaged_by = name if result.verdict == FAILED else damaged_by or name
-            self.results[name] = result
-            if faults.recovery_failure:
-                self.results["recovery"] = Result(faults.recovery_failure)
-            try:
-                processes.require_running()
-            except NotChecked as exited:
-                result.outcome = result.outcome if result.verdict == FAILED else exited
-                raise
-            self.progress(f"{title(name)}: {result.verdict}")
+                self.results[name] = result = self._check(name, checks[name], shopper)
+                try:
+                    if name != "replicas":  # a frontend may exit when it finds no replica
+                        processes.require_running()
+                except Problem as exited:
+                    result.outcome = result.outcome if result.verdict == FAILED else exited
+                    if isinstance(exited, NotChecked):
+                        raise
+                finally:
+                    self._assign_blame(name, faults)
+            self.progress(f"{title(name)}: {self.results[name].verdict}")
+
+    def _obstacle(self, name: str) -> str:
+        """The earlier check whose result makes this check meaningless, if any."""
+        earlier = WITH_FAULTS if name in WITH_FAULTS else ["hits"] * (name == "invalidation")
+        unfinished = [
+            each
+            for each, result in self.results.items()
+            if each in earlier
+            and result.began
+            and not isinstance(result.outcome, str | Inconclusive)
+        ]
+        return unfinished[-1] if unfinished else ""
 
     def _check(self, name: str, check: Callable[[], str], shopper: Shopper) -> Result:
         self.progress(f"{title(name)} …")
-        began, shopper.notes = time.monotonic(), []
+        began, shopper.notes = now_ns(), []
         try:
             outcome: str | Problem = check()
         except Problem as problem:
-            shopper.orders.clear()  # later checks are not blamed for these
             outcome = problem
-        failed = isinstance(outcome, Failure)
-        return Result(
-            outcome, time.monotonic() - began, () if failed else [*dict.fromkeys(shopper.notes)]
-        )
+        if isinstance(outcome, Failure):
+            shopper.notes.clear()
+            if outcome.rule in ("reused_number", "lost_order", "changed_order"):
+                shopper.forget_orders()
+        notes = [*dict.fromkeys(shopper.notes)]
+        return Result(outcome, (now_ns() - began) / 1e9, notes, began=began)
 
-
-def _inapplicable(check: str, lab: lab_file.Lab) -> str:
-    """Why a check with faults does not apply to this store, if so."""
-    if not lab.process:
-        return "The file has no [[process]]."
-    if check != "restart" and not lab.groups():
-        return "The file has no replicated role."
-    if check == "recovery" and not any(lab.shows_data_of(group[0]) for group in lab.groups()):
-        return "Without order numbers or catalog replicas, no response shows a replica's data."
-    return ""
+    def _assign_blame(self, name: str, faults: FaultChecks) -> None:
+        """Give each violation to the check that it concerns, with its advice."""
+        result = self.results[name]
+        found = result.outcome
+        if name == "crash" and isinstance(found, Failure) and found.rule == "failed_restart":
+            faults.revised.setdefault("recovery", found)
+            result.outcome = NotChecked("A replica did not restart. Fix Recovery first.")
+        for other in labs.checks_of(self.lab, self.selected):
+            if problem := faults.revised.pop(other, None):
+                revised = self.results.setdefault(other, Result(problem, began=result.began))
+                revised.outcome = revised.outcome if revised.verdict == FAILED else problem
+        for check, each in self.results.items():
+            if isinstance(each.outcome, Failure):
+                subject = "race" if faults.involves_no_fault(each.outcome) else check
+                each.advice = advice_for(subject, each.outcome.rule)

@@ -15,7 +15,7 @@ from emporium.client.orders import BUY
 from emporium.lab._check_lab.client import Call, CourseClient, Item
 from emporium.lab._check_lab.lab_file import Lab
 from emporium.lab._check_lab.problems import Failure, NotChecked, unusable
-from emporium.lab._check_lab.responses import ORDER, UNCLEAR, Meaning
+from emporium.lab._check_lab.responses import ORDER, UNCLEAR, Meaning, integer
 from emporium.lab._check_lab.stock import StockAccount
 from emporium.lab.checkers.history import OK, REFUSED
 from emporium.lab.workload.engine import Behavior, LoadEngine
@@ -25,6 +25,9 @@ LOOKUPS: Final = 3
 """Consecutive lookups that must be right, because a frontend may rotate between replicas."""
 UNITS_PER_ROUND: Final = 25
 """The units that a whole run needs at scale 1."""
+RESERVE: Final = 40
+"""The units that concurrent purchases leave for the kills of one replicated role."""
+SELL_OUT_S: Final = 90
 RESTOCKED: Final = (
     "The stock of {} rose by itself, so it could not always be compared with the purchases."
     " Set restock_below and restock_to, or turn restocking off."
@@ -39,6 +42,15 @@ def _served(*calls: Call) -> Call:
     if not calls[-1].ok:
         raise _Unserved(*calls)
     return calls[-1]
+
+
+def rounds(limit: int, seconds: float) -> Iterator[int]:
+    """Count up to `limit`. A slow store gets fewer rounds, but at least one."""
+    deadline = time.monotonic() + seconds
+    for number in range(limit):
+        yield number
+        if time.monotonic() > deadline:
+            return
 
 
 @contextmanager
@@ -72,6 +84,8 @@ class Shopper:
         self.chance = random.Random(seed)
         self.accounts: dict[Item, StockAccount] = {}
         self.orders: dict[str, Call] = {}  # acknowledged purchases, by number
+        self.concurrent: list[Call] = []  # those that were placed together with others
+        self.reserve = RESERVE  # the units that the checks with faults need
         self.notes: list[str] = []  # for the result of the current check
         self.faulty = False  # whether a fault has been injected
         self.scale = 1  # how often the stock allows a step to be repeated
@@ -111,6 +125,25 @@ class Shopper:
             time.sleep(0.5)
             for item in self.trusted():
                 self.verify_stock(item)
+
+    def pick_trusted(self, units: int = 1) -> Item:
+        """As `pick`, for a check that compares the stock."""
+        item = self.pick(units)
+        if not self.accounts[item].trusted:
+            raise NotChecked("This check needs correct lookups. Fix the earlier checks first.")
+        return item
+
+    def accept_stock(self, *items: Item) -> None:
+        """Continue from the stock that the store shows, without verifying it."""
+        time.sleep(self.lab.stale_seconds)
+        for item in items:
+            if self.accounts[item].trusted:
+                self.accounts[item].restart_from(self.lookup(item))
+
+    def forget_orders(self) -> None:
+        """After a violation, so that later checks are not blamed for the same orders."""
+        self.orders.clear()
+        self.concurrent.clear()
 
     def trade(self, item: Item, quantity: int, side: str = BUY) -> Call:
         """Send one purchase and record it, whatever its outcome. Threads may call this."""
@@ -160,6 +193,10 @@ class Shopper:
                 if not is_item and ORDER not in self._working:  # the field may be a title
                     raise unusable(replace(call, meaning=Meaning(UNCLEAR)))
                 self._working.add(ORDER)
+                asked = integer(call.item)
+                if found.numbers and asked is not None and asked not in found.numbers:
+                    message = f"A lookup of order {asked} returned order {found.numbers[0]}."
+                    raise Failure("changed_order", message, placed, call)
                 same = found.quantity == placed.quantity and found.side in ("", placed.kind)
                 if not same or str(placed.item).casefold() not in found.names:
                     message = f"Order {call.item} has another item, quantity or type than was sent."
@@ -242,8 +279,7 @@ class Shopper:
                 continue
             if may_rise and call.meaning.quantity > account.highest and account.explains():
                 self.notes.append(RESTOCKED.format(item))
-                time.sleep(stale_s)
-                account.restart_from(self.lookup(item))
+                self.accept_stock(item)
                 return False
             if not account.explains(call, stale_s):
                 raise fail(call)

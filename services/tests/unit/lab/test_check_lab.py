@@ -449,6 +449,6 @@ def test_text_responses_are_not_misread():
 
 def test_a_failure_while_choosing_an_item_is_a_verdict():
     """The cache check passes it on, also before it has chosen any item."""
-    shopper = Mock(scale=1, pick=Mock(side_effect=Failure.__new__(Failure)))
+    shopper = Mock(scale=1, pick_trusted=Mock(side_effect=Failure.__new__(Failure)))
     with pytest.raises(Failure):
         basic_checks.cache(shopper)

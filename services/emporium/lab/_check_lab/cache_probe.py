@@ -1,0 +1,110 @@
+"""The checks that pause the catalog, to see which lookups the cache answers.
+
+A cache with leases stops answering soon after the catalog does. So all waiting happens while the
+catalog runs, and a lookup follows the pause at once.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable
+from typing import Final
+
+from emporium.lab._check_lab.client import Call, Item
+from emporium.lab._check_lab.problems import Failure, NotChecked
+from emporium.lab._check_lab.processes import Processes
+from emporium.lab._check_lab.shopper import LOOKUPS, Shopper, concurrently
+from emporium.lab.checkers.history import now_ns
+
+ATTEMPTS: Final = 6
+"""A lease can lapse on a busy machine, so a few misses prove nothing."""
+PROOFS: Final = 3
+"""The rounds that must show an invalidation, because a delayed request can imitate one."""
+MARGIN_S: Final = 0.05
+
+
+def _without_catalog(
+    shopper: Shopper, processes: Processes, request: Callable[[], Call], similar: Call
+) -> tuple[Call, bool]:
+    """A request, and whether it succeeded while the catalog was paused. It gets much more time
+    than a similar request needed."""
+    calls, done = list[Call](), threading.Event()
+
+    def send() -> None:
+        try:
+            calls.append(request())
+        finally:
+            done.set()
+
+    for name in (catalogs := shopper.lab.names("catalog")):
+        processes.pause(name)
+    with concurrently(send, 1, times=1):
+        in_time = done.wait(1 + 3 * similar.seconds)
+        for name in catalogs:
+            processes.resume(name)
+    return calls[0], in_time and calls[0].ok
+
+
+def _repeat(shopper: Shopper, processes: Processes, lookup: Call) -> tuple[Call, bool]:
+    return _without_catalog(shopper, processes, lambda: shopper.client.lookup(lookup.item), lookup)
+
+
+def hits(shopper: Shopper, processes: Processes) -> str:
+    """A repeated lookup needs no catalog."""
+    item = shopper.pick(2)
+    (purchase,) = shopper.buy(1, item)
+    for attempt in range(1, ATTEMPTS + 1):
+        time.sleep(attempt / 2)  # for a late invalidation, and for a new lease
+        *_, first = (shopper.lookup(item) for _ in range(LOOKUPS))
+        second, hit = _repeat(shopper, processes, first)
+        if hit:
+            break
+    else:
+        message = f"In {ATTEMPTS} attempts, no repeated lookup was answered without the catalog."
+        raise Failure("no_cache", message, first, second)
+    control, sold = _without_catalog(shopper, processes, lambda: shopper.trade(item, 1), purchase)
+    shopper.accept_stock(item)
+    if sold:
+        message = 'Purchases need no process with role "catalog" either. Check the roles.'
+        raise NotChecked(message, control)
+    return "a repeated lookup answered while the catalog was paused"
+
+
+def invalidation(shopper: Shopper, processes: Processes) -> str:
+    """A purchase removes a cache entry that would otherwise have stayed.
+
+    If an entry is gone at an age of 0.4 s after a purchase, the next entry must reach that age
+    without a purchase. Entries that expire sooner are correct only if they are never stale."""
+    proofs = expiries = 0
+    evidence: list[Call] = []
+    while proofs < PROOFS and expiries < ATTEMPTS:
+        item = shopper.pick_trusted(3)
+        *_, old = _replace_entry(shopper, item)
+        purchase, *stale, new = _replace_entry(shopper, item)
+        age_s = (new.sent - old.received) / 1e9
+        time.sleep(max(0, age_s + MARGIN_S - (now_ns() - new.received) / 1e9))
+        later, hit = _repeat(shopper, processes, new)
+        proofs, expiries = proofs + hit, expiries + (not hit)
+        if stale and not hit:
+            evidence = [old, purchase, stale[-1], new, later]
+        shopper.verify_stock(item, "stale_stock")
+    if proofs == PROOFS:
+        return f"{PROOFS} cache entries removed by purchases, and kept without them"
+    if evidence:
+        message = "Lookups stay stale after a purchase until the cache entry expires by itself."
+        raise Failure("no_invalidation", message, *evidence)
+    shopper.notes.append("Cache entries did not outlast a purchase, so they may merely expire.")
+    return f"no stale lookup directly after {2 * (proofs + expiries)} purchases"
+
+
+def _replace_entry(shopper: Shopper, item: Item) -> list[Call]:
+    """A purchase, the stale lookups after it, and the lookup that fills the cache again."""
+    account = shopper.accounts[item]
+    calls = [*shopper.buy(1, item), shopper.lookup(item)]
+    while not account.explains(calls[-1]) and account.explains(
+        calls[-1], shopper.lab.stale_seconds
+    ):
+        time.sleep(0.01)
+        calls.append(shopper.lookup(item))
+    return calls

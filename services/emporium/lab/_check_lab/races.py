@@ -1,0 +1,206 @@
+"""Concurrent purchases: many that succeed, and races for the last units."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from typing import Final
+
+from emporium.client.orders import BUY, SELL
+from emporium.lab._check_lab.client import Call, Item
+from emporium.lab._check_lab.problems import Failure, Inconclusive, NotChecked, Problem, unusable
+from emporium.lab._check_lab.responses import ERROR
+from emporium.lab._check_lab.shopper import (
+    RESERVE,
+    RESTOCKED,
+    SELL_OUT_S,
+    Shopper,
+    concurrently,
+    rounds,
+)
+from emporium.lab.checkers.history import OK, REFUSED
+from emporium.ops.terminal import plural
+
+Trade = tuple[Item, int, str]
+BUYERS: Final = 8
+MIN_ORDERS: Final = 100
+"""Concurrent orders for a pass. They miss a race that hits 3% of orders in one run of 20."""
+MAX_ORDERS: Final = 240
+CROWD_S: Final = 20
+"""A slow store gets no more than `MIN_ORDERS` after this time."""
+LAST_UNITS: Final = 24
+_FAILED: Final = "Some concurrent purchases failed"
+
+
+def crowd(shopper: Shopper, keep: int = 0) -> Iterator[list[Call]]:
+    """Spend the spare stock, except for `keep` units, on rounds of concurrent orders. Stocks are
+    sold back in every second round."""
+    deadline, sells = time.monotonic() + CROWD_S, "{type}" in shopper.lab.api.placeholders
+    sales, failed = list[Trade](), 0
+    while len(shopper.concurrent) < MAX_ORDERS and failed <= 2 * BUYERS:
+        enough = not too_few_orders(shopper)
+        spare = shopper.units() - keep - (shopper.reserve if enough else RESERVE)
+        if not sales and (
+            (spare < BUYERS and not sells) or (enough and time.monotonic() > deadline)
+        ):
+            return
+        if len(trades := sales or _varied_purchases(shopper)) <= 1:
+            return
+        calls = _rush(shopper, trades)
+        placed = [each for each in calls if each.ok]
+        sales = [(each.item, each.quantity, SELL) for each in placed if sells and each.kind == BUY]
+        for each in {*calls} - {*placed}:
+            shopper.note_failed(each, _FAILED)
+            failed += 1
+        yield calls
+        shopper.verify_orders(placed)
+
+
+def too_few_orders(shopper: Shopper) -> Inconclusive | None:
+    """The problem, if a race for order numbers or between updates could have stayed hidden."""
+    if not shopper.lab.api.numbered or len(shopper.concurrent) >= MIN_ORDERS:
+        return None
+    advice = "List items with 300 units in total, and reset the data with `setup`."
+    if any(each.startswith(_FAILED) for each in shopper.notes):
+        advice = "Others failed, so check the store's output."
+    return Inconclusive(
+        f"Only {len(shopper.concurrent)} of the {MIN_ORDERS} concurrent orders that a pass needs"
+        f" were placed. {advice}"
+    )
+
+
+def _varied_purchases(shopper: Shopper) -> list[Trade]:
+    """They differ so that swapped orders show, but share items so that lost updates show too."""
+    left = {item: each.lowest - shopper.spare for item, each in shopper.accounts.items()}
+    items, trades = sorted(left, key=lambda item: left[item])[-3:], list[Trade]()
+    for _ in range(BUYERS):
+        quantity = min(shopper.chance.choice((1, 1, 2)), shopper.lab.api.largest_order)
+        if stocked := [item for item in items if left[item] > quantity]:
+            (item,) = shopper.chance.choices(stocked, [left[each] for each in stocked])
+            left[item] -= quantity
+            trades.append((item, quantity, BUY))
+    return trades
+
+
+def race(shopper: Shopper) -> str:
+    """Concurrent buyers get no more than the stock, and each gets an order of their own."""
+    shopper.pick_trusted()
+    try:
+        for number, calls in enumerate(crowd(shopper, LAST_UNITS)):
+            for item in shopper.trusted():
+                rejected = [
+                    each
+                    for each in calls
+                    if (each.item, each.kind, each.meaning.outcome) == (item, BUY, REFUSED)
+                ]
+                # Few purchases between lookups keep the evidence short, and a restock visible.
+                if rejected or len(shopper.accounts[item].trades) >= (BUYERS if number else 1):
+                    _verify(shopper, item, rejected)
+        for item in shopper.trusted():
+            _verify(shopper, item)
+        races = _race_for_last_units(shopper)
+    except Problem:
+        with suppress(Problem):  # later checks are not blamed for these purchases
+            shopper.accept_stock(*shopper.accounts)
+        raise
+    if problem := too_few_orders(shopper):
+        raise problem
+    orders = plural(len(shopper.concurrent), "concurrent order")
+    return f"{orders}, and {plural(races, 'race')} of {BUYERS} buyers for the last units"
+
+
+def _verify(shopper: Shopper, item: Item, rejected: Sequence[Call] = ()) -> bool:
+    """Verify the stock and the rejections. False if an unexpected restock prevents that."""
+    problem = shopper.wrong_rejection(rejected[0]) if rejected else None
+    try:
+        verified = shopper.verify_stock(item)
+    except Failure:
+        if not _restocks_otherwise(shopper, item):
+            raise
+        shopper.notes.append(RESTOCKED.format(item))
+        shopper.accounts[item].trusted = True
+        shopper.accept_stock(item)
+        return False
+    if problem:
+        raise problem
+    return verified
+
+
+def _race_for_last_units(shopper: Shopper) -> int:
+    """The number of races. Where everyone orders more than half of the stock, only one may win.
+    That gives 24 units four races before a restock can interfere."""
+    shopper.pick_trusted(1)
+    stocked = [each for each in shopper.trusted() if shopper.accounts[each].lowest > shopper.spare]
+    item = min(stocked, key=lambda each: shopper.accounts[each].lowest)
+    account, contested = shopper.accounts[item], 0
+    initial = account.start
+    failed: list[Call] = []
+    for number in rounds(initial, SELL_OUT_S):
+        stock = account.start - shopper.spare
+        # With no stock for a crowd, only single units let buyers compete for order numbers.
+        single = number <= 1 and len(shopper.concurrent) < 2 * BUYERS
+        quantity = 1 if single else min(account.start // 2 + 1, shopper.lab.api.largest_order)
+        winners = stock // quantity
+        if winners < 1 or (contested and shopper.units() - quantity < RESERVE):
+            break
+        calls = _rush(shopper, [(item, quantity, BUY)] * (BUYERS - (winners == BUYERS)))
+        rejected = [each for each in calls if each.meaning.outcome == REFUSED]
+        too_few = sum(each.ok for each in calls) < winners
+        verified = _verify(shopper, item, rejected if too_few else ())
+        known = (OK, REFUSED) if too_few else (OK, REFUSED, ERROR)
+        if failed := [each for each in calls if each.meaning.outcome not in known]:
+            shopper.note_failed(failed[0], _FAILED)
+        elif verified and winners < len(calls) and not too_few:
+            contested += 1
+        if not verified or account.start - shopper.spare >= stock:  # restocked, or nobody bought
+            break
+    shopper.verify_orders()
+    _sell_back(shopper, item, initial)
+    if contested:
+        return contested
+    if failed:
+        raise unusable(failed[0])
+    raise NotChecked(f"{item} was restocked before any race, or has too much stock to sell out.")
+
+
+def _restocks_otherwise(shopper: Shopper, item: Item) -> bool:
+    """A restock looks like overselling if other buyers take the new units. So ask for too much
+    and then sell out alone. True if the stock rises against the file's rule."""
+    lab, before = shopper.lab, shopper.lookup(item)
+    for number in rounds(1000 * shopper.restocks, 20):
+        if (stock := before.meaning.quantity) < 0:
+            break
+        wanted = (stock // 4 if number else stock) + 1
+        call = shopper.trade(item, min(wanted, lab.api.largest_order))
+        left, after = stock + call.change * call.ok, shopper.lookup(item)
+        if left < lab.restock_below and after.meaning.quantity in (left, lab.restock_to):
+            break
+        if after.meaning.quantity > stock:
+            return True
+        before = after
+    return False
+
+
+def _rush(shopper: Shopper, trades: Sequence[Trade]) -> list[Call]:
+    calls, waiting, gate = list[Call](), list(trades), threading.Barrier(len(trades))
+
+    def buy() -> None:
+        gate.wait()
+        calls.append(shopper.trade(*waiting.pop()))
+
+    with concurrently(buy, len(trades), times=1):
+        pass
+    if len(placed := [each for each in calls if each.ok]) > 1:
+        shopper.concurrent += placed
+    return calls
+
+
+def _sell_back(shopper: Shopper, item: Item, stock: int) -> None:
+    """Leave stock for the next run. Some stores buy back no more than they have."""
+    account, api = shopper.accounts[item], shopper.lab.api
+    while "{type}" in api.placeholders and 0 < (left := account.lowest) < stock:
+        if not shopper.trade(item, min(left, stock - left, api.largest_order), SELL).ok:
+            break
+    shopper.verify_stock(item)
