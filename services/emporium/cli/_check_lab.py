@@ -1,4 +1,4 @@
-"""`check-lab`: check a student's own store."""
+"""`check-lab`: check a student's own store, or grade a class."""
 
 from __future__ import annotations
 
@@ -8,14 +8,19 @@ import random
 import sys
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
-from emporium.lab._check_lab import lab_file, report
+from emporium.editions import designs
+from emporium.editions.text_files import FileError
+from emporium.lab._check_lab import gradebook, lab_file, report
 from emporium.lab._check_lab.labs import ALL
-from emporium.lab._check_lab.runner import NOT_CHECKED, Run
+from emporium.lab._check_lab.rules import Rules
+from emporium.lab._check_lab.runner import NOT_CHECKED
+from emporium.lab._check_lab.submission import Submission
 from emporium.lab.report import writer
 from emporium.lab.report.results import FAILED, PASSED
 from emporium.local.errors import CommandLineError
@@ -23,6 +28,8 @@ from emporium.local.interrupts import stop_signals_interrupt
 from emporium.ops.config.arguments import whole_number
 
 EXIT_STATUS: Final = {PASSED: 0, FAILED: 1, NOT_CHECKED: 2}
+TIME_LIMIT_S: Final = 900
+SEEDS: Final = 2**31
 
 
 def register(commands: Commands) -> None:
@@ -30,19 +37,43 @@ def register(commands: Commands) -> None:
     parser = commands.add_parser(
         "check-lab",
         help="check your own implementation of a course lab",
-        epilog="The file's commands run with your rights. Exit status: 0 if the store passed, 1 for"
-        " a violation, 2 if it could not be checked.",
+        epilog="The file's commands run with your rights. Exit status: 0 if every run passed, 1 for"
+        " a violation, 2 if a store could not be checked.",
     )
     parser.add_argument(
         "file",
-        metavar="FILE",
-        nargs="?",
-        default="lab.toml",
-        help="TOML file that describes the store (default: lab.toml)",
+        metavar="SUBMISSION",
+        nargs="*",
+        default=["lab.toml"],
+        help="TOML file that describes a store, or a directory with a lab.toml (default: lab.toml)",
     )
-    parser.add_argument("--init", action="store_true", help="write a commented FILE and exit")
+    parser.add_argument("--init", action="store_true", help="write a commented file and exit")
     parser.add_argument(
         "--edition", choices=lab_file.STANDARD, help="edition for --init (default: toys)"
+    )
+    parser.add_argument(
+        "--like",
+        choices=designs(),
+        help="course design whose items, ports and requests --init writes (default: none)",
+    )
+    parser.add_argument(
+        "--rules",
+        metavar="FILE",
+        help="grader's TOML file with the edition, the lab and the allowances, which replace those"
+        " of each submission (default: none)",
+    )
+    parser.add_argument(
+        "--repeat",
+        type=whole_number(1, 1000),
+        metavar="N",
+        help="check N fresh copies of each submission, with consecutive seeds (default: 1)",
+    )
+    parser.add_argument(
+        "--time-limit",
+        type=whole_number(1, 86_400),
+        metavar="SECONDS",
+        help=f"maximum duration of a run (default: {TIME_LIMIT_S} with --rules, --repeat or several"
+        " submissions, and otherwise none)",
     )
     parser.add_argument(
         "--checks",
@@ -53,7 +84,7 @@ def register(commands: Commands) -> None:
     )
     parser.add_argument(
         "--seed",
-        type=whole_number(0, 2**31 - 1),
+        type=whole_number(0, SEEDS - 1),
         metavar="N",
         help="random seed that determines the purchases (default: random)",
     )
@@ -61,7 +92,8 @@ def register(commands: Commands) -> None:
         "--output",
         metavar="DIR",
         default="output/check-lab",
-        help=f"directory for {', '.join(report.FILES)} (default: output/check-lab)",
+        help=f"directory for {', '.join(report.FILES)}, or for {gradebook.FILES[0]} and the"
+        " reports of many runs (default: output/check-lab)",
     )
     add_json(parser)
     parser.set_defaults(run=check_lab)
@@ -79,18 +111,30 @@ def check_lab(arguments: argparse.Namespace, console: Console) -> int:
     """Run the command. Only a violation has exit status 1."""
     if arguments.edition and not arguments.init:
         raise CommandLineError("--edition requires --init", "set `edition` in the file instead")
+    if arguments.like and not arguments.init:
+        raise CommandLineError("--like requires --init", "describe the store in the file instead")
     try:
         return (_init if arguments.init else _check)(arguments, console)
+    except FileError as error:
+        raise CommandLineError(str(error)) from None
     except OSError as error:
         raise CommandLineError(f"{error.filename or 'output'}: {error.strerror}") from None
 
 
+def _is_grading(arguments: argparse.Namespace) -> bool:
+    return len(arguments.file) > 1 or arguments.rules is not None or arguments.repeat is not None
+
+
 def _init(arguments: argparse.Namespace, console: Console) -> int:
-    with Path(arguments.file).open("x", encoding="utf-8") as file:
-        file.write(lab_file.template(arguments.edition or "toys"))
-    console.line(
-        f"Wrote {arguments.file}. Enter your items, commands and ports, and run the check."
-    )
+    if _is_grading(arguments) or arguments.time_limit:
+        raise CommandLineError("--init takes one file, and no --rules, --repeat or --time-limit")
+    edition = designs().get(arguments.like, arguments.edition or "toys")
+    if arguments.edition not in (None, edition):
+        raise CommandLineError(f"design {arguments.like} has edition {edition}", "omit --edition")
+    path = lab_file.locate(arguments.file[0])
+    with path.open("x", encoding="utf-8") as file:
+        file.write(lab_file.template(edition, arguments.like or ""))
+    console.line(f"Wrote {path}. Enter your items, commands and ports, and run the check.")
     return 0
 
 
@@ -100,7 +144,7 @@ def _progress(console: Console) -> Callable[[str], None]:
     def show(text: str) -> None:
         nonlocal last
         if text != last:
-            console.line(f"{time.monotonic() - began:5.0f} s  {text}", "dim")
+            console.line(f"{time.monotonic() - began:5.0f} s  {report.one_line(text)}", "dim")
         last = text
 
     return show
@@ -109,19 +153,49 @@ def _progress(console: Console) -> Callable[[str], None]:
 def _check(arguments: argparse.Namespace, console: Console) -> int:
     output = Path(arguments.output)
     output.mkdir(parents=True, exist_ok=True)
-    for name in report.FILES:  # if this run is killed, no grader may read an earlier verdict
-        (output / name).unlink(missing_ok=True)
+    report.clear(output)  # if this run is killed, no grader may read an earlier verdict
     seed = random.randrange(1_000_000) if arguments.seed is None else arguments.seed
-    run = Run(Path(arguments.file), seed, arguments.checks or (), _progress(Console(sys.stderr)))
-    with stop_signals_interrupt():
-        run.execute()
-    plain = report.to_plain(run)
-    report.write(plain, output)
+    if _is_grading(arguments):
+        book, interrupted = _grade(arguments, output, seed)
+        plain, (summary, details) = book.to_plain(), book.blocks()
+        written = ", ".join(str(output / name) for name in gradebook.FILES[:2])
+    else:
+        path, progress = lab_file.locate(arguments.file[0]), _progress(Console(sys.stderr))
+        store = Submission(path, arguments.checks or (), progress, arguments.time_limit, output)
+        plain, interrupted = store.check_in_place(seed), store.interrupted
+        report.write(plain, output)
+        summary, details = report.summary(plain), report.details(plain) + report.to_read(plain)
+        written = str(output / report.FILES[0])
     if arguments.json:
         console.line(json.dumps(plain, indent=1))
     else:
-        writer.show(console, *report.details(plain))
+        writer.show(console, *details)
         console.line()
-        writer.show(console, *report.summary(plain))
-        console.line(f"Report: {output / report.FILES[0]}")
-    return 130 if run.interrupted else EXIT_STATUS[plain["verdict"]]
+        writer.show(console, *summary)
+        console.line(f"Report: {written}")
+    return 130 if interrupted else EXIT_STATUS[plain["verdict"]]
+
+
+def _grade(
+    arguments: argparse.Namespace, output: Path, seed: int
+) -> tuple[gradebook.Gradebook, bool]:
+    """Check each submission in turn. Also returns whether that was interrupted."""
+    gradebook.clear(output)
+    rules = None if arguments.rules is None else Rules(Path(arguments.rules))
+    names, repeat, errors = arguments.file, arguments.repeat or 1, Console(sys.stderr)
+    book = gradebook.Gradebook(names, repeat, output, arguments.rules or "")
+    shared = (arguments.checks or (), _progress(errors), arguments.time_limit or TIME_LIMIT_S)
+    with suppress(KeyboardInterrupt), stop_signals_interrupt():
+        for index, name in enumerate(names):
+            store = Submission(lab_file.locate(name), *shared, output, rules)
+            for number in range(repeat):
+                place = f"submission {index + 1} of {len(names)}, run {number + 1} of {repeat}"
+                errors.title(f"{report.one_line(name)} ({place})")
+                book.add(index, plain := store.check_copy((seed + number) % SEEDS))
+                store.progress(f"{place}: {plain['verdict']}")
+                if store.interrupted:
+                    return book, True
+                if store.exhausted:
+                    break
+        return book, False
+    return book, True

@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 import re
 import tomllib
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from string import Template
 from typing import Annotated, Any, Final
@@ -35,6 +37,19 @@ STANDARD: Final[dict[str, dict[str, Any]]] = {
     },
 }
 """The requests of each edition."""
+_QUERIES: Final = {"lookup": "GET /lookup?item_number={item}", "buy": "GET /buy?item_number={item}"}
+_DESIGNS: Final[dict[str, dict[str, Any]]] = {
+    "000": _QUERIES,
+    "001": _QUERIES,
+    "002": {
+        "lookup": "GET /stocks?stock_name={item}",
+        "order": "GET /orders?order_no={number}",
+        "fields": {"stock_name": "{item}", "quantity": "{quantity}", "trade_type": "{type}"},
+        "types": ("Buy", "Sell"),
+    },
+    "004": {"body": "form"},
+}
+"""Where the original programs of a course design expect other requests."""
 LABS: Final = ("microservices", "replication", "fault-tolerance")
 
 
@@ -116,6 +131,14 @@ class Lab(Struct, frozen=True):
         """The processes of a role, with the labs' leader, the highest ID, first."""
         return sorted((each.name for each in self.process if each.role == role), key=_numbers)[::-1]
 
+    def runs_within(self, directory: Path) -> bool:
+        """Whether each process would run inside a copy of the file's directory."""
+        return all(
+            not Path(each.cwd).is_absolute()
+            and (directory / each.cwd).resolve().is_relative_to(directory.resolve())
+            for each in self.process
+        )
+
     def groups(self) -> list[list[str]]:
         """The names in each replicated role. Frontends are left out, because all requests go to
         one of them."""
@@ -129,28 +152,55 @@ def _numbers(name: str) -> list[int]:
 
 def read(path: Path) -> Lab:
     """The file's settings. Raises FileError."""
+    table = read_table(path)
+    with blaming(path):
+        return parse(table, path)
+
+
+def locate(submission: str) -> Path:
+    """The lab file for a path, which may be its directory."""
+    with suppress(OSError):  # reading will report it
+        if Path(submission).is_dir():
+            return Path(submission, "lab.toml")
+    return Path(submission)
+
+
+def read_table(path: Path) -> dict[str, Any]:
+    """A TOML file. Raises FileError."""
     text, _ = read_text(path)
+    with blaming(path):
+        return tomllib.loads(text)
+
+
+@contextmanager
+def blaming(path: Path) -> Iterator[None]:
+    """Raise a FileError for an invalid value."""
     try:
-        table = tomllib.loads(text)
-        _known_keys(table, Lab, "at the top")
-        _known_keys(table.get("api"), Api, "below [api]")
-        for each in table["process"] if isinstance(table.get("process"), list) else ():
-            _known_keys(each, ProcessSpec, "below [[process]]")
-        _one_of("edition", table.get("edition", ""), *STANDARD)
-        if table.get("lab"):
-            _one_of("lab", table["lab"], *LABS)
-        if isinstance(api := table.get("api", {}), dict):
-            unasked = {"order": ""} if table.get("lab") == "microservices" else {}
-            table["api"] = STANDARD[table["edition"]] | unasked | api
-        lab = msgspec.convert(table, Lab)
-        _validate(lab, path.parent)
-        _validate_api(lab.api)
-    except (ValueError, msgspec.ValidationError) as error:
+        yield
+    except (ValueError, RecursionError, msgspec.ValidationError) as error:
         raise FileError(f"{path}: {str(error).replace('`$.', '`')}") from None
+
+
+def parse(table: dict[str, Any], path: Path) -> Lab:
+    """Validate the content of a file, inside `blaming`."""
+    _known_keys(table, Lab, "at the top")
+    _known_keys(table.get("api"), Api, "below [api]")
+    for each in table["process"] if isinstance(table.get("process"), list) else ():
+        _known_keys(each, ProcessSpec, "below [[process]]")
+    one_of("edition", table.get("edition", ""), *STANDARD)
+    if table.get("lab"):
+        one_of("lab", table["lab"], *LABS)
+    if isinstance(api := table.get("api", {}), dict):
+        unasked = {"order": ""} if table.get("lab") == "microservices" else {}
+        api = STANDARD[table["edition"]] | unasked | api
+    lab = msgspec.convert(table | {"api": api}, Lab)
+    _validate(lab, path.parent)
+    _validate_api(lab.api)
     return lab
 
 
-def _one_of(what: str, value: object, *allowed: str) -> None:
+def one_of(what: str, value: object, *allowed: str) -> None:
+    """Raise ValueError for any other value."""
     if value not in allowed:
         raise ValueError(f"{what} is {value!r}; allowed: {', '.join(allowed)}")
 
@@ -177,7 +227,7 @@ def _validate(lab: Lab, directory: Path) -> None:
     if lab.restock_below > lab.restock_to:
         raise ValueError(f"restock_below is {lab.restock_below}; it must not exceed restock_to")
     for each in lab.process:
-        _one_of(f"the role of {each.name}", each.role, *ROLES)
+        one_of(f"the role of {each.name}", each.role, *ROLES)
         if not lab.setup and not (directory / each.cwd).is_dir():
             raise ValueError(f"the cwd of {each.name} is not a directory: {directory / each.cwd}")
     # Otherwise the requests could go to another store than the faults, which would always pass.
@@ -187,7 +237,7 @@ def _validate(lab: Lab, directory: Path) -> None:
 
 
 def _validate_api(api: Api) -> None:
-    _one_of("api.body", api.body, "json", "form")
+    one_of("api.body", api.body, "json", "form")
     for name, route, used, allowed in (
         ("lookup", api.lookup, PLACEHOLDER.findall(api.lookup), ["{item}"]),
         ("buy", api.buy, api.placeholders, ["{item}", "{quantity}", "{type}"]),
@@ -197,18 +247,41 @@ def _validate_api(api: Api) -> None:
             example = STANDARD["toys"][name]
             raise ValueError(f"api.{name} is {route!r}; use a method and a path, as in {example!r}")
         for each in used:
-            _one_of(f"a placeholder of api.{name}", each, *allowed)
+            one_of(f"a placeholder of api.{name}", each, *allowed)
         if route and allowed[0] not in used:
             raise ValueError(f"api.{name} is {route!r}; the request must contain {allowed[0]}")
 
 
-def template(edition: str) -> str:
-    """A commented file for `--init`."""
-    standard = STANDARD[edition]
-    fields = ", ".join(f'{name} = "{value}"' for name, value in standard["fields"].items())
-    items = json.dumps([each.item for each in find_edition(edition).items[:3]])
-    defaults = {
+def template(edition: str, design: str = "") -> str:
+    """A commented file for `--init`, with the items, ports and requests of a design, if any."""
+    changed, preset = _DESIGNS.get(design, {}), find_edition(edition, design)
+    values = {
         each.name: each.default for kind in (Lab, Api) for each in msgspec.structs.fields(kind)
     }
-    text = Template(Path(__file__).with_name("template.toml").read_text("utf-8"))
-    return text.substitute(defaults | standard, edition=edition, items=items, fields=fields)
+    values |= STANDARD[edition] | changed
+    layout = (preset if design else find_edition("toys", "003")).processes
+    specs = []
+    for role in ("catalog", "order", "cache", "frontend"):
+        ports = [each.port for each in layout if each.role == role]
+        for number, port in enumerate(ports, 1):
+            suffix, argument = (f"-{number}", f" {number}") if len(ports) > 1 else ("", "")
+            specs.append(ProcessSpec(role + suffix, role, f"python {role}.py{argument}", port))
+    text = Template(Path(__file__).with_name("template.toml").read_text("utf-8")).substitute(
+        values,
+        edition=edition,
+        items=json.dumps([each.item for each in preset.items[: None if design else 3]]),
+        fields=", ".join(f'{name} = "{value}"' for name, value in values["fields"].items()),
+        types=json.dumps(values["types"]),
+        port=specs[-1].port,
+        name=specs[0].name,
+        command=specs[0].command,
+        catalog_port=specs[0].port,
+        processes="".join(
+            f'\n[[process]]\nname = "{each.name}"\nrole = "{each.role}"\n'
+            f'command = "{each.command}"\nport = {each.port}\n'
+            for each in specs[1:]
+        ),
+    )
+    for key in changed:
+        text = text.replace(f"# {key} = ", f"{key} = ")
+    return text

@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+import json
 import re
 import textwrap
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from datetime import datetime
 from pathlib import Path
 from typing import Any, Final
 
+import msgspec
+
+from emporium.lab._check_lab import labs, lesson
 from emporium.lab._check_lab.problems import Failure, Problem
 from emporium.lab._check_lab.runner import NOT_CHECKED, Result, Run, title
 from emporium.lab.checkers.history import now_ns
@@ -26,27 +31,50 @@ from emporium.lab.report.document import (
 from emporium.lab.report.results import FAILED, PASSED
 from emporium.lab.report.writer import element
 from emporium.lab.scenarios.run_timeline import purchase_bars
+from emporium.ops.telemetry.meanings import VERSION
 
 Plain = Mapping[str, Any]
 FILES: Final = ("report.html", "report.json", "junit.xml")
 _LEGEND: Final = (
     "The top shows successful purchases. In the row of each process, a red line means that it is"
-    " killed (✕) or paused (‖), until it is started or resumed (▸)."
+    " killed (✕) or paused (‖), until it is started or resumed (▸). The bar of a check is green if"
+    " it passed, red if it found a violation (!), and otherwise amber."
 )
 
 
 def _printable(text: str) -> str:
     """Without colors and control characters, which a terminal would obey and XML forbids."""
     plain = re.sub(r"\x1b\[[0-9;]*m|\r(?=\n)", "", text)
-    return "".join(c if c.isprintable() or c in "\n\t" else ascii(c)[1:-1] for c in plain)
+    return "".join(c if c.isprintable() or c in "\n\t" else one_line(c) for c in plain)
+
+
+def one_line(name: object) -> str:
+    """A name that is safe to show, with escapes for its control characters."""
+    return "".join(c if c.isprintable() else ascii(c)[1:-1] for c in str(name))
+
+
+def worst(verdicts: Sequence[str]) -> str:
+    """The verdict of the whole."""
+    return next(each for each in (FAILED, NOT_CHECKED, PASSED) if each in verdicts)
+
+
+def origin() -> dict[str, Any]:
+    """When a report was written, and by which version."""
+    return {"date": datetime.now().astimezone().isoformat(timespec="seconds"), "version": VERSION}
 
 
 def to_plain(run: Run) -> dict[str, Any]:
     """The report as JSON objects."""
-    verdicts = {each.verdict for each in run.results.values() if each.required}
     output = run.processes.output if run.processes else {}
+    passed = [name for name, result in run.results.items() if result.verdict == PASSED]
     return {
-        "verdict": next(each for each in (FAILED, NOT_CHECKED, PASSED) if each in verdicts),
+        "verdict": worst([each.verdict for each in run.results.values() if each.required]),
+        "file": one_line(run.path.absolute()),
+        **origin(),
+        "settings": msgspec.json.decode(msgspec.json.encode(run.lab or {})),
+        "rules": "",
+        "ignored": [],
+        "to_read": labs.to_read(run.lab, passed) if run.lab else [],
         "seed": run.seed,
         "checks": [_check(run, name, result) for name, result in run.results.items()],
         "timeline": _timeline(run),
@@ -59,7 +87,6 @@ def to_plain(run: Run) -> dict[str, Any]:
 def _check(run: Run, name: str, result: Result) -> Plain:
     outcome = result.outcome
     rule = outcome.rule if isinstance(outcome, Failure) else ""
-    cause, lesson = result.advice
     return {
         "name": name,
         "verdict": result.verdict,
@@ -68,9 +95,8 @@ def _check(run: Run, name: str, result: Result) -> Plain:
         "message": _printable(str(outcome)),
         "notes": [_printable(each) for each in result.notes],
         "rule": rule,
-        "evidence": _evidence(run, outcome) if isinstance(outcome, Problem) else [],
-        "cause": cause,
-        "lesson": lesson,
+        "evidence": _evidence(run, outcome, result.began) if isinstance(outcome, Problem) else [],
+        **result.advice._asdict(),
     }
 
 
@@ -78,13 +104,14 @@ def _ms(run: Run, at: int) -> int:
     return (at - run.began) // 1_000_000
 
 
-def _evidence(run: Run, problem: Problem) -> list[Plain]:
+def _evidence(run: Run, problem: Problem, began: int) -> list[Plain]:
     """The requests, and the faults that preceded them, in order."""
     end = max((call.received for call in problem.calls), default=0)
     entries: list[Plain] = [
         {"at": _ms(run, event.at), "event": _printable(f"{event.process} {event.what}")}
         for event in (run.processes.events if run.processes and problem.calls else ())
         if run.calls[0].sent < event.at < end
+        and (event.at >= began or event.what not in ("paused", "resumed"))
     ]
     entries += (
         {
@@ -108,6 +135,20 @@ def _timeline(run: Run) -> Plain:
         "events": [each._asdict() | {"at": _ms(run, each.at), "fault": True} for each in events],
         **purchase_bars(bought, span),
         "gaps": [],
+        "checks": [_period(run, name, each) for name, each in run.results.items() if each.began],
+    }
+
+
+def _period(run: Run, name: str, result: Result) -> Plain:
+    end, violation = result.began + int(result.seconds * 1e9), None
+    if isinstance(result.outcome, Failure):
+        violation = _ms(run, max((call.received for call in result.outcome.calls), default=end))
+    return {
+        "title": title(name),
+        "verdict": result.verdict,
+        "at": _ms(run, result.began),
+        "until": _ms(run, end) if result.seconds else violation or _ms(run, end),
+        "violation": violation,
     }
 
 
@@ -121,50 +162,79 @@ def _explanation(check: Plain) -> str:
         if "request" in each:
             response = f"{each['status'] or ''} {each['response']}".strip()
             lines.append(f"{each['until'] / 1000:9.3f} s    → {response}")
-    cause = wrapped(f"Usual cause: {check['cause']}")
-    advice = (
-        f"{cause}\nLesson, in Emporium's repository: {check['lesson']}" if check["cause"] else ""
-    )
+    advice = check["cause"] and wrapped(f"Usual cause: {check['cause']}")
     return "\n\n".join(filter(None, [wrapped(check["message"]), "\n".join(lines), advice]))
+
+
+def _lesson_line(link: str) -> tuple[str, Span]:
+    return "Lesson, quoted in the report: ", Span(link, link=link.partition("#")[2])
 
 
 def details(report: Plain) -> list[Block]:
     """A section for each problem. Checks that share a problem share its section."""
-    problems: dict[tuple[str, str], list[str]] = {}
+    problems: dict[tuple[str, str, str], list[str]] = {}
     for check in report["checks"]:
         if check["verdict"] != PASSED:
-            key = (check["verdict"], _explanation(check))
+            key = (check["verdict"], _explanation(check), check["lesson"])
             problems.setdefault(key, []).append(title(check["name"]))
     return [
-        Section((f"{', '.join(names)}: ", _verdict(verdict)), [Preformatted(text)])
-        for (verdict, text), names in problems.items()
+        Section(
+            (f"{', '.join(names)}: ", colored(verdict)),
+            [Preformatted(text), Paragraph(link and _lesson_line(link))],
+        )
+        for (verdict, text, link), names in problems.items()
     ]
 
 
-def _verdict(verdict: str) -> Span:
+def to_read(report: Plain) -> list[Block]:
+    """The requirements that the run says nothing about."""
+    items = report["to_read"]
+    return [Section("Left to verify in the source", [Bullets(items)])] if items else []
+
+
+def colored(verdict: str) -> Span:
+    """A verdict in its color."""
     if verdict == NOT_CHECKED:
         return Span(verdict, color="soft")
     return Span(verdict, color="passed" if verdict == PASSED else "failed")
 
 
+def headline(verdict: str, parts: Sequence[str], more: str = "") -> Paragraph:
+    """The verdict, with a count of the verdicts of its parts."""
+    detail = ", ".join(f"{parts.count(each)} {each}" for each in dict.fromkeys(parts)) + more
+    if verdict == NOT_CHECKED:
+        return Paragraph((Span(f"Verdict: {verdict}", "strong"), f" ({detail})"))
+    return verdict_line(detail, passed=verdict == PASSED)
+
+
+def ignored_line(report: Plain) -> Paragraph:
+    """The student's settings that the rules replaced, if any."""
+    names = ", ".join(report["ignored"])
+    return Paragraph(names and f"Ignored in the student's file: {names}")
+
+
 def summary(report: Plain) -> list[Block]:
     """The table of checks, the limits of those that passed, and the verdict."""
-    checks = report["checks"]
-    rows: list[list[str | Span]] = [
-        [
-            title(each["name"]),
-            _verdict(each["verdict"]),
-            textwrap.shorten(each["message"], 72, placeholder=" …"),
-        ]
-        for each in checks
-    ]
-    verdicts = [each["verdict"] for each in checks]
-    counts = ", ".join(f"{verdicts.count(each)} {each}" for each in dict.fromkeys(verdicts))
+    checks, rows = report["checks"], list[list[str | Span]]()
+    for each in checks:
+        end = r"(?<=\.) |\n" if each["verdict"] == NOT_CHECKED else r"(Its output ends.*)?\n"
+        rows.append(
+            [title(each["name"]), colored(each["verdict"]), re.split(end, each["message"])[0]]
+        )
     return [
         DataTable(("Check", "Verdict", "Summary"), rows),
         Bullets([f"{title(each['name'])}: {note}" for each in checks for note in each["notes"]]),
-        verdict_line(f"{counts}; seed {report['seed']}", passed=report["verdict"] == PASSED),
+        headline(
+            report["verdict"], [each["verdict"] for each in checks], f"; seed {report['seed']}"
+        ),
     ]
+
+
+def _settings(report: Plain) -> str:
+    settings = dict(report["settings"])
+    settings |= {f"api.{key}": value for key, value in settings.pop("api", {}).items()}
+    settings |= {f"process {n}": each for n, each in enumerate(settings.pop("process", ()), 1)}
+    return "\n".join(f"{k} = {json.dumps(v, ensure_ascii=False)}" for k, v in settings.items())
 
 
 def _page(report: Plain) -> str:
@@ -176,15 +246,24 @@ def _page(report: Plain) -> str:
     ]
     drawing = timeline.drawing({**run, "events": [*run["events"], *states]})
     *table, verdict = summary(report)
+    rules = report["rules"] and f", with the rules of {report['rules']}"
     blocks = [
         verdict,
+        Paragraph("{file}, {date}, Emporium {version}".format_map(report) + rules),
+        ignored_line(report),
+        Preformatted(_settings(report), "Settings"),
         *table,
         *details(report),
-        Section("Timeline", [Paragraph(_LEGEND), drawing, timeline.event_list(run)]),
+        *to_read(report),
     ]
+    if run["events"] or run["checks"]:
+        blocks.append(Section("Timeline", [Paragraph(_LEGEND), drawing, timeline.event_list(run)]))
+    links = dict.fromkeys(each["lesson"] for each in report["checks"] if each["lesson"])
+    blocks += filter(None, map(lesson.section, links))
     if output := [Preformatted(text, name) for name, text in report["output"].items()]:
         blocks.append(Section("The latest output of each process", output))
-    return writer.html(Document("Lab check", blocks))
+    name = Path(*Path(report["file"].removesuffix("/lab.toml")).parts[-2:])
+    return writer.html(Document(f"Lab check: {name}", blocks))
 
 
 def _junit(report: Plain) -> str:
@@ -194,7 +273,8 @@ def _junit(report: Plain) -> str:
         tags.append(tag := {PASSED: "", FAILED: "failure"}.get(check["verdict"], unchecked))
         content = element("system-out", "\n".join([check["message"], *check["notes"]]))
         if tag:
-            content = element(tag, _explanation(check), message=check["message"])
+            link = check["lesson"] and f"\nLesson, in Emporium's repository: {check['lesson']}"
+            content = element(tag, _explanation(check) + link, message=check["message"])
         name, seconds = check["name"], check["seconds"]
         cases.append(element("testcase", content, classname="check-lab", name=name, time=seconds))
     suite = element(
@@ -207,6 +287,12 @@ def _junit(report: Plain) -> str:
         skipped=tags.count("skipped"),
     )
     return f'<?xml version="1.0" encoding="utf-8"?>\n{element("testsuites", suite)}\n'
+
+
+def clear(directory: Path) -> None:
+    """Remove `FILES`. Raises OSError."""
+    for name in FILES:
+        (directory / name).unlink(missing_ok=True)
 
 
 def write(report: Plain, directory: Path) -> None:

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
 from functools import partial
+from os.path import lexists
 from pathlib import Path
 from typing import Final
 
@@ -22,6 +23,7 @@ from emporium.lab.checkers.history import now_ns
 from emporium.lab.report.results import FAILED, PASSED
 
 NOT_CHECKED: Final = "not checked"
+INTERRUPTED: Final = "The run was interrupted."
 BASIC: Final = {
     "api": basic_checks.api,
     "cache": basic_checks.cache,
@@ -72,6 +74,7 @@ class Run:
     selected: Sequence[str]  # names or "all"; empty for the checks of the lab
     progress: Callable[[str], None]
     read: Callable[[Path], lab_file.Lab] = lab_file.read
+    directory: Path | None = None  # `read` may set it to a copy of the file's directory
     lab: lab_file.Lab | None = None
     started: bool = False  # whether the store answered
     results: dict[str, Result] = field(default_factory=dict)
@@ -85,16 +88,16 @@ class Run:
         try:
             self.lab = lab = self.read(self.path)
             names = labs.checks_of(lab, self.selected)
-            self.processes = Processes(lab, self.path.parent, self.progress)
+            self.processes = Processes(lab, self.directory or self.path.parent, self.progress)
             with closing(self.processes):
                 self._check_all(names, Shopper(lab, self.seed), self.processes)
             return
         except FileError as error:
-            reason = NotChecked(f"{error}{'' if self.path.exists() else '. --init creates it.'}")
+            reason = NotChecked(f"{error}{'' if lexists(self.path) else '. --init creates it.'}")
         except Problem as problem:
             reason = NotChecked(str(problem), *problem.calls)
         except KeyboardInterrupt:
-            reason, self.interrupted = NotChecked("The run was interrupted."), True
+            reason, self.interrupted = NotChecked(INTERRUPTED), True
         except BrokenPipeError:
             raise
         except Exception:  # noqa: BLE001 - a traceback's exit status, 1, would blame the store

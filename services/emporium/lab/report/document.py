@@ -14,12 +14,13 @@ from emporium.admin._inspect.findings import Finding
 
 @dataclass(frozen=True, slots=True)
 class Span:
-    """Styled text. Colors and the link to a section's anchor appear only in HTML."""
+    """Styled text. Colors and links, to a section's anchor or to a file, appear only in HTML."""
 
     text: str
     style: Literal["", "strong", "code"] = ""
     color: Literal["", "passed", "failed", "soft"] = ""
     link: str = ""
+    path: str = ""  # relative to the report
 
 
 Text = str | Span | tuple[str | Span, ...]

@@ -20,6 +20,7 @@ SIGNS: Final = {
     "cut off": "⫽",
     "delayed": "~",
     "disk slowed": "~",
+    "violated": "!",
 }
 WORDS: Final = {
     "healthy": "is reachable",
@@ -55,10 +56,13 @@ def drawing(timeline: Mapping[str, Any]) -> Drawing:
 
     lanes = sorted(timeline["processes"], key=_place)
     lanes_top = TOP + BARS + 8
-    bottom = lanes_top + LANE * len(lanes)
+    checks = timeline.get("checks", ())
+    bottom = lanes_top + LANE * (len(lanes) + len(checks))
     parts = [*_axis(span, x, bottom), *_bars(timeline, x)]
     for number, name in enumerate(lanes):
         parts += _lane(name, timeline["events"], span, x, lanes_top + number * LANE)
+    for number, check in enumerate(checks, len(lanes)):
+        parts += _check(check, x, lanes_top + number * LANE)
     parts += _gaps(timeline["gaps"], x, bottom)
     for number, name in enumerate(lanes):
         middle = lanes_top + (number + 0.5) * LANE
@@ -141,6 +145,19 @@ def _lane(name: str, events: Sequence[Mapping[str, Any]], span: int, x: Any, y: 
             parts.append(
                 element("text", f"epoch {epoch}", class_="on", x=x(since) + 5, y=middle + 4)
             )
+    return parts
+
+
+def _check(check: Mapping[str, Any], x: Any, y: float) -> list[str]:
+    """A lab check: a box while it runs, and a mark at its violation."""
+    name, left, middle = check["title"], x(check["at"]), y + LANE / 2
+    kind = {"passed": "e3", "failed": "silence"}.get(check["verdict"], "e0")
+    parts = [
+        element("text", name, x=0, y=middle + 4),
+        _box(kind, left, y + 4, max(x(check["until"]) - left, 2), LANE - 8),
+    ]
+    if (at := check["violation"]) is not None:
+        parts.append(_mark({"process": name, "what": "violated", "at": at}, x, middle))
     return parts
 
 

@@ -268,7 +268,8 @@ def _html_span(span: Span) -> str:
     text = span.text
     if span.style or span.color:
         text = element(span.style or "span", text, class_=span.color)
-    return element("a", text, href=f"#{span.link}") if span.link else text
+    href = quote(span.path) + (span.link and f"#{span.link}")
+    return element("a", text, href=href) if href else text
 
 
 def _html_check(finding: Finding) -> str:

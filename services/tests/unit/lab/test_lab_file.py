@@ -2,6 +2,8 @@
 
 import pytest
 
+from emporium.cli.main import main
+from emporium.editions import designs, find_edition
 from emporium.editions.text_files import FileError
 from emporium.lab._check_lab import lab_file
 
@@ -42,3 +44,26 @@ def test_processes_on_different_hosts_may_share_a_port(read):
         read(process("frontend"), process("order", "127.0.0.1"))
     with pytest.raises(FileError, match="url"):
         read(process("frontend", "127.0.0.2"), process("order"))
+
+
+@pytest.mark.parametrize(
+    ("design", "settings"), [("000", 2), ("001", 2), ("002", 4), ("003", 0), ("004", 1)]
+)
+def test_init_like_a_design_has_its_processes_and_requests(design, settings, tmp_path):
+    """Only the requests that differ from the course routes are set."""
+    path = tmp_path / "lab.toml"
+    assert main(["check-lab", str(path), "--init", "--like", design]) == 0
+    lab, edition = lab_file.read(path), find_edition(designs()[design], design)
+    assert {(p.role, p.port) for p in lab.process} == {(p.role, p.port) for p in edition.processes}
+    assert (lab.edition, lab.items[0]) == (edition.name, edition.items[0].item)
+    assert len(lab_file.read_table(path)["api"]) == settings
+
+
+@pytest.mark.parametrize(
+    "flags", ["--like 002", "--init --like 002 --edition toys", "--init a b", "--init --rules r"]
+)
+def test_conflicting_flags_write_nothing(flags, tmp_path, monkeypatch):
+    """No flag is silently dropped."""
+    monkeypatch.chdir(tmp_path)
+    assert main(["check-lab", *flags.split()]) == 2
+    assert not list(tmp_path.iterdir())

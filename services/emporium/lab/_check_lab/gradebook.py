@@ -1,0 +1,130 @@
+"""The summary of many runs, with one row for each submission."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Final
+
+from emporium.contracts._spreadsheet import as_text
+from emporium.contracts.csv_table import csv_lines
+from emporium.lab._check_lab import report
+from emporium.lab._check_lab.labs import ALL
+from emporium.lab._check_lab.report import Plain
+from emporium.lab._check_lab.runner import NOT_CHECKED, title
+from emporium.lab.report import writer
+from emporium.lab.report.document import Block, DataTable, Document, Paragraph, Section, Span, Text
+from emporium.lab.report.results import FAILED, PASSED
+from emporium.local.interrupts import shielded
+
+FILES: Final = ("summary.csv", "summary.html", "summary.json")
+_COLUMNS: Final = ("submission", "verdict", "runs", "reason", "report", "ignored")
+_VERDICTS: Final = (PASSED, FAILED, NOT_CHECKED)
+
+
+def clear(output: Path) -> None:
+    """Remove an earlier summary and its reports, and no other files. Raises OSError."""
+    for name in FILES:
+        (output / name).unlink(missing_ok=True)
+    for directory in list(output.glob("[0-9]*-*/run-[0-9]*/")):
+        report.clear(directory)
+        with suppress(OSError):
+            directory.rmdir()
+            directory.parent.rmdir()
+
+
+class Gradebook:
+    """Its files are complete after each run, so the command may end at any time. Methods raise
+    OSError."""
+
+    def __init__(self, names: Sequence[str], repeat: int, output: Path, rules: str) -> None:
+        self._repeat, self._output = repeat, output
+        self._facts = report.origin() | {"rules": report.one_line(rules), "repeat": repeat}
+        self._rows: list[dict[str, Any]] = [
+            {"submission": report.one_line(name), "verdict": NOT_CHECKED, "runs": []}
+            | {"reason": "It has not run.", "report": "", "ignored": [], "checks": {}}
+            for name in names
+        ]
+        self._write()
+
+    def add(self, index: int, plain: Plain) -> None:
+        """Write the report of a submission's next run, and count it."""
+        row = self._rows[index]
+        runs, name = row["runs"], re.sub(r"\W+", "-", row["submission"])[-50:].strip("-")
+        directory = f"{index + 1:03}-{name or 'lab'}/run-{len(runs) + 1}"
+        report.write(plain, self._output / directory)
+        for check in plain["checks"]:
+            row["checks"].setdefault(check["name"], dict.fromkeys(_VERDICTS, 0))[
+                check["verdict"]
+            ] += 1
+        path, verdict = f"{directory}/{report.FILES[0]}", plain["verdict"]
+        runs.append({"verdict": verdict, "reason": _reason(plain), "report": path})
+        worst = report.worst([each["verdict"] for each in runs])
+        row |= next(each for each in runs if each["verdict"] == worst)
+        row["ignored"] = plain["ignored"]
+        if worst == PASSED and len(runs) < self._repeat:
+            row |= {"verdict": NOT_CHECKED, "reason": f"Only {len(runs)} of {self._repeat} ran."}
+        self._write()
+
+    def to_plain(self) -> Plain:
+        """The summary as JSON objects."""
+        verdict = report.worst([each["verdict"] for each in self._rows])
+        return {"verdict": verdict, **self._facts, "submissions": self._rows}
+
+    def blocks(self) -> tuple[list[Block], list[Block]]:
+        """The overview, and a section for each submission."""
+        rows: list[list[Text]] = [
+            [
+                Span(row["submission"], link=f"s{index}"),
+                report.colored(row["verdict"]),
+                f"{sum(each['verdict'] == PASSED for each in row['runs'])} of {len(row['runs'])}",
+                ", ".join(f"{title(k)} {n[FAILED]}" for k, n in row["checks"].items() if n[FAILED]),
+            ]
+            for index, row in enumerate(self._rows)
+        ]
+        verdicts = [each["verdict"] for each in self._rows]
+        rules = self._facts["rules"] or "none, so each file sets its own allowances"
+        return [
+            Paragraph("{date}, Emporium {version}. Rules: ".format_map(self._facts) + rules),
+            DataTable(("Submission", "Verdict", "Runs passed", "Failures by check"), rows),
+            report.headline(report.worst(verdicts), verdicts),
+        ], [_section(index, row) for index, row in enumerate(self._rows)]
+
+    def _write(self) -> None:
+        table, page, plain = (self._output / name for name in FILES)
+        counts = [(check, verdict) for check in ALL for verdict in (PASSED, FAILED)]
+        lines = [[*_COLUMNS, *map("_".join, counts)]]
+        for row in self._rows:
+            texts = row | {"runs": str(len(row["runs"])), "ignored": " ".join(row["ignored"])}
+            numbers = [row["checks"].get(check, {}).get(verdict, "") for check, verdict in counts]
+            lines.append([*(as_text(texts[each]) for each in _COLUMNS), *numbers])
+        overview, sections = self.blocks()
+        with shielded():
+            writer.write_text(table, csv_lines(lines))
+            writer.write_text(page, writer.html(Document("Lab check summary", overview + sections)))
+            writer.write_json(plain, self.to_plain())
+
+
+def _reason(plain: Plain) -> str:
+    for check in plain["checks"]:
+        if check["required"] and check["verdict"] == plain["verdict"] != PASSED:
+            shared = sum(each["message"] == check["message"] for each in plain["checks"]) > 1
+            prefix = "" if shared else f"{title(check['name'])}: "
+            return prefix + " ".join(check["message"].split())[:2000]
+    return ""
+
+
+def _section(index: int, row: Plain) -> Section:
+    checks, links = row["checks"], list[str | Span]()
+    for number, run in enumerate(row["runs"], 1):
+        links += ["; " * (number > 1), Span(f"run {number}: {run['verdict']}", path=run["report"])]
+    counts = [[verdict, *(str(each[verdict]) for each in checks.values())] for verdict in _VERDICTS]
+    blocks: list[Block] = [
+        Paragraph(row["reason"]),
+        report.ignored_line(row),
+        DataTable(("Runs", *map(title, checks)), counts if checks else []),
+        Paragraph(tuple(links) or ""),
+    ]
+    return Section((f"{row['submission']}: ", report.colored(row["verdict"])), blocks, f"s{index}")

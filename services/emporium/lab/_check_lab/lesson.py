@@ -1,0 +1,34 @@
+"""Quotes the lesson in a report, whose reader may have no copy of the manual."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from emporium.lab.report.document import Block, DataTable, Paragraph, Preformatted, Section
+
+
+def section(link: str) -> Section | None:
+    """The part that an `Advice.lesson` names, unless the package lacks it."""
+    page, _, anchor = link.partition("#")
+    path = Path(__file__).parent / Path(page).name  # in a checkout, a symbolic link to the manual
+    for part in path.read_text("utf-8").split("\n## ") if path.is_file() else ():
+        heading, _, text = part.partition("\n")
+        if re.sub(r"\W+", "-", heading.lower()) == anchor:
+            text = re.sub(r"\[([^]]+)\]\(\S+?\)|```\w*\n|`|\*\*|</details>", r"\1", text)
+            question, _, answer = text.partition("<details><summary>Answer</summary>")
+            prose, header, diff = answer.strip().partition("\n\n--- ")
+            blocks = [
+                Paragraph(f"From {page} in Emporium's repository. It describes an example store."),
+                *map(_block, re.split("\n\n|\n(?=- )", question.strip())),
+                Preformatted(" ".join(prose.split()) + header + diff, "Answer"),
+            ]
+            return Section(f"Lesson: {heading}", blocks, anchor)
+    return None
+
+
+def _block(text: str) -> Block:
+    if not text.startswith("|"):
+        return Paragraph(text)
+    header, _, *rows = (line.strip("|").split("|") for line in text.splitlines())
+    return DataTable(header, rows)

@@ -1,0 +1,171 @@
+"""Runs one submission, so that it can neither delay nor affect a later run."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import signal
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+from types import FrameType
+from typing import Final
+
+import psutil
+
+from emporium.client.orders import READ
+from emporium.editions.text_files import FileError
+from emporium.lab._check_lab import lab_file, report
+from emporium.lab._check_lab.client import Item
+from emporium.lab._check_lab.problems import NotChecked
+from emporium.lab._check_lab.processes import TIME_WAIT_S
+from emporium.lab._check_lab.rules import Rules
+from emporium.lab._check_lab.runner import INTERRUPTED, Result, Run
+from emporium.local.interrupts import STOP_SIGNALS, stop_signals_interrupt
+
+_PORT_TAKEN: Final = re.compile(rb"address (already )?in use", re.IGNORECASE)
+_INHERITED: Final = (
+    "The store started with another stock than in its first run, so it may have inherited data."
+    " Reset the data in `setup`. The result was: "
+)
+
+
+@dataclass(slots=True)
+class Submission:
+    """A lab file, and what its runs have in common."""
+
+    path: Path
+    selected: Sequence[str]
+    progress: Callable[[str], None]
+    limit_s: int | None
+    output: Path
+    rules: Rules | None = None
+    interrupted: bool = False
+    exhausted: bool = False  # it hangs or has never started, so repeating it would waste time
+    _ignored: Sequence[str] = ()
+    _unusual: Sequence[str] = ()
+    _first_stock: dict[Item, int] = field(default_factory=dict)
+
+    def check_in_place(self, seed: int) -> report.Plain:
+        """The report of a run in the submission's own directory."""
+        run = Run(self.path, seed, self.selected, self.progress)
+        self._execute(run)
+        return report.to_plain(run)
+
+    def check_copy(self, seed: int) -> report.Plain:
+        """The report of a run that starts with the submitted data."""
+        run = self._run_copy(seed)
+        output = run.processes.output.values() if run.processes else ()
+        if not (run.started or run.interrupted) and any(map(_PORT_TAKEN.search, output)):
+            # Without SO_REUSEADDR, the closed connections of the previous store block a port.
+            self.progress(f"a port is not free yet; trying again in {TIME_WAIT_S} s")
+            time.sleep(TIME_WAIT_S)
+            run = self._run_copy(seed)
+        self.exhausted |= not (run.started or self._first_stock)
+        self._excuse_inherited_data(run)
+        plain = report.to_plain(run)
+        if self.rules:
+            plain["rules"] = report.one_line(self.rules.path.absolute())
+            plain["ignored"] = [*map(report.one_line, self._ignored)]
+        if self.rules and run.lab:
+            parts = ", ".join(["the commands and their roles", *self._unusual])
+            plain["to_read"].append(f"The student's file describes the real store: {parts}.")
+        return plain
+
+    def _run_copy(self, seed: int) -> Run:
+        def read(path: Path) -> lab_file.Lab:  # as part of the run, which reports its errors
+            if self.rules:
+                lab, self._ignored, self._unusual = self.rules.apply(path)
+            else:
+                lab = lab_file.read(path)
+            if lab.process and lab.runs_within(path.parent):
+                self.progress("copying the directory")
+                run.directory = _copy(path.parent.resolve(), scratch, self.output.resolve())
+            return lab
+
+        run = Run(self.path, seed, self.selected, self.progress, read)
+        with _scratch_directory() as scratch:
+            self._execute(run)
+        return run
+
+    def _execute(self, run: Run) -> None:
+        with _time_limit(self.limit_s) as signals:
+            run.execute()
+        self.interrupted = run.interrupted and signals != {signal.SIGUSR1}
+        if run.interrupted and not self.interrupted:
+            self.exhausted = True
+            late = f"The run did not finish within --time-limit ({self.limit_s} s)."
+            for result in run.results.values():
+                if str(result.outcome) == INTERRUPTED:
+                    result.outcome = NotChecked(late, *run.calls[-3:])
+
+    def _excuse_inherited_data(self, run: Run) -> None:
+        """A copy does not reset data that is kept elsewhere, which the kills may have damaged."""
+        lookups = [each for each in reversed(run.calls) if each.kind == READ and each.ok]
+        stock = {each.item: each.meaning.quantity for each in lookups}
+        first = self._first_stock = stock | self._first_stock
+        if run.lab and run.lab.process and not stock.items() <= first.items():
+            for name, result in run.results.items():
+                if result.required and not isinstance(found := result.outcome, str):
+                    problem = NotChecked(f"{_INHERITED}{found}", *found.calls)
+                    run.results[name] = Result(problem, result.seconds, began=result.began)
+
+
+@contextmanager
+def _time_limit(seconds: int | None) -> Iterator[set[int]]:
+    """Interrupt the block like a stop signal, with SIGUSR1. Yields the signals that arrive."""
+    received, active = set[int](), True
+
+    def record(number: int, frame: FrameType | None) -> None:
+        received.add(number)
+        if callable(interrupt) and (active or number != signal.SIGUSR1):
+            interrupt(number, frame)
+
+    with stop_signals_interrupt():
+        if seconds is None:
+            yield received
+            return
+        interrupt = signal.getsignal(signal.SIGINT)
+        for number in STOP_SIGNALS:
+            if signal.getsignal(number) is interrupt:
+                signal.signal(number, record)
+        before = signal.signal(signal.SIGUSR1, record)
+        timer = threading.Timer(
+            seconds, signal.pthread_kill, (threading.get_ident(), signal.SIGUSR1)
+        )
+        try:
+            timer.start()
+            yield received
+        finally:
+            active = False
+            timer.cancel()
+            timer.join()
+            signal.signal(signal.SIGUSR1, before)
+
+
+@contextmanager
+def _scratch_directory() -> Iterator[Path]:
+    """At the end, kill the daemons in it: those that clear their environment, as nginx does,
+    escape their `ProcessTree`."""
+    with tempfile.TemporaryDirectory(prefix="check-lab-", ignore_cleanup_errors=True) as name:
+        yield (scratch := Path(name).resolve())
+        for each in psutil.process_iter():
+            with suppress(psutil.Error, OSError):
+                if Path(each.cwd()).is_relative_to(scratch) and not each.terminal():
+                    each.kill()
+                    each.wait(1)
+
+
+def _copy(source: Path, scratch: Path, output: Path) -> Path:
+    def skipped(directory: str, names: list[str]) -> list[str]:
+        paths = (Path(directory, each) for each in names)
+        return [p.name for p in paths if p in (scratch, output) or p.is_socket() or p.is_fifo()]
+
+    try:
+        return shutil.copytree(source, scratch / source.name, symlinks=True, ignore=skipped)
+    except OSError as error:
+        raise FileError(f"Cannot copy {source}: {str(error)[:500]}") from None
