@@ -26,8 +26,10 @@ def edit(path, old, new):
     path.write_text(text.replace(old, new))
 
 
-def lesson_store(directory, bugs=()):
-    """Copy the lesson's store to free ports, and apply its fixes except for those of `bugs`."""
+def lesson_store(directory, bugs=(), edits=()):
+    """Copy the lesson's store to free ports, and apply its fixes except for those of `bugs`.
+
+    Each of `edits` is a file pattern, a text and its replacement. In the text, … is a wildcard."""
     shutil.copytree(ROOT / "docs/lab_store", directory, dirs_exist_ok=True)
     fixes = [text for language, text in blocks(LESSON.read_text()) if language == "diff"]
     for fix in (each for number, each in enumerate(fixes, 1) if number not in bugs):
@@ -36,7 +38,13 @@ def lesson_store(directory, bugs=()):
             lines = hunk.splitlines(keepends=True)
             old, new = ("".join(each[1:] for each in lines if each[0] != sign) for sign in "+-")
             edit(directory / header.removeprefix("--- "), old, new)
-    base = free_base("127.0.0.1", range(5))
+    for files, old, new in edits:
+        pattern = re.compile(re.escape(old).replace("…", ".*?"), re.DOTALL)
+        paths = [path for path in directory.glob(files) if pattern.search(path.read_text())]
+        assert paths, (files, old)
+        for path in paths:
+            path.write_text(pattern.sub(new, path.read_text()))
+    base = free_base("127.0.0.1", range(6))
     for path in (directory / "common.py", directory / "lab.toml"):
         text = re.sub(r"808(\d)", lambda port: str(base + int(port[1])), path.read_text())
         path.write_text(text.replace('"python ', f'"{sys.executable} '))
