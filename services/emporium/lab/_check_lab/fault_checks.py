@@ -18,7 +18,7 @@ from emporium.ops.terminal import plural
 
 BUYERS: Final = 4
 STREAK: Final = 6
-"""Consecutive purchases after a fault if the stock allows, in case replicas are chosen at random."""
+"""Consecutive purchases after a fault, if the stock allows: a frontend may choose at random."""
 _DIVERGED: Final = "The replicas diverged. Fix Recovery first."
 
 

@@ -30,23 +30,27 @@ MIN_ORDERS: Final = 100
 MAX_ORDERS: Final = 240
 CROWD_S: Final = 20
 """A slow store gets no more than `MIN_ORDERS` after this time."""
-LAST_UNITS: Final = 24
+LAST_UNITS: Final = 31
 _FAILED: Final = "Some concurrent purchases failed"
 
 
-def crowd(shopper: Shopper, keep: int = 0) -> Iterator[list[Call]]:
-    """Spend the spare stock, except for `keep` units, on rounds of concurrent orders. Stocks are
-    sold back in every second round."""
+def crowd(shopper: Shopper, contested: Item | None = None) -> Iterator[list[Call]]:
+    """Spend the spare stock on rounds of concurrent orders, except for the last units of
+    `contested`. Stocks are sold back in every second round."""
     deadline, sells = time.monotonic() + CROWD_S, "{type}" in shopper.lab.api.placeholders
     sales, failed = list[Trade](), 0
     while len(shopper.concurrent) < MAX_ORDERS and failed <= 2 * BUYERS:
         enough = not too_few_orders(shopper)
-        spare = shopper.units() - keep - (shopper.reserve if enough else RESERVE)
+        left = {
+            item: max(each.lowest - shopper.spare - LAST_UNITS * (item == contested), 0)
+            for item, each in shopper.accounts.items()
+        }
+        spare = sum(left.values()) - (shopper.reserve if enough else RESERVE)
         if not sales and (
             (spare < BUYERS and not sells) or (enough and time.monotonic() > deadline)
         ):
             return
-        if len(trades := sales or _varied_purchases(shopper)) <= 1:
+        if len(trades := sales or _varied_purchases(shopper, left)) <= 1:
             return
         calls = _rush(shopper, trades)
         placed = [each for each in calls if each.ok]
@@ -71,9 +75,8 @@ def too_few_orders(shopper: Shopper) -> Inconclusive | None:
     )
 
 
-def _varied_purchases(shopper: Shopper) -> list[Trade]:
+def _varied_purchases(shopper: Shopper, left: dict[Item, int]) -> list[Trade]:
     """They differ so that swapped orders show, but share items so that lost updates show too."""
-    left = {item: each.lowest - shopper.spare for item, each in shopper.accounts.items()}
     items, trades = sorted(left, key=lambda item: left[item])[-3:], list[Trade]()
     for _ in range(BUYERS):
         quantity = min(shopper.chance.choice((1, 1, 2)), shopper.lab.api.largest_order)
@@ -87,8 +90,10 @@ def _varied_purchases(shopper: Shopper) -> list[Trade]:
 def race(shopper: Shopper) -> str:
     """Concurrent buyers get no more than the stock, and each gets an order of their own."""
     shopper.pick_trusted()
+    stocked = [each for each in shopper.trusted() if shopper.accounts[each].lowest > shopper.spare]
+    contested = min(stocked, key=lambda each: shopper.accounts[each].lowest)
     try:
-        for number, calls in enumerate(crowd(shopper, LAST_UNITS)):
+        for number, calls in enumerate(crowd(shopper, contested)):
             for item in shopper.trusted():
                 rejected = [
                     each
@@ -100,7 +105,7 @@ def race(shopper: Shopper) -> str:
                     _verify(shopper, item, rejected)
         for item in shopper.trusted():
             _verify(shopper, item)
-        races = _race_for_last_units(shopper)
+        races = _race_for_last_units(shopper, contested)
     except Problem:
         with suppress(Problem):  # later checks are not blamed for these purchases
             shopper.accept_stock(*shopper.accounts)
@@ -128,12 +133,9 @@ def _verify(shopper: Shopper, item: Item, rejected: Sequence[Call] = ()) -> bool
     return verified
 
 
-def _race_for_last_units(shopper: Shopper) -> int:
+def _race_for_last_units(shopper: Shopper, item: Item) -> int:
     """The number of races. Where everyone orders more than half of the stock, only one may win.
-    That gives 24 units four races before a restock can interfere."""
-    shopper.pick_trusted(1)
-    stocked = [each for each in shopper.trusted() if shopper.accounts[each].lowest > shopper.spare]
-    item = min(stocked, key=lambda each: shopper.accounts[each].lowest)
+    That gives 31 units five races before a restock can interfere."""
     account, contested = shopper.accounts[item], 0
     initial = account.start
     failed: list[Call] = []
@@ -143,7 +145,7 @@ def _race_for_last_units(shopper: Shopper) -> int:
         single = number <= 1 and len(shopper.concurrent) < 2 * BUYERS
         quantity = 1 if single else min(account.start // 2 + 1, shopper.lab.api.largest_order)
         winners = stock // quantity
-        if winners < 1 or (contested and shopper.units() - quantity < RESERVE):
+        if winners < 1 or (contested and shopper.units() - quantity < RESERVE - BUYERS):
             break
         calls = _rush(shopper, [(item, quantity, BUY)] * (BUYERS - (winners == BUYERS)))
         rejected = [each for each in calls if each.meaning.outcome == REFUSED]

@@ -13,7 +13,7 @@ import pytest
 from werkzeug import Response
 
 from emporium.cli.main import main
-from emporium.lab._check_lab import advice, basic_checks, lab_file, transport
+from emporium.lab._check_lab import advice, basic_checks, lab_file, races, transport
 from emporium.lab._check_lab.problems import Failure
 from tests.support import repository
 from tests.support.fake_server import json_response, serve
@@ -28,6 +28,12 @@ PROCESS = '[[process]]\nname = "a"\nrole = "frontend"\ncommand = "touch started"
 @pytest.fixture(autouse=True)
 def _directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture(autouse=True)
+def _small_crowd(monkeypatch):
+    monkeypatch.setattr(races, "MIN_ORDERS", 16)
+    monkeypatch.setattr(races, "MAX_ORDERS", 16)
 
 
 def check(store, *arguments, api="", **settings):
@@ -119,7 +125,7 @@ def test_correct_variations_pass_without_settings(store):
         ),
         (
             {"order": lambda *_: json_response({"name": "Tux", "quantity": 77})},
-            {"api": "wrong_response", "race": "changed_order"},
+            {"api": "changed_order", "race": "changed_order"},
         ),
     ],
 )
@@ -391,12 +397,14 @@ def test_numbers_are_compared_without_an_order_lookup():
 
 def test_server_errors_in_a_race_are_reported_and_may_take_effect_later():
     """A frontend may report its backend's timeout as status 500."""
-    count = itertools.count()
+    count, delayed = itertools.count(), []
 
     def buy(self, name, quantity):
         if (number := next(count)) == 3:
+            delayed.extend((name, quantity))
             return json_response({"error": {"code": 500}}, 500)
-        self.stock[name] -= number == 12
+        if number == 12:
+            self.deduct(*delayed)
         return ToyStore.buy(self, name, quantity)
 
     status, report = check(store_with(buy=buy), "--checks", "race")
@@ -452,3 +460,64 @@ def test_a_failure_while_choosing_an_item_is_a_verdict():
     shopper = Mock(scale=1, pick_trusted=Mock(side_effect=Failure.__new__(Failure)))
     with pytest.raises(Failure):
         basic_checks.cache(shopper)
+
+
+@pytest.mark.parametrize(("edition", "status"), [("toys", 2), ("stocks", 0)])
+def test_a_race_needs_enough_concurrent_orders(edition, status):
+    """Stocks can be sold back, so they need few units."""
+    store = ToyStore()
+    store.stock = dict.fromkeys(store.stock, 12)
+    assert check(store, "--checks", "race", edition=edition)[0] == status
+
+
+def test_an_order_must_have_the_requested_number():
+    """Its item and quantity may be those of its neighbor."""
+
+    def order(self, number):
+        return json_response({"number": number + (number == 5), **self.orders[number]})
+
+    report = check(store_with(order=order), "--checks", "race")[1]
+    assert violations(report) == {"race": "changed_order"}
+
+
+def test_a_lab_without_order_lookups_is_not_accused():
+    """The hint names the setting, which also selects the checks."""
+    status, report = check(store_with(order=lambda *_: None), "--checks", "api")
+    assert status == 2 and "microservices" in report["checks"][0]["message"]
+    status, report = check(store_with(order=lambda *_: None), lab="microservices")
+    assert (status, [each["name"] for each in report["checks"]]) == (0, WITHOUT_FAULTS)
+
+
+def test_the_checks_of_a_named_lab_are_required():
+    """A file without processes cannot pass them."""
+    status, report = check(ToyStore(), lab="replication")
+    assert (status, with_verdict(report, "passed")) == (2, WITHOUT_FAULTS)
+
+
+@pytest.mark.parametrize(
+    ("level", "invalidates", "found"),
+    [
+        (100, True, {}),
+        (100, False, {"restock": "stale_restock"}),
+        (0, True, {"restock": "no_restock"}),
+    ],
+)
+def test_a_restock_must_reach_the_cache(level, invalidates, found):
+    """It follows the first lookup that shows no stock."""
+    cached = {}
+
+    def shown(self, name):
+        if not (stock := cached.get(name, self.stock[name])):
+            self.stock[name] = level
+            cached.update({} if invalidates else {name: 0})
+        return stock
+
+    status, report = check(store_with(shown=shown), "--checks", "restock", restock_seconds=1e-6)
+    assert (status, violations(report)) == (len(found), found)
+
+
+def test_an_immediate_restock_passes():
+    """A cache that always shows the full stock looks the same, until the next purchase."""
+    arguments = ("--checks", "restock")
+    assert check(restocking(1, 100), *arguments, restock_seconds=1e-6)[0] == 0
+    assert check(store_with(shown=lambda *_: 100), *arguments, restock_seconds=1e-6)[0] != 0
