@@ -61,6 +61,8 @@ def preset_store(directory, preset):
         f'EMPORIUM_{role.upper()} = "{",".join(f"127.0.0.1:{port}" for port in group)}"'
         for role, group in ports.items()
     )
+    if preset == "000":  # its own stock is too small for the purchases after each kill
+        env += ", EMPORIUM_ITEMS_STOCK = 20"
     text = f"""edition = "{edition.name}"
         url = "http://127.0.0.1:{ports["frontend"][0]}"
         items = {json.dumps([each.item for each in edition.items])}
