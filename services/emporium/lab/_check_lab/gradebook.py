@@ -42,6 +42,7 @@ class Gradebook:
     def __init__(self, names: Sequence[str], repeat: int, output: Path, rules: str) -> None:
         self._repeat, self._output = repeat, output
         self._facts = report.origin() | {"rules": report.one_line(rules), "repeat": repeat}
+        self._to_read: list[str] = []  # what the reports of all runs have in common
         self._rows: list[dict[str, Any]] = [
             {"submission": report.one_line(name), "verdict": NOT_CHECKED, "runs": []}
             | {"reason": "It has not run.", "report": "", "ignored": [], "checks": {}}
@@ -63,6 +64,8 @@ class Gradebook:
         runs.append({"verdict": verdict, "reason": _reason(plain), "report": path})
         worst = report.worst([each["verdict"] for each in runs])
         row |= next(each for each in runs if each["verdict"] == worst)
+        if items := plain["to_read"]:
+            self._to_read = [each for each in self._to_read or items if each in items]
         row["ignored"] = plain["ignored"]
         if worst == PASSED and len(runs) < self._repeat:
             row |= {"verdict": NOT_CHECKED, "reason": f"Only {len(runs)} of {self._repeat} ran."}
@@ -71,7 +74,12 @@ class Gradebook:
     def to_plain(self) -> Plain:
         """The summary as JSON objects."""
         verdict = report.worst([each["verdict"] for each in self._rows])
-        return {"verdict": verdict, **self._facts, "submissions": self._rows}
+        return {
+            "verdict": verdict,
+            **self._facts,
+            "to_read": self._to_read,
+            "submissions": self._rows,
+        }
 
     def blocks(self) -> tuple[list[Block], list[Block]]:
         """The overview, and a section for each submission."""
@@ -86,11 +94,14 @@ class Gradebook:
         ]
         verdicts = [each["verdict"] for each in self._rows]
         rules = self._facts["rules"] or "none, so each file sets its own allowances"
-        return [
+        sections = [_section(index, row) for index, row in enumerate(self._rows)]
+        overview: list[Block] = [
             Paragraph("{date}, Emporium {version}. Rules: ".format_map(self._facts) + rules),
             DataTable(("Submission", "Verdict", "Runs passed", "Failures by check"), rows),
             report.headline(report.worst(verdicts), verdicts),
-        ], [_section(index, row) for index, row in enumerate(self._rows)]
+        ]
+        more = Paragraph("The report of a run may list more." if self._to_read else "")
+        return overview, [*sections, *report.to_read(self.to_plain()), more]
 
     def _write(self) -> None:
         table, page, plain = (self._output / name for name in FILES)
@@ -121,10 +132,11 @@ def _section(index: int, row: Plain) -> Section:
     for number, run in enumerate(row["runs"], 1):
         links += ["; " * (number > 1), Span(f"run {number}: {run['verdict']}", path=run["report"])]
     counts = [[verdict, *(str(each[verdict]) for each in checks.values())] for verdict in _VERDICTS]
+    ran = any(each[PASSED] or each[FAILED] for each in checks.values())
     blocks: list[Block] = [
         Paragraph(row["reason"]),
         report.ignored_line(row),
-        DataTable(("Runs", *map(title, checks)), counts if checks else []),
+        DataTable(("Runs", *map(title, checks)), counts if ran else []),
         Paragraph(tuple(links) or ""),
     ]
     return Section((f"{row['submission']}: ", report.colored(row["verdict"])), blocks, f"s{index}")

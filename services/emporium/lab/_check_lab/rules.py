@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 from typing import Any, Final
+from urllib.parse import urlsplit
 
 import msgspec
 
@@ -60,6 +61,7 @@ class Rules:
         ignored = [key for key in _differing(table, lab) if key not in _STARTUP]
         ignored += [f"api.{key}" for key in _differing(api, lab.api)]
         unusual = [f"api.{key}" for key in _differing(api, self._usual.api)]
+        unusual += ["url"] if urlsplit(lab.url).path.strip("/") else []
         unusual += [
             f"the extra {role} processes"
             for role in ROLES

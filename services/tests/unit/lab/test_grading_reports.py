@@ -89,7 +89,8 @@ def test_one_failure_among_repeats_fails(capsys):
     counts = [column(each) for each in ("verdict", "runs", "api_passed", "api_failed")]
     assert counts == [["failed"], ["3"], ["2"], ["1"]]
     assert json.loads((OUTPUT / column("report")[0]).with_suffix(".json").read_text())["seed"] == 8
-    assert json.loads(capsys.readouterr().out) == json.loads((OUTPUT / "summary.json").read_text())
+    summary = json.loads(capsys.readouterr().out)
+    assert summary["to_read"] and summary == json.loads((OUTPUT / "summary.json").read_text())
 
 
 def test_each_submission_has_its_own_row_and_report(capsys):

@@ -115,3 +115,8 @@ def test_invalid_rules_start_nothing(rules, named, capsys):
     error = capsys.readouterr().err
     assert "rules.toml" in error and named in error
     assert not list(Path("output").rglob("*.*"))
+
+
+def test_a_path_in_the_url_is_listed_for_the_grader():
+    """It precedes every route, also those of the rules."""
+    assert apply(STUDENT.replace(':8080"', ':8080/easy"'))[2] == ["url"]
