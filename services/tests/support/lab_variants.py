@@ -234,7 +234,7 @@ LAB_2 = [*without_replica(3), *without_replica(2), *NO_CACHE, *NO_RESTOCK]
 NO_ORDER_ROUTE = [*LAB_2, define(FRONTEND, DROP_ORDER_ROUTE)]
 MICROSERVICES = setting('lab = "microservices"')
 MISSING = "lost_order|reused_number"  # depends on whether a lookup or a purchase comes first
-BOTH_CAUSES = (("cache", "message", "read"), ("cache", "cause", "duplicate"))
+BOTH_CAUSES = (("cache", "message", "3 clients"), ("cache", "cause", "duplicate"))
 
 VARIANTS = {
     # Faulty stores
@@ -275,7 +275,7 @@ VARIANTS = {
     # Correct stores
     "lab_2": Variant([*NO_ORDER_ROUTE, MICROSERVICES]),
     "reader_lock": Variant(
-        [*LAB_2, *READER_LOCK, MICROSERVICES], shows=(("cache", "notes", "read"),)
+        [*LAB_2, *READER_LOCK, MICROSERVICES], shows=(("cache", "notes", "starve"),)
     ),
     "replication_lab": Variant([*BOOKSTORE, setting('lab = "replication"')]),
     "leases": Variant(EXPIRY),
