@@ -12,6 +12,7 @@ import pytest
 from emporium.editions import designs
 from emporium.local.ports import free_base
 from tests.support.documented_commands import is_seen, repository_terminal, steps
+from tests.support.lab_variants import LEAN, setting
 from tests.support.student_store import (
     COMMAND,
     LESSON,
@@ -27,6 +28,7 @@ from tests.support.waiting import eventually
 pytestmark = [pytest.mark.local, pytest.mark.timeout(900)]
 
 DEFAULT = ["api", "cache", "race", "crash", "recovery"]
+LAB_3 = ["api", "cache", "hits", "invalidation", "race", "restock", "crash", "recovery", "replicas"]
 FOUND_BY = {1: "api", 2: "cache", 3: "cache", 4: "race", 5: "crash", 6: "crash", 7: "recovery"}
 HANGING = """\
 import pathlib, signal, socket, subprocess, sys
@@ -105,7 +107,7 @@ def test_the_corrected_store_passes(tmp_path):
     """Only the replicated role is killed."""
     lesson_store(tmp_path)
     status, report = check_lab(tmp_path)
-    assert (status, with_verdict(report, "passed")) == (0, DEFAULT)
+    assert (status, with_verdict(report, "passed")) == (0, LAB_3)
     killed = {each["process"] for each in report["timeline"]["events"] if each["what"] == "killed"}
     assert killed == {"order-1", "order-2", "order-3"}
     assert not running_in(tmp_path)
@@ -113,10 +115,8 @@ def test_the_corrected_store_passes(tmp_path):
 
 def quick_store(path, bugs=()):
     """The lesson's store without waits."""
-    lesson_store(path, bugs)
+    lesson_store(path, bugs, [*LEAN, setting("stale_seconds = 0")])
     edit(path / "lab.toml", "failover_seconds = 2", "failover_seconds = 0")
-    edit(path / "lab.toml", "recovery_seconds = 1", "recovery_seconds = 0\nstale_seconds = 0")
-    edit(path / "catalog.py", "sleep(0.3)", "sleep(0)")
 
 
 @pytest.mark.slow
@@ -130,13 +130,13 @@ def test_a_gap_in_replication_is_blamed_on_crash(tmp_path):
 
 
 @pytest.mark.slow
-def test_invisible_orders_leave_recovery_unchecked(tmp_path):
+def test_invisible_orders_leave_the_kills_unchecked(tmp_path):
     """The stock says nothing about order replicas."""
     quick_store(tmp_path, bugs=[7])
     with (tmp_path / "lab.toml").open("a") as file:
         file.write('[api]\norder = ""\naccepted = ["order_number"]')
     status, report = check_lab(tmp_path, "--checks", "recovery")
-    assert (status, with_verdict(report, "not checked")) == (2, ["recovery"])
+    assert (status, with_verdict(report, "not checked")) == (2, ["crash", "recovery"])
 
 
 def test_missed_orders_are_blamed_on_recovery(tmp_path):
@@ -181,12 +181,12 @@ def test_the_optional_checks_find_more(tmp_path, check, change, rule):
 @pytest.mark.slow
 @pytest.mark.parametrize("preset", designs())
 def test_the_presets_pass(tmp_path, preset):
-    """001 has no replicas, and 000 has too little stock for the optional checks."""
+    """000 and 001 are bookstores, 001 has no replicas, and the stocks of 002 need no restock."""
     preset_store(tmp_path, preset)
     optional = ["load", "pause", "restart"] * (preset == "003")
     status, report = check_lab(tmp_path, *["--checks", "all"] * bool(optional))
-    expected = DEFAULT[:3] if preset == "001" else DEFAULT + optional
-    assert (status, with_verdict(report, "passed")) == (0, expected)
+    usual = {"000": DEFAULT, "001": DEFAULT[:3], "002": {*LAB_3} - {"restock"}}.get(preset, LAB_3)
+    assert (status, {*with_verdict(report, "passed")}) == (0, {*usual, *optional})
 
 
 @pytest.fixture
