@@ -47,7 +47,8 @@ ADVICE: Final = {
         _HANDOUT,
     ),
     "no_invalidation": Advice(
-        "The catalog sends no invalidation, or the frontend removes the wrong cache entry.",
+        "The catalog sends no invalidation, or the frontend removes the wrong cache entry."
+        " If the invalidation is only as late as the expiry, let entries last longer.",
         _HANDOUT,
     ),
     "no_restock": Advice(

@@ -22,8 +22,7 @@ def api(shopper: Shopper) -> str:
     """Impossible requests are rejected, and an order can be read back."""
     lab, client = shopper.lab, shopper.client
     shopper.verify_orders()  # first, because a lab without this route owes no error on it
-    absent = 987_654 if str(lab.items[0]).isdigit() else "NoSuchItem"
-    unknown = str(absent) if isinstance(lab.items[0], str) else absent
+    unknown = shopper.unknown_item()
     probes = {
         "a lookup of an unknown item": client.lookup(unknown),
         "a purchase of an unknown item": client.trade(unknown, 1),
@@ -114,7 +113,7 @@ def _buy_among_readers(shopper: Shopper, item: Item) -> bool:
         stock, began, ended = failure.calls[-1].meaning, purchases[0].sent, purchases[-1].received
         during = [each for each in served if each.sent < ended and each.received > began]
         during.sort(key=lambda each: (each.meaning == stock, each.seconds))  # misses are slowest
-        message = f"{failure} {READERS} clients were looking up {item} during the purchases."
+        message = f"{failure} During the purchases, {READERS} clients were looking up the item."
         raise Failure(failure.rule, message, *failure.calls, *during[-READERS:]) from None
 
 
@@ -138,6 +137,8 @@ def restock(shopper: Shopper) -> str:
             raise Failure(rule, message, empty, latest, purchase)
         time.sleep(0.5)
     shopper.accept_stock(item)
+    if latest.meaning.quantity != lab.restock_to:
+        shopper.notes.append(f"The new stock differs from restock_to ({lab.restock_to}).")
     return f"{item} sold out, and restocked to {latest.meaning.quantity}"
 
 

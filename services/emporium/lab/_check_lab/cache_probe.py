@@ -9,6 +9,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable
+from functools import partial
 from typing import Final
 
 from emporium.lab._check_lab.client import Call, Item
@@ -27,7 +28,7 @@ MARGIN_S: Final = 0.05
 def _without_catalog(
     shopper: Shopper, processes: Processes, request: Callable[[], Call], similar: Call
 ) -> tuple[Call, bool]:
-    """A request, and whether it succeeded while the catalog was paused. It gets much more time
+    """A request, and whether it ended while the catalog was paused. It gets much more time
     than a similar request needed."""
     calls, done = list[Call](), threading.Event()
 
@@ -40,20 +41,21 @@ def _without_catalog(
     for name in (catalogs := shopper.lab.names("catalog")):
         processes.pause(name)
     with concurrently(send, 1, times=1):
-        in_time = done.wait(1 + 3 * similar.seconds)
+        in_time = done.wait(0.5 + 3 * similar.seconds)
         for name in catalogs:
             processes.resume(name)
-    return calls[0], in_time and calls[0].ok
+    return calls[0], in_time
 
 
 def _repeat(shopper: Shopper, processes: Processes, lookup: Call) -> tuple[Call, bool]:
-    return _without_catalog(shopper, processes, lambda: shopper.client.lookup(lookup.item), lookup)
+    request = partial(shopper.client.lookup, lookup.item)
+    call, ended = _without_catalog(shopper, processes, request, lookup)
+    return call, ended and call.ok
 
 
 def hits(shopper: Shopper, processes: Processes) -> str:
     """A repeated lookup needs no catalog."""
     item = shopper.pick(2)
-    (purchase,) = shopper.buy(1, item)
     for attempt in range(1, ATTEMPTS + 1):
         time.sleep(attempt / 2)  # for a late invalidation, and for a new lease
         *_, first = (shopper.lookup(item) for _ in range(LOOKUPS))
@@ -63,11 +65,18 @@ def hits(shopper: Shopper, processes: Processes) -> str:
     else:
         message = f"In {ATTEMPTS} attempts, no repeated lookup was answered without the catalog."
         raise Failure("no_cache", message, first, second)
-    control, sold = _without_catalog(shopper, processes, lambda: shopper.trade(item, 1), purchase)
-    shopper.accept_stock(item)
-    if sold:
-        message = 'Purchases need no process with role "catalog" either. Check the roles.'
-        raise NotChecked(message, control)
+    # A request that needs the catalog must wait. A purchase comes second, because a frontend
+    # with a short timeout might repeat it, or give up on its replicas.
+    client = shopper.client
+    uncached = partial(client.lookup, shopper.unknown_item(1))
+    if _without_catalog(shopper, processes, uncached, client.calls[0])[1]:
+        (similar,) = shopper.buy(1, item)
+        call, ended = _without_catalog(shopper, processes, partial(shopper.trade, item, 1), similar)
+        shopper.accept_stock(item)
+        if ended and call.ok:
+            raise NotChecked(
+                'Purchases need no process with role "catalog". Check the roles.', call
+            )
     return "a repeated lookup answered while the catalog was paused"
 
 
@@ -75,10 +84,11 @@ def invalidation(shopper: Shopper, processes: Processes) -> str:
     """A purchase removes a cache entry that would otherwise have stayed.
 
     If an entry is gone at an age of 0.4 s after a purchase, the next entry must reach that age
-    without a purchase. Entries that expire sooner are correct only if they are never stale."""
+    without a purchase."""
     proofs = expiries = 0
-    evidence: list[Call] = []
+    evidence: list[list[Call]] = []
     while proofs < PROOFS and expiries < ATTEMPTS:
+        time.sleep(expiries / 2)  # for a new lease
         item = shopper.pick_trusted(3)
         *_, old = _replace_entry(shopper, item)
         purchase, *stale, new = _replace_entry(shopper, item)
@@ -87,15 +97,14 @@ def invalidation(shopper: Shopper, processes: Processes) -> str:
         later, hit = _repeat(shopper, processes, new)
         proofs, expiries = proofs + hit, expiries + (not hit)
         if stale and not hit:
-            evidence = [old, purchase, stale[-1], new, later]
+            evidence.append([old, purchase, stale[-1], new, later])
         shopper.verify_stock(item, "stale_stock")
     if proofs == PROOFS:
         return f"{PROOFS} cache entries removed by purchases, and kept without them"
-    if evidence:
+    if len(evidence) >= PROOFS and proofs <= 1:
         message = "Lookups stay stale after a purchase until the cache entry expires by itself."
-        raise Failure("no_invalidation", message, *evidence)
-    shopper.notes.append("Cache entries did not outlast a purchase, so they may merely expire.")
-    return f"no stale lookup directly after {2 * (proofs + expiries)} purchases"
+        raise Failure("no_invalidation", message, *evidence[-1])
+    raise NotChecked("Cache entries expire too soon to show an invalidation. Let them last longer.")
 
 
 def _replace_entry(shopper: Shopper, item: Item) -> list[Call]:

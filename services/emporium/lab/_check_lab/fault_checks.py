@@ -41,7 +41,7 @@ class FaultChecks:
     def crash(self) -> str:
         """Kill each replica in turn. From the second kill on, a restarted replica may take over,
         and its faults are the subject of the Recovery check."""
-        doubt = self._buy_concurrently()
+        doubt = self._buy_concurrently() if self._lab.api.numbered else None
         for group in self._lab.groups():
             for name in group:
                 try:
@@ -125,8 +125,9 @@ class FaultChecks:
     def recovery(self) -> str:
         """Kill in turn again after `crash`, so that replicas that missed orders take over."""
         groups = [group for group in self._lab.groups() if self._lab.shows_data_of(group[0])]
-        # After 3, 2 and 1, killing 2 and 3 hits a leader whether the highest or lowest ID leads.
-        victims = [name for group in groups for name in reversed(group[:-1])]
+        # After 3, 2 and 1, kill 2, 3 and 1. Whichever two replicas the store prefers as leaders,
+        # one of them is then killed directly after the other has restarted.
+        victims = [name for group in groups for name in (*reversed(group[:-1]), group[-1])]
         for name in victims:
             self._prepare(buy=False)  # replicating a purchase could repair the restarted replica
             self._kill_and_serve(name)
@@ -190,22 +191,26 @@ class FaultChecks:
         item = shopper.pick(2)
         for name in others:
             self._inject(self._processes.kill, name)
-        try:
-            # A refusal may look like a missing order, so read only from a replica that sells.
-            shopper.buy(1, item)
-            self._verify()
-        except Problem as problem:
-            if isinstance(problem, Failure) and problem.rule != "unavailable":
-                raise
-            shopper.notes.append(
-                f"{last} did not serve alone, which is allowed, so its data was not examined."
-            )
+        if self._lab.lab != "replication":  # which asks for no failover
+            self._examine_survivor(last, item)
         self._inject(self._processes.kill, last)
         if (call := shopper.client.trade(item, 1)).ok:
             unused = NotChecked("The kills prove nothing, because the store needs no replica.")
             self.revised |= dict.fromkeys(("crash", "recovery", "load", "pause"), unused)
             raise Failure("unused_replicas", "A purchase succeeded without any replica.", call)
         return f"no purchase after all {len(others) + 1} replicas were killed"
+
+    def _examine_survivor(self, name: str, item: Item) -> None:
+        try:
+            # A refusal may look like a missing order, so read only from a replica that sells.
+            self._shopper.buy(1, item)
+            self._verify()
+        except Problem as problem:
+            if isinstance(problem, Failure) and problem.rule != "unavailable":
+                raise
+            self._shopper.notes.append(
+                f"{name} did not serve alone, which is allowed, so its data was not examined."
+            )
 
     def _wait_for_recovery(self) -> None:
         left_s = self._lab.recovery_seconds - (now_ns() - self._processes.events[-1].at) / 1e9

@@ -14,13 +14,13 @@ ALL: Final = (
     "replicas",  # last, because a store need not survive it
 )
 _BASIC: Final = {"api", "cache", "race"}
-_KILLS: Final = {"crash", "recovery"}
+KILLS: Final = {"crash", "recovery"}
 _REPLICATION: Final = _BASIC | {"hits", "invalidation", "replicas"}
 _CHECKS: Final = {
-    "": _BASIC | _KILLS,
+    "": _BASIC | KILLS,
     "microservices": _BASIC,
     "replication": _REPLICATION,
-    "fault-tolerance": _REPLICATION | _KILLS | {"restock"},
+    "fault-tolerance": _REPLICATION | KILLS | {"restock"},
 }
 _UNLESS_PASSED: Final = {
     "hits": "Lookups are cached.",
@@ -44,9 +44,9 @@ def checks_of(lab: Lab | None, selected: Collection[str]) -> list[str]:
     """The checks to run, in order. `lab` is None if its file is invalid."""
     wanted = set(selected or _usual(lab))
     if "all" in wanted:
-        wanted |= {*_usual(lab), *_KILLS, *OPTIONAL}
-    if wanted & _KILLS:  # they share their kills
-        wanted |= _KILLS
+        wanted |= {*_usual(lab), *KILLS, *OPTIONAL}
+    if wanted & KILLS:  # they share their kills
+        wanted |= KILLS
     if "invalidation" in wanted:
         wanted.add("hits")
     return [name for name in ALL if name in wanted]

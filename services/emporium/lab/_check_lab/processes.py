@@ -26,7 +26,9 @@ from emporium.local.interrupts import shielded
 SETUP: Final = "the setup command"
 TIME_WAIT_S: Final = 65
 SHUTDOWN_S: Final = 2
-_PORT_TAKEN: Final = re.compile(rb"already in use|EADDRINUSE|failed to bind", re.IGNORECASE)
+PORT_TAKEN: Final = re.compile(
+    rb"address (already )?in use|EADDRINUSE|failed to bind", re.IGNORECASE
+)
 
 
 class Event(NamedTuple):
@@ -129,7 +131,7 @@ class Processes:
     def _exited(self, name: str) -> Problem:
         what = f"exited with status {self._end(name)}"
         was_killed = any((each.process, each.what) == (name, "killed") for each in self.events)
-        if was_killed and not _PORT_TAKEN.search(self.output[name][-4000:]):
+        if was_killed and not PORT_TAKEN.search(self.output[name][-4000:]):
             return Failure("failed_restart", str(self._problem(name, f"{what} after its restart")))
         return self._problem(name, what)
 

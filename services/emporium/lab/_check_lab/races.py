@@ -106,12 +106,15 @@ def race(shopper: Shopper) -> str:
         for item in shopper.trusted():
             _verify(shopper, item)
         races = _race_for_last_units(shopper, contested)
-    except Problem:
+    except Problem as problem:
+        if isinstance(problem, Failure) and len(shopper.lab.names("catalog")) > 1:
+            for each in shopper.concurrent:  # the replicas may have diverged
+                shopper.accounts[each.item].trusted = False
         with suppress(Problem):  # later checks are not blamed for these purchases
             shopper.accept_stock(*shopper.accounts)
         raise
-    if problem := too_few_orders(shopper):
-        raise problem
+    if doubt := too_few_orders(shopper):
+        raise doubt
     orders = plural(len(shopper.concurrent), "concurrent order")
     return f"{orders}, and {plural(races, 'race')} of {BUYERS} buyers for the last units"
 
@@ -121,7 +124,8 @@ def _verify(shopper: Shopper, item: Item, rejected: Sequence[Call] = ()) -> bool
     problem = shopper.wrong_rejection(rejected[0]) if rejected else None
     try:
         verified = shopper.verify_stock(item)
-    except Failure:
+    except Failure as failure:
+        failure.calls += (*rejected[:3],)  # they may have been deducted
         if not _restocks_otherwise(shopper, item):
             raise
         shopper.notes.append(RESTOCKED.format(item))

@@ -120,7 +120,8 @@ class Run:
             if name in self.results:
                 pass  # an earlier check has found its violation
             elif reason := labs.inapplicable(name, lab):
-                required = bool(lab.lab or {name, "all"} & {*self.selected})
+                implied = "all" in self.selected and name in (*labs.KILLS, *labs.OPTIONAL)
+                required = bool(lab.lab) or implied or name in self.selected
                 self.results[name] = Result(NotChecked(reason), required=required)
             elif obstacle := self._obstacle(name):
                 self.results[name] = Result(NotChecked(f"{title(obstacle)} must pass first."))
@@ -170,7 +171,7 @@ class Run:
         if name == "crash" and isinstance(found, Failure) and found.rule == "failed_restart":
             faults.revised.setdefault("recovery", found)
             result.outcome = NotChecked("A replica did not restart. Fix Recovery first.")
-        for other in labs.checks_of(self.lab, self.selected):
+        for other in ("race", *labs.checks_of(self.lab, self.selected)):
             if problem := faults.revised.pop(other, None):
                 revised = self.results.setdefault(other, Result(problem, began=result.began))
                 revised.outcome = revised.outcome if revised.verdict == FAILED else problem

@@ -30,7 +30,7 @@ RESERVE: Final = 40
 SELL_OUT_S: Final = 90
 RESTOCKED: Final = (
     "The stock of {} rose by itself, so it could not always be compared with the purchases."
-    " Set restock_below and restock_to, or turn restocking off."
+    " Set restock_below and restock_to."
 )
 
 
@@ -125,6 +125,12 @@ class Shopper:
             time.sleep(0.5)
             for item in self.trusted():
                 self.verify_stock(item)
+
+    def unknown_item(self, number: int = 0) -> Item:
+        """A name of the right form that the store does not have."""
+        usual = self.lab.items[0]
+        name = f"{987_654 + number}" if str(usual).isdigit() else "NoSuchItem" + "s" * number
+        return name if isinstance(usual, str) else int(name)
 
     def pick_trusted(self, units: int = 1) -> Item:
         """As `pick`, for a check that compares the stock."""

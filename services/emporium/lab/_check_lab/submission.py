@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import shutil
 import signal
 import tempfile
@@ -22,12 +21,11 @@ from emporium.editions.text_files import FileError
 from emporium.lab._check_lab import lab_file, report
 from emporium.lab._check_lab.client import Item
 from emporium.lab._check_lab.problems import NotChecked
-from emporium.lab._check_lab.processes import TIME_WAIT_S
+from emporium.lab._check_lab.processes import PORT_TAKEN, TIME_WAIT_S
 from emporium.lab._check_lab.rules import Rules
 from emporium.lab._check_lab.runner import INTERRUPTED, Result, Run
 from emporium.local.interrupts import STOP_SIGNALS, stop_signals_interrupt
 
-_PORT_TAKEN: Final = re.compile(rb"address (already )?in use", re.IGNORECASE)
 _INHERITED: Final = (
     "The store started with another stock than in its first run, so it may have inherited data."
     " Reset the data in `setup`. The result was: "
@@ -60,7 +58,7 @@ class Submission:
         """The report of a run that starts with the submitted data."""
         run = self._run_copy(seed)
         output = run.processes.output.values() if run.processes else ()
-        if not (run.started or run.interrupted) and any(map(_PORT_TAKEN.search, output)):
+        if not (run.started or run.interrupted) and any(map(PORT_TAKEN.search, output)):
             # Without SO_REUSEADDR, the closed connections of the previous store block a port.
             self.progress(f"a port is not free yet; trying again in {TIME_WAIT_S} s")
             time.sleep(TIME_WAIT_S)
