@@ -47,8 +47,7 @@ ADVICE: Final = {
         _HANDOUT,
     ),
     "no_invalidation": Advice(
-        "The catalog sends no invalidation, or the frontend removes the wrong cache entry."
-        " If the invalidation is only as late as the expiry, let entries last longer.",
+        "The catalog sends no invalidation, or the frontend removes the wrong cache entry.",
         _HANDOUT,
     ),
     "no_restock": Advice(

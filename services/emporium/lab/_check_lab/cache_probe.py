@@ -47,7 +47,11 @@ def _without_catalog(
     return calls[0], in_time
 
 
-def _repeat(shopper: Shopper, processes: Processes, lookup: Call) -> tuple[Call, bool]:
+def _repeat(
+    shopper: Shopper, processes: Processes, lookup: Call, age_s: float = 0
+) -> tuple[Call, bool]:
+    """The same lookup, this long after its response, and whether the cache answered it."""
+    time.sleep(max(0, age_s - (now_ns() - lookup.received) / 1e9))
     request = partial(shopper.client.lookup, lookup.item)
     call, ended = _without_catalog(shopper, processes, request, lookup)
     return call, ended and call.ok
@@ -93,8 +97,7 @@ def invalidation(shopper: Shopper, processes: Processes) -> str:
         *_, old = _replace_entry(shopper, item)
         purchase, *stale, new = _replace_entry(shopper, item)
         age_s = (new.sent - old.received) / 1e9
-        time.sleep(max(0, age_s + MARGIN_S - (now_ns() - new.received) / 1e9))
-        later, hit = _repeat(shopper, processes, new)
+        later, hit = _repeat(shopper, processes, new, age_s + MARGIN_S)
         proofs, expiries = proofs + hit, expiries + (not hit)
         if stale and not hit:
             evidence.append([old, purchase, stale[-1], new, later])
@@ -102,8 +105,15 @@ def invalidation(shopper: Shopper, processes: Processes) -> str:
     if proofs == PROOFS:
         return f"{PROOFS} cache entries removed by purchases, and kept without them"
     if len(evidence) >= PROOFS and proofs <= 1:
-        message = "Lookups stay stale after a purchase until the cache entry expires by itself."
-        raise Failure("no_invalidation", message, *evidence[-1])
+        # An invalidation that is as late as the expiry would remove an entry from after the
+        # purchase, before its time.
+        lifetime_s = max(last.sent - fill.received for fill, _, last, *_ in evidence) / 1e9
+        for _ in range(ATTEMPTS):
+            time.sleep(2 * lifetime_s)
+            *_, new = _replace_entry(shopper, shopper.pick_trusted(2))
+            if _repeat(shopper, processes, new, 0.8 * lifetime_s)[1]:
+                message = "Lookups stay stale after a purchase until the cache entry expires."
+                raise Failure("no_invalidation", message, *evidence[-1])
     raise NotChecked("Cache entries expire too soon to show an invalidation. Let them last longer.")
 
 

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import Final
 
-from emporium.lab._check_lab.client import Call
+from emporium.lab._check_lab.client import Call, Item
 from emporium.lab._check_lab.problems import Failure, Inconclusive, NotChecked, Problem
 from emporium.lab._check_lab.processes import Processes
 from emporium.lab._check_lab.races import crowd, too_few_orders
