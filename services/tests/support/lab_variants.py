@@ -280,6 +280,10 @@ VARIANTS = {
     "replication_lab": Variant([*BOOKSTORE, setting('lab = "replication"')]),
     "leases": Variant(EXPIRY),
     "async_invalidation": Variant(ASYNCHRONOUS),
+    "async_leases": Variant(
+        [*EXPIRY, *ASYNCHRONOUS, (FRONTEND, "asked + 0.4", "asked + 1")],
+        arguments=("--checks", "invalidation"),
+    ),
     "majority": Variant([define(ORDER, REQUIRE_MAJORITY)]),
     "frontend_exits": Variant([(FRONTEND, "raise ConnectionError(…)", "os._exit(1)")]),
     "slow": Variant(SLOW),

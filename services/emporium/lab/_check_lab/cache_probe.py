@@ -94,6 +94,7 @@ def invalidation(shopper: Shopper, processes: Processes) -> str:
     while proofs < PROOFS and expiries < ATTEMPTS:
         time.sleep(expiries / 2)  # for a new lease
         item = shopper.pick_trusted(3)
+        shopper.lookup(item)  # without an entry, a late invalidation could not be awaited
         *_, old = _replace_entry(shopper, item)
         purchase, *stale, new = _replace_entry(shopper, item)
         age_s = (new.sent - old.received) / 1e9

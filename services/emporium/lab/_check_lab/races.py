@@ -64,13 +64,15 @@ def crowd(shopper: Shopper, contested: Item | None = None) -> Iterator[list[Call
 
 def too_few_orders(shopper: Shopper) -> Inconclusive | None:
     """The problem, if a race for order numbers or between updates could have stayed hidden."""
-    if not shopper.lab.api.numbered or len(shopper.concurrent) >= MIN_ORDERS:
+    # Without order numbers, the races for the last units provoke every fault that can be seen.
+    needed = MIN_ORDERS if shopper.lab.api.numbered else 2
+    if len(shopper.concurrent) >= needed:
         return None
     advice = "List items with 300 units in total, and reset the data with `setup`."
     if any(each.startswith(_FAILED) for each in shopper.notes):
         advice = "Others failed, so check the store's output."
     return Inconclusive(
-        f"Only {len(shopper.concurrent)} of the {MIN_ORDERS} concurrent orders that a pass needs"
+        f"Only {len(shopper.concurrent)} of the {needed} concurrent orders that a pass needs"
         f" were placed. {advice}"
     )
 
@@ -90,8 +92,8 @@ def _varied_purchases(shopper: Shopper, left: dict[Item, int]) -> list[Trade]:
 def race(shopper: Shopper) -> str:
     """Concurrent buyers get no more than the stock, and each gets an order of their own."""
     shopper.pick_trusted()
-    stocked = [each for each in shopper.trusted() if shopper.accounts[each].lowest > shopper.spare]
-    contested = min(stocked, key=lambda each: shopper.accounts[each].lowest)
+    units = {each: shopper.accounts[each].lowest - shopper.spare for each in shopper.trusted()}
+    contested = min(units, key=lambda each: (units[each] < 1, units[each] == 1, units[each]))
     try:
         for number, calls in enumerate(crowd(shopper, contested)):
             for item in shopper.trusted():
@@ -115,6 +117,8 @@ def race(shopper: Shopper) -> str:
         raise
     if doubt := too_few_orders(shopper):
         raise doubt
+    if len(shopper.concurrent) < MIN_ORDERS:
+        shopper.notes.append("So few concurrent orders can miss a narrow race. More stock helps.")
     orders = plural(len(shopper.concurrent), "concurrent order")
     return f"{orders}, and {plural(races, 'race')} of {BUYERS} buyers for the last units"
 
