@@ -188,11 +188,19 @@ class FaultChecks:
         """The last replica gives no wrong answer, and without it nothing can be bought."""
         shopper, (*others, last) = self._shopper, self._lab.groups()[0]
         self._prepare()
-        item = shopper.pick(2)
+        item = shopper.pick(3)
         for name in others:
             self._inject(self._processes.kill, name)
         if self._lab.lab != "replication":  # which asks for no failover
-            self._examine_survivor(last, item)
+            if not self._sells(item):  # a refused read could then look like a lost order
+                shopper.notes.append(f"{last} did not serve alone, so its data was not examined.")
+                return f"no purchase after {plural(len(others), 'replica')} had been killed"
+            try:
+                self._verify()
+            except Failure as failure:
+                if failure.rule != "unavailable":
+                    raise
+                shopper.notes.append(f"{last} alone did not answer every lookup.")
         self._inject(self._processes.kill, last)
         if (call := shopper.client.trade(item, 1)).ok:
             unused = NotChecked("The kills prove nothing, because the store needs no replica.")
@@ -200,17 +208,12 @@ class FaultChecks:
             raise Failure("unused_replicas", "A purchase succeeded without any replica.", call)
         return f"no purchase after all {len(others) + 1} replicas were killed"
 
-    def _examine_survivor(self, name: str, item: Item) -> None:
-        try:
-            # A refusal may look like a missing order, so read only from a replica that sells.
-            self._shopper.buy(1, item)
-            self._verify()
-        except Problem as problem:
-            if isinstance(problem, Failure) and problem.rule != "unavailable":
-                raise
-            self._shopper.notes.append(
-                f"{name} did not serve alone, which is allowed, so its data was not examined."
-            )
+    def _sells(self, item: Item) -> bool:
+        """Whether a purchase succeeds. After half of the failover time, a failure is final."""
+        deadline = now_ns() + self._lab.failover_seconds / 2 * 1e9
+        while not (call := self._shopper.trade(item, 1)).ok and call.received < deadline:
+            time.sleep((deadline - call.received) / 1e9)
+        return call.ok
 
     def _wait_for_recovery(self) -> None:
         left_s = self._lab.recovery_seconds - (now_ns() - self._processes.events[-1].at) / 1e9
