@@ -157,7 +157,8 @@ def _check(arguments: argparse.Namespace, console: Console) -> int:
     report.clear(output)  # if this run is killed, no grader may read an earlier verdict
     seed = random.randrange(1_000_000) if arguments.seed is None else arguments.seed
     if _is_grading(arguments):
-        book, interrupted = _grade(arguments, rules, output, seed)
+        with gradebook.reserved(output):
+            book, interrupted = _grade(arguments, rules, output, seed)
         plain, (summary, details) = book.to_plain(), book.blocks()
         written = ", ".join(str(output / name) for name in gradebook.FILES[:2])
     else:
@@ -181,7 +182,6 @@ def _grade(
     arguments: argparse.Namespace, rules: Rules | None, output: Path, seed: int
 ) -> tuple[gradebook.Gradebook, bool]:
     """Check each submission in turn. Also returns whether that was interrupted."""
-    gradebook.clear(output)
     names, repeat, errors = arguments.file, arguments.repeat or 1, Console(sys.stderr)
     book = gradebook.Gradebook(names, repeat, output, arguments.rules or "")
     shared = (arguments.checks or (), _progress(errors), arguments.time_limit or TIME_LIMIT_S)

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import fcntl
 import re
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from itertools import count
 from pathlib import Path
 from typing import Any, Final
 
@@ -24,15 +26,22 @@ _COLUMNS: Final = ("submission", "verdict", "runs", "reason", "report", "ignored
 _VERDICTS: Final = (PASSED, FAILED, NOT_CHECKED)
 
 
-def clear(output: Path) -> None:
-    """Remove an earlier summary and its reports, and no other files. Raises OSError."""
-    for name in FILES:
-        (output / name).unlink(missing_ok=True)
-    for directory in list(output.glob("[0-9]*-*/run-[0-9]*/")):
-        report.clear(directory)
-        with suppress(OSError):
-            directory.rmdir()
-            directory.parent.rmdir()
+@contextmanager
+def reserved(output: Path) -> Iterator[None]:
+    """Lock a directory, and move earlier results into a subdirectory. Raises OSError."""
+    with (output / ".lock").open("w") as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError as error:
+            reason = "another check-lab is writing here; choose another --output"
+            raise OSError(error.errno, reason, output) from None
+        earlier = {each.parents[1] for each in output.glob("[0-9]*-*/run-[0-9]*/report.json")}
+        earlier |= {output / name for name in FILES if (output / name).exists()}
+        target = next(path for n in count(1) if not (path := output / f"earlier-{n}").exists())
+        for each in earlier:
+            target.mkdir(exist_ok=True)
+            each.rename(target / each.name)
+        yield
 
 
 class Gradebook:
@@ -56,7 +65,7 @@ class Gradebook:
         runs, name = row["runs"], re.sub(r"\W+", "-", row["submission"])[-50:].strip("-")
         directory = f"{index + 1:03}-{name or 'lab'}/run-{len(runs) + 1}"
         report.write(plain, self._output / directory)
-        for check in plain["checks"]:
+        for check in plain["checks"] if plain["settings"] else ():  # unknown for an invalid file
             row["checks"].setdefault(check["name"], dict.fromkeys(_VERDICTS, 0))[
                 check["verdict"]
             ] += 1
@@ -124,7 +133,8 @@ def _reason(plain: Plain) -> str:
             shared = sum(each["message"] == check["message"] for each in plain["checks"]) > 1
             prefix = "" if shared else f"{title(check['name'])}: "
             return prefix + " ".join(check["message"].split())[:2000]
-    return ""
+    omitted = ", ".join(map(title, plain["omitted"]))
+    return omitted and f"--checks left out {omitted}."
 
 
 def _section(index: int, row: Plain) -> Section:

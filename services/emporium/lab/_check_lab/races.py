@@ -71,6 +71,8 @@ def too_few_orders(shopper: Shopper) -> Inconclusive | None:
     advice = "List items with 300 units in total, and reset the data with `setup`."
     if any(each.startswith(_FAILED) for each in shopper.notes):
         advice = "Others failed, so check the store's output."
+    elif len(shopper.trusted()) < len(shopper.accounts):
+        advice = "Fix the earlier checks first."
     return Inconclusive(
         f"Only {len(shopper.concurrent)} of the {needed} concurrent orders that a pass needs"
         f" were placed. {advice}"

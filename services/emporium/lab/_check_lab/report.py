@@ -74,6 +74,7 @@ def to_plain(run: Run) -> dict[str, Any]:
         "settings": msgspec.json.decode(msgspec.json.encode(run.lab or {})),
         "rules": "",
         "ignored": [],
+        "omitted": [each for each in labs.checks_of(run.lab, ()) if each not in run.results],
         "to_read": labs.to_read(run.lab, passed) if run.lab else [],
         "seed": run.seed,
         "checks": [_check(run, name, result) for name, result in run.results.items()],

@@ -14,7 +14,7 @@ import pytest
 from werkzeug import Response
 
 from emporium.cli.main import main
-from emporium.lab._check_lab import advice, lesson
+from emporium.lab._check_lab import advice, gradebook, lesson
 from emporium.ops.telemetry.meanings import VERSION
 from tests.support.fake_server import serve
 from tests.support.student_store import ToyStore
@@ -107,14 +107,32 @@ def test_each_submission_has_its_own_row_and_report(capsys):
     assert "<b>" not in page and "\x1b" not in "".join(capsys.readouterr())
 
 
-def test_earlier_reports_are_removed():
-    """Other files stay."""
+def test_earlier_results_are_set_aside():
+    """They are neither lost nor taken for the new ones, and other files stay."""
+    check("a", "b")
+    (OUTPUT / "notes.txt").touch()
+    summary, reports = (OUTPUT / "summary.csv").read_text(), column("report")
+    for _ in range(2):
+        check("c", "--repeat", "1")
+    assert column("submission") == ["c"] and (OUTPUT / "notes.txt").exists()
+    assert (OUTPUT / "earlier-1/summary.csv").read_text() == summary
+    for each in reports:
+        assert (OUTPUT / "earlier-1" / each).exists() and not (OUTPUT / each).exists()
+
+
+def test_two_commands_cannot_share_their_results():
+    """The second changes nothing."""
+    check("a", "b")
+    with gradebook.reserved(OUTPUT):
+        assert check("c", "d") == 2
+        assert not (OUTPUT / "summary.csv").exists()
+
+
+def test_a_partial_pass_says_so():
+    """`--checks` can leave out checks of the lab."""
     with serve(ToyStore()) as address:
-        assert check(submit("a", address)) == check("a", "--repeat", "2") == 0
-    notes = (OUTPUT / column("report")[0]).with_name("notes.txt")
-    notes.touch()
-    assert check("absent", "--repeat", "2") == 2
-    assert len(list(OUTPUT.rglob("report.json"))) == 1 and notes.exists()
+        assert check(submit("a", address), "--repeat", "1") == 0
+    assert "Race" in column("reason")[0]
 
 
 def test_an_interrupt_keeps_the_finished_rows():
