@@ -82,6 +82,7 @@ def to_read(lab: Lab, passed: Collection[str]) -> list[str]:
         "Orders are recorded.": not lab.api.order,
         "Stock and orders are saved in database files.": "restart" not in passed,
         "The cache evicts entries as the handout says, such as by LRU.": replicated,
+        "A slow lookup cannot fill the cache after an invalidation.": replicated,
         "After a purchase, the invalidation comes from the catalog.": replicated,
         "Each replica receives every update, and has a file of its own.": replicated,
         "The reachable replica with the highest ID becomes the leader.": replicated and not books,
