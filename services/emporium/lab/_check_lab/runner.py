@@ -23,7 +23,6 @@ from emporium.lab.checkers.history import now_ns
 from emporium.lab.report.results import FAILED, PASSED
 
 NOT_CHECKED: Final = "not checked"
-INTERRUPTED: Final = "The run was interrupted."
 BASIC: Final = {
     "api": basic_checks.api,
     "cache": basic_checks.cache,
@@ -82,9 +81,11 @@ class Run:
     processes: Processes | None = None
     began: int = field(default_factory=now_ns)
     interrupted: bool = False
+    late: bool = False
 
-    def execute(self) -> None:
-        """Give every check a result, and leave no process behind."""
+    def execute(self, is_late: Callable[[], bool] = lambda: False) -> None:
+        """Give every check a result, and leave no process behind. `is_late` tells whether an
+        interrupt came from the time limit."""
         try:
             self.lab = lab = self.read(self.path)
             names = labs.checks_of(lab, self.selected)
@@ -97,7 +98,11 @@ class Run:
         except Problem as problem:
             reason = NotChecked(str(problem), *problem.calls)
         except KeyboardInterrupt:
-            reason, self.interrupted = NotChecked(INTERRUPTED), True
+            if is_late():
+                message = "The run did not finish within --time-limit."
+                reason, self.late = NotChecked(message, *self.calls[-3:]), True
+            else:
+                reason, self.interrupted = NotChecked("The run was interrupted."), True
         except BrokenPipeError:
             raise
         except Exception:  # noqa: BLE001 - a traceback's exit status, 1, would blame the store

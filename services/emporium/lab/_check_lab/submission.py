@@ -23,7 +23,7 @@ from emporium.lab._check_lab.client import Item
 from emporium.lab._check_lab.problems import NotChecked
 from emporium.lab._check_lab.processes import PORT_TAKEN, TIME_WAIT_S
 from emporium.lab._check_lab.rules import Rules
-from emporium.lab._check_lab.runner import INTERRUPTED, Result, Run
+from emporium.lab._check_lab.runner import Result, Run
 from emporium.local.interrupts import STOP_SIGNALS, stop_signals_interrupt
 
 _INHERITED: Final = (
@@ -58,7 +58,7 @@ class Submission:
         """The report of a run that starts with the submitted data."""
         run = self._run_copy(seed)
         output = run.processes.output.values() if run.processes else ()
-        if not (run.started or run.interrupted) and any(map(PORT_TAKEN.search, output)):
+        if not (run.started or run.interrupted or run.late) and any(map(PORT_TAKEN.search, output)):
             # Without SO_REUSEADDR, the closed connections of the previous store block a port.
             self.progress(f"a port is not free yet; trying again in {TIME_WAIT_S} s")
             time.sleep(TIME_WAIT_S)
@@ -92,14 +92,9 @@ class Submission:
 
     def _execute(self, run: Run) -> None:
         with _time_limit(self.limit_s) as signals:
-            run.execute()
-        self.interrupted = run.interrupted and signals != {signal.SIGUSR1}
-        if run.interrupted and not self.interrupted:
-            self.exhausted = True
-            late = f"The run did not finish within --time-limit ({self.limit_s} s)."
-            for result in run.results.values():
-                if str(result.outcome) == INTERRUPTED:
-                    result.outcome = NotChecked(late, *run.calls[-3:])
+            run.execute(is_late=lambda: signals == {signal.SIGUSR1})
+        self.interrupted = run.interrupted
+        self.exhausted |= run.late
 
     def _excuse_inherited_data(self, run: Run) -> None:
         """A copy does not reset data that is kept elsewhere, which the kills may have damaged."""
