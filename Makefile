@@ -102,7 +102,7 @@ build/rivals/installed: requirements/rivals.txt $(READY)
 	@touch $@
 
 .PHONY: profile
-profile: $(READY) build/profile/installed ## Record flame graphs under wrk load (ARGS="--clients 32 --cache server")
+profile: $(READY) build/profile/installed ## Record flame graphs or count calls under wrk load (ARGS="--clients 32 --compare HEAD")
 	@PATH="$(CURDIR)/build/profile/bin:$$PATH" $(RUN) -m emporium.lab.bench.flame_graphs $(ARGS)
 
 build/profile/installed: requirements/profile.txt $(READY)

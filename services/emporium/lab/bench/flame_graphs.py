@@ -1,9 +1,7 @@
-"""Flame graphs of a store that sells: where the processor time of a purchase goes.
+"""`make profile`: flame graphs of a store under load, or its call counts.
 
-`make profile` samples both leaders, the frontend and any cache process with py-spy while wrk places
-orders, and writes `output/flame-order.svg` and so on. A sample is taken of the thread that holds
-Python's lock. The processes aren't paused for it: a pause interrupts their system calls, and makes
-idle loops look busy.
+py-spy samples the thread that holds the GIL in both leaders, the frontend and any cache. It does
+not pause them, because a pause interrupts system calls and makes idle loops look busy.
 """
 
 from __future__ import annotations
@@ -13,24 +11,18 @@ import subprocess
 import sys
 from pathlib import Path
 
-import psutil
-
 from emporium.contracts.roles import GROUPS
-from emporium.lab.bench import systems_under_test, wrk, wrk_workloads
+from emporium.lab.bench import _call_counts, systems_under_test, wrk, wrk_workloads
+from emporium.lab.bench._call_counts import WORKING_TREE, Load, worker
 from emporium.lab.bench.failover import primary
-from emporium.lab.cluster.local import LocalCluster
 from emporium.local.errors import LocalError
+from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.layout import CACHE_MODES
 
 PROFILER = "py-spy"
 SAMPLES_A_SECOND = 250
 WARM_S = 3
-
-
-def _worker(cluster: LocalCluster, name: str) -> int:
-    """The process that works under the gunicorn master `name`."""
-    master = next(member.pid for member in cluster.members() if member.name == name)
-    return psutil.Process(master).children()[0].pid
+_WORKLOADS = {"order": wrk_workloads.ORDER, "hold": wrk_workloads.HOLD_AND_CONFIRM}
 
 
 def _record(pid: int, seconds: int, path: Path) -> subprocess.Popen[bytes]:
@@ -40,31 +32,48 @@ def _record(pid: int, seconds: int, path: Path) -> subprocess.Popen[bytes]:
     return subprocess.Popen([PROFILER, "record", *options, *target], stdout=subprocess.DEVNULL)
 
 
-def _profile(cache_mode: str, clients: int, seconds: int, output: Path) -> int:
+def _profile(load: Load, output: Path) -> int:
     """Record the graphs and return the exit code. Raises LocalError."""
-    wrk.require()
     output.mkdir(parents=True, exist_ok=True)
-    with systems_under_test.store(3, cache_mode, items=wrk_workloads.ITEMS_FILE) as cluster:
-        address = systems_under_test.frontends_of(cluster)[0]
-        wrk.run(address, wrk_workloads.ORDER, clients, WARM_S)
+    with systems_under_test.store(3, load.cache_mode, items=wrk_workloads.ITEMS_FILE) as cluster:
+        load.run(cluster, WARM_S)
         names = {member.role: member.name for member in cluster.members()}
         names |= {role: primary(cluster, role) for role in GROUPS}
         paths = {name: output / f"flame-{role}.svg" for role, name in names.items()}
-        samplers = [_record(_worker(cluster, name), seconds, path) for name, path in paths.items()]
+        samplers = [
+            _record(worker(cluster, name), load.seconds, path) for name, path in paths.items()
+        ]
         try:
-            load = wrk.run(address, wrk_workloads.ORDER, clients, seconds)
+            result = load.run(cluster, load.seconds)
         finally:
             codes = [sampler.wait() for sampler in samplers]
-    print(f"{load.rate:.0f} orders/s while sampling, {load.failed} failed", file=sys.stderr)
+    if load.clients:
+        print(f"{result.rate:.0f} orders/s while sampling, {result.failed} failed", file=sys.stderr)
     sys.stdout.writelines(f"{path}\n" for path in paths.values())
     return int(any(codes))
 
 
 def main() -> int:
-    """Draw the graphs."""
-    parser = argparse.ArgumentParser(description="Record flame graphs of a store under load.")
+    """Profile a store."""
+    parser = argparse.ArgumentParser(description="Record flame graphs of a store, or count calls.")
     parser.add_argument(
-        "--clients", type=int, default=1, help="number of concurrent clients (default: 1)"
+        "--calls", action="store_true", help="count Python calls by role and function instead"
+    )
+    parser.add_argument(
+        "--compare",
+        nargs="+",
+        default=[],
+        metavar="COMMIT",
+        help="compare the calls of two commits, or of one commit and the working tree",
+    )
+    parser.add_argument(
+        "--workload",
+        choices=_WORKLOADS,
+        default="order",
+        help="plain orders, or holds with confirmations (default: order)",
+    )
+    parser.add_argument(
+        "--clients", type=int, default=1, help="concurrent clients; 0 for none (default: 1)"
     )
     parser.add_argument(
         "--seconds", type=int, default=20, help="sampling duration in seconds (default: 20)"
@@ -76,8 +85,27 @@ def main() -> int:
         "--cache", choices=CACHE_MODES, default="off", help="cache mode (default: off)"
     )
     arguments = parser.parse_args()
+    load = Load(
+        _WORKLOADS[arguments.workload], arguments.clients, arguments.seconds, arguments.cache
+    )
+    for name, least in ("clients", 0), ("seconds", 1):
+        if (value := getattr(load, name)) < least:
+            parser.error(f"--{name} must be at least {least}, not {value}")
+    if arguments.compare[2:]:
+        parser.error(f"--compare takes one or two commits, not {len(arguments.compare)}")
     try:
-        return _profile(arguments.cache, arguments.clients, arguments.seconds, arguments.output)
+        if load.clients:
+            wrk.require()
+        with stop_signals_interrupt():
+            if not (arguments.calls or arguments.compare):
+                return _profile(load, arguments.output)
+            _call_counts.report([*arguments.compare, WORKING_TREE][:2], load, arguments.output)
+        return 0
+    except KeyboardInterrupt:
+        return 130
+    except OSError as error:
+        print(error, file=sys.stderr)
+        return 1
     except LocalError as error:
         print(error, error.hint, sep="\n", file=sys.stderr)
         return error.exit_code

@@ -1,0 +1,48 @@
+"""Counts the Python calls of a process.
+
+A copy named `sitecustomize` runs in every process of a store. That store may be of any commit, so
+this module imports nothing from the package.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import sys
+import threading
+from collections import defaultdict
+from pathlib import Path
+from types import CodeType, FrameType
+from typing import Final
+
+REPORT: Final = signal.SIGPROF
+"""Makes a process write its counts so far to PID.json, beside the copy."""
+
+_counts: defaultdict[tuple[str, str], int] = defaultdict(int)
+
+
+def _count(code: CodeType, _offset: int = 0) -> None:
+    _counts[code.co_filename, code.co_qualname] += 1
+
+
+def _report(_number: int, _frame: FrameType | None) -> None:
+    draft = Path(__file__).with_name(str(os.getpid()))
+    draft.write_text(json.dumps([*_counts.copy().items()]), "utf-8")
+    draft.rename(draft.with_suffix(".json"))
+
+
+def _install() -> None:
+    signal.signal(REPORT, _report)
+    if sys.version_info >= (3, 12):
+        tool, event = sys.monitoring.PROFILER_ID, sys.monitoring.events.PY_START
+        sys.monitoring.use_tool_id(tool, "call counts")
+        sys.monitoring.register_callback(tool, event, _count)
+        sys.monitoring.set_events(tool, event)
+    else:
+        threading.setprofile(lambda frame, kind, _: _count(frame.f_code) if kind == "call" else 0)
+        sys.setprofile(threading.getprofile())
+
+
+if __name__ == "sitecustomize":
+    _install()
