@@ -55,29 +55,38 @@ def to_plain(record: object) -> object:
 
 def from_plain(plain: object) -> Record:
     """The record of which `to_plain` made `plain`. Raises WireError."""
-    name = plain[0] if isinstance(plain, (list, tuple)) and plain else None
-    if not isinstance(name, str):
-        raise WireError(f"expected a record, got {str(plain)[:60]!r}")
-    if name not in _kinds:
-        raise WireError(f"unknown record {name[:60]!r}")
+    record = _any_record(object, plain)
+    if record is None:
+        raise _no_record(plain)
+    return record
+
+
+def _any_record(_: type, plain: Any) -> Record | None:
+    """Convert the value of an `object` field."""
+    if plain is None:
+        return None
     try:
-        return msgspec.convert(plain, _kinds[name], dec_hook=_any_record)
+        kind = _kinds[plain[0]]
+    except (LookupError, TypeError):
+        raise _no_record(plain) from None
+    try:
+        return msgspec.convert(plain, kind, dec_hook=_any_record)
     except (msgspec.ValidationError, RecursionError) as error:
-        raise WireError(f"{name}: {error}") from None
+        raise WireError(f"{kind.__name__}: {error}") from None
 
 
-def _any_record(_: type, plain: object) -> Record | None:
-    return None if plain is None else from_plain(plain)
-
-
-_decoder = msgspec.json.Decoder()
+def _no_record(plain: object) -> WireError:
+    match plain:
+        case [str(name), *_]:
+            return WireError(f"unknown record {name[:60]!r}")
+    return WireError(f"expected a record, got {str(plain)[:60]!r}")
 
 
 def encode_bytes(record: object) -> bytes:
     """The record as compact JSON text in UTF-8, the same for equal records. Raises ValueError for
     what no receiver could read: half a surrogate pair, a number that is NaN or infinite."""
     body = msgspec.json.encode(record)
-    if b"null" in body:  # what msgspec writes for NaN, and for None where that is allowed
+    if b"null" in body:  # msgspec also writes NaN and infinity as null
         decode(body)
     return body
 
@@ -87,10 +96,29 @@ def encode(record: object) -> str:
     return encode_bytes(record).decode()
 
 
+_DECODE_ERRORS = (msgspec.DecodeError, UnicodeError, RecursionError)
+_decoder: msgspec.json.Decoder[Any] = msgspec.json.Decoder(None)
+"""Decodes the union of the classes that this process has met. A union of all classes would cost
+every process 50 ms, and more classes may be imported at any time."""
+
+
 def decode(text: str | bytes) -> Record:
     """The record in JSON text, UTF-8 where it is bytes. Raises WireError."""
     try:
-        plain = _decoder.decode(text)
-    except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
+        record: Record | None = _decoder.decode(text)
+    except _DECODE_ERRORS:
+        record = None
+    return _decode_first(text) if record is None else record
+
+
+def _decode_first(text: str | bytes) -> Record:
+    """Decode the first record of its class, or raise the WireError that explains the text. If
+    another thread overwrites the new decoder, the class is added again with its next record."""
+    global _decoder  # noqa: PLW0603
+    try:
+        plain = msgspec.json.decode(text)
+    except _DECODE_ERRORS as error:
         raise WireError(f"no JSON: {error}"[:200]) from None
-    return from_plain(plain)
+    record = from_plain(plain)
+    _decoder = msgspec.json.Decoder(_decoder.type | type(record), dec_hook=_any_record)
+    return record

@@ -24,7 +24,7 @@ from emporium.contracts.order_requests import RecordSales
 from emporium.replication import messages
 from emporium.replication.log import chain_hash
 from emporium.replication.messages import Append, Entry, Envelope, Invalidate, Renew
-from emporium.replication.wire import Record, WireError, decode, encode
+from emporium.replication.wire import Record, WireError, decode, encode, from_plain
 
 MODULES = (
     messages,
@@ -90,6 +90,24 @@ def test_every_record_comes_back_equal(kind: type[Record]) -> None:
         assert back == record
         assert type(back) is kind
         assert encode(back) == text
+
+
+@pytest.mark.parametrize("kind", RECORDS, ids=lambda kind: kind.__name__)
+def test_later_records_of_a_class_are_checked_like_the_first(kind: type[Record]) -> None:
+    """The result for a missing, extra or mistyped field does not depend on earlier messages."""
+    text = encode(record_of(kind, Random(kind.__name__)))
+    decode(text)
+    plain = json.loads(text)
+    values = ([], [None], [True], [1], [1.0], [2**62], ["1"], [[]], [{}])
+    for at in range(len(plain) + 1):
+        for changed in (plain[:at], *[plain[:at] + each + plain[at + 1 :] for each in values]):
+            try:
+                expected = from_plain(changed)
+            except WireError:
+                with pytest.raises(WireError):
+                    decode(json.dumps(changed))
+            else:
+                assert repr(decode(json.dumps(changed))) == repr(expected)
 
 
 def test_nested_records_keep_their_types() -> None:
