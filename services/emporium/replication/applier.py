@@ -65,10 +65,11 @@ class Applier:
 
     @property
     def behind(self) -> int:
-        """How many entries are to be applied now: they are committed, and on the own disk. While a
-        newer state comes there are none, for that comes sooner than they would be applied."""
+        """The number of committed, durable entries that wait to be applied. It is 0 during a state
+        transfer, which ends sooner than they could be applied."""
         replica = self.replica
-        return 0 if replica.gets_state else min(replica.commit, replica.durable) - replica.applied
+        behind = min(replica.commit, replica.durable) - replica.applied
+        return 0 if behind and replica.gets_state else behind
 
     def apply_committed(self) -> Iterator[tuple[m.Entry, Outcome | None]]:
         """Apply the entries that can be, but not more than a step may take: after a restart there

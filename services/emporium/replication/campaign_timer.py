@@ -78,12 +78,12 @@ class CampaignTimer:
 
     def due(self) -> float:
         """When to campaign, if nothing happens before."""
-        start = self._start()
+        start = self.delay_start()
         if self.replica.now < start:
             return start  # the delay is computed when it matters, not in every step
         return start + self.policy.campaign_delay(self.view())
 
-    def _start(self) -> float:
+    def delay_start(self) -> float:
         """When the delay of the mode begins."""
         replica = self.replica
         if self._leader_gone:
@@ -103,7 +103,7 @@ class CampaignTimer:
         nominated for two timeouts. Frontends that nominate in vain delay a campaign no longer than
         that, so that a voter campaigns in the end."""
         silent = FRONTENDS_SILENT * self.replica.timeout
-        return min(silent, max(0.0, self._nomination_received + silent - self._start()))
+        return min(silent, max(0.0, self._nomination_received + silent - self.delay_start()))
 
     def view(self) -> CampaignView:
         """What the policy sees."""

@@ -21,6 +21,12 @@ at it, change the fields that they are about, add to the `outbox`, and return wh
     Membership              who votes                 StateTransfer
     LevelChange             the feature level         Fitness      disks and links
 
+Scheduling. Besides handling events, a step has two kinds of work. Each runs only if its input has
+changed or its time has come, which `_schedule` computes from the parts' `idle_until`.
+
+    supervision   campaigns, check-quorum, voters, transfers    after an event that is not routine
+    replication   committing, applying, sending, reads          after any event
+
 Sources: PROTOCOL 1 and 2; Ongaro and Ousterhout, In Search of an Understandable Consensus
 Algorithm, 5 and 8; Oki and Liskov, Viewstamped Replication, 4; Gray and Cheriton, Leases, 2.
 """
@@ -29,7 +35,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, Final
 
 from emporium.replication import effects as fx
 from emporium.replication import events as ev
@@ -64,6 +70,14 @@ from emporium.replication.tracker import Tracker
 from emporium.replication.transfer import LeadershipTransfer
 from emporium.replication.visibility import MakeVisibility
 
+_ROUTINE_MESSAGES: Final = frozenset(
+    {m.Append, m.Appended, m.Heartbeat, m.LevelHeartbeat, m.AskReadIndex, m.ReadIndex}
+)
+_ROUTINE_EVENTS: Final = frozenset(
+    {fx.Received, fx.Persisted, fx.Propose, fx.Read, fx.FromLeaseHolder, fx.Seen, fx.Reported}
+)
+"""These can only postpone supervision, unless they change the role or a peer's incarnation."""
+
 
 class Core:
     """One replica of one group. `replica` is what it knows."""
@@ -85,6 +99,8 @@ class Core:
             raise OtherGroupError(differs)
         self.replica = replica = state_at_start(settings, durable, now)
         self.outbox = outbox = Outbox()
+        self._supervision_due = self._replication_due = now  # earlier steps skip this work
+        self._supervision_timer = self._step_due = now  # these cause a step
         policy, rounds = policy_of(settings.mode), Rounds()
         tracker, writer = Tracker(replica, rounds), LogWriter(replica, outbox)
         self.applier = Applier(replica, outbox, machine)
@@ -186,6 +202,9 @@ class Core:
 
     def handle(self, event: object) -> None:
         """Take one event of the step. Raises Halt."""
+        self._replication_due = self.replica.now
+        if type(event) not in _ROUTINE_EVENTS:
+            self._supervise_now()
         try:
             self._follow(self._inputs[type(event)](event))
         except LogBroken as error:  # a voter that forgot its vote lets an epoch have two leaders
@@ -195,25 +214,18 @@ class Core:
         """Do what the time and the events so far demand: campaign, commit, apply, send. The service
         may answer with more events, and the step advances again."""
         replica = self.replica
-        if replica.state is State.EMPTY:
-            self._follow(self.first_start.tick())
-        if not replica.leading:
-            self._follow(self.election.tick())
+        if replica.now < self._replication_due:
+            self.leases.advance()  # leases expire without an event
+            return
+        if replica.now >= self._supervision_due:
+            self._supervise()
         if replica.leading:
-            self._follow(self.leadership.tick())
-            self._follow(self.membership.tick())
-        self._follow(self.reads.tick())
-        if replica.leading:
-            self._follow(self.transfer.tick())
-        if replica.leading:
-            self.leadership.commit_majority()
+            self._replicate_as_leader()
         else:
-            self.follower.commit_replacement()
-        self._apply()
-        self._confirm()
-        if replica.leading and self.replicator.flush():
-            self._confirm()  # a lone voter confirms its rounds when it sends them
-        self._heartbeat()
+            self._replicate_as_follower()
+        if replica.now >= self._next_heartbeat:
+            self._heartbeat()
+        self._schedule()
 
     def end(self) -> fx.Effects:
         """Close the step: its effects."""
@@ -239,13 +251,7 @@ class Core:
 
     def wake_at(self) -> float:
         """When the next step is due at the latest, in ms of `now`."""
-        if self.applier.behind > 0 or self.state_transfer.waiting is not None:
-            return self.replica.now  # this step has left something to do
-        due = min(self._next_heartbeat, self.reads.wake_at())
-        if self.replica.leading:
-            rest = (self.leadership.wake_at(), self.transfer.wake_at(), self.leases.wake_at())
-            return min(due, self.replicator.wake_at(), *rest)
-        return min(due, self.first_start.wake_at(), self.election.wake_at())
+        return self._step_due
 
     def status(self) -> dict[str, object]:
         """What people and scenarios see of this replica."""
@@ -262,11 +268,70 @@ class Core:
 
     def become(self, state: State) -> None:
         """Change the state. Raises InvariantError for a transition that isn't in the table."""
+        self._supervise_now()
         if state is self.replica.state:
             return
         if (self.replica.state, state) not in TRANSITIONS:
             raise InvariantError(f"no transition from {self.replica.state.value} to {state.value}")
         self.replica.state = state
+
+    # --- the work of a step, and when it is due ---
+
+    def _supervise(self) -> None:
+        replica = self.replica
+        if replica.state is State.EMPTY:
+            self._follow(self.first_start.tick())
+        if not replica.leading:
+            self._follow(self.election.tick())
+        if replica.leading:
+            self._follow(self.leadership.tick())
+            self._follow(self.membership.tick())
+            self._follow(self.transfer.tick())
+
+    def _replicate_as_leader(self) -> None:
+        self._tracker.confirm_rounds()
+        self.leadership.commit_majority()
+        self._apply()
+        self._confirm()
+        if self.replicator.flush():
+            self._confirm()  # a lone voter confirms its rounds when it sends them
+
+    def _replicate_as_follower(self) -> None:
+        self.reads.tick()
+        self.follower.commit_replacement()
+        self._apply()
+        self.reads.advance()
+
+    def _supervise_now(self) -> None:
+        self._supervision_due = self._replication_due = self.replica.now
+
+    def _schedule(self) -> None:
+        """Compute when work is due. A part's `idle_until` only lets it run in steps that happen
+        anyway, while its `wake_at`, which is never earlier, causes a step."""
+        replica = self.replica
+        if replica.now >= self._supervision_due:
+            self._schedule_supervision()
+        if self.applier.behind > 0 or self.state_transfer.waiting is not None:
+            self._step_due = replica.now
+        elif not replica.leading:
+            self._step_due = min(self._supervision_timer, self.reads.wake_at())
+        else:
+            replicator = self.replicator
+            timers = (self.leadership.wake_at(), replicator.wake_at(), self.leases.wake_at())
+            self._step_due = min(self._supervision_timer, *timers)
+            if replica.visible_index == replica.commit and not self.applier.staging:
+                self._replication_due = min(self._supervision_due, replicator.idle_until())
+
+    def _schedule_supervision(self) -> None:
+        """A heartbeat may change the timeout and who is impaired, so it ends every idle period."""
+        if self.replica.leading:
+            parts = (self.leadership, self.membership, self.transfer)
+            idle_until, timer = min(part.idle_until() for part in parts), self.transfer.wake_at()
+        else:
+            timer = min(self.first_start.wake_at(), self.election.wake_at())
+            idle_until = self.election.idle_until(self._next_heartbeat)
+        self._supervision_due = min(idle_until, self._next_heartbeat)
+        self._supervision_timer = min(timer, self._next_heartbeat)
 
     # --- what follows each event, in order ---
 
@@ -387,7 +452,10 @@ class Core:
             detail = f"{kind.__name__} of {envelope.sender}"
             self.outbox.report("foreign_group_refused", detail)
             return None
+        if kind not in _ROUTINE_MESSAGES:
+            self._supervise_now()
         if envelope.incarnation != peer.incarnation:
+            self._supervise_now()
             peer.incarnation, peer.heartbeat = envelope.incarnation, None
             peer.steady_since = math.inf
             self._tracker.forget(peer.id)
@@ -497,31 +565,31 @@ class Core:
         self.applier.write_state(at_once=replaced)
 
     def _heartbeat(self) -> None:
-        if self.replica.now >= self._next_heartbeat:
-            self._next_heartbeat = self.replica.now + self.replica.settings.heartbeat_interval_ms
-            self.outbox.effects.heartbeat = self.heartbeat()
-            self.fitness.tick()
-            self.transfer.review()
+        self._next_heartbeat = self.replica.now + self.replica.settings.heartbeat_interval_ms
+        self.outbox.effects.heartbeat = self.heartbeat()
+        self.fitness.tick()
+        self.transfer.review()
 
     def _heartbeat_now(self) -> None:
-        """Others wait for what has changed: the next heartbeat leaves in this step."""
+        """Send a heartbeat in this step, because peers are waiting for a change."""
         self._next_heartbeat = self.replica.now
+        self._supervise_now()
 
     # --- invariants ---
 
     def check_invariants(self) -> None:
         """O(1); raises InvariantError."""
         own, broken = self.replica, ""
-        log, applied, last = own.log, own.applied, own.log.last_index
+        log, applied, last, leading = own.log, own.applied, own.log.last_index, own.leading
         if not applied <= own.commit <= last:
             broken = "applied ≤ commit ≤ last"
         elif own.durable > last:
             broken = "durable ≤ last"
         elif log.base_index > applied:
             broken = "base ≤ applied"
-        elif own.leading and own.visible_index > applied:
+        elif leading and own.visible_index > applied:
             broken = "visible ≤ applied"
-        elif own.leading and own.voted_for.candidate != own.id:
+        elif leading and own.voted_for.candidate != own.id:
             broken = "a leader has voted for itself"
         if broken:
             raise InvariantError(f"{broken} doesn't hold: {self.status()}")

@@ -57,6 +57,11 @@ class Election:
         self.timer.failed()
         return ev.CampaignFailed()
 
+    def idle_until(self, horizon: float) -> float:
+        """`horizon` if no campaign can be due before it, and otherwise the present."""
+        idle = self.replica.state is State.FOLLOWER and self.timer.delay_start() >= horizon
+        return horizon if idle else self.replica.now
+
     def wake_at(self) -> float:
         """When to campaign or to give up."""
         if self.replica.state is State.FOLLOWER:

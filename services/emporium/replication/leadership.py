@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-from operator import attrgetter
 from typing import Final
 
 from emporium.replication import effects as fx
@@ -15,7 +14,7 @@ from emporium.replication.outbox import Outbox
 from emporium.replication.rounds import Rounds
 from emporium.replication.state import ReplicaState
 from emporium.replication.states import State
-from emporium.replication.tracker import Progress, Tracker
+from emporium.replication.tracker import MATCH, Progress, Tracker
 
 REPLACED_TIMEOUTS: Final = 2
 """After so many the others have replaced a leader that stands still."""
@@ -99,7 +98,7 @@ class Leadership:
     def completes_majority(self) -> bool:
         """Whether more could be committed if the own disk had the whole log."""
         last = self.replica.log.last_index
-        return self.tracker.reached(attrgetter("match"), last) > self.replica.commit
+        return self.tracker.reached(MATCH, last) > self.replica.commit
 
     def _countable(self, index: int) -> bool:
         """Whether an entry can be committed by counting: only one of the own epoch (Raft, figure
@@ -107,7 +106,7 @@ class Leadership:
         return self.replica.log.epoch_at(index) == self.replica.epoch
 
     def _majority_index(self) -> int:
-        return self.tracker.reached(attrgetter("match"), self.replica.durable)
+        return self.tracker.reached(MATCH, self.replica.durable)
 
     # --- check-quorum ---
 
@@ -159,6 +158,12 @@ class Leadership:
             and overslept_ms <= REPLACED_TIMEOUTS * replica.timeout
             and self.rounds.excuse(replica.now, SELDOM_TIMEOUTS * replica.timeout)
         )
+
+    def idle_until(self) -> float:
+        """The earliest time at which `tick` can have work."""
+        rounds, timeout = self.rounds, self.replica.timeout
+        review = self._reviewed + _PROGRESS_TIMEOUTS * timeout
+        return min(rounds.next, rounds.unheard_since + timeout, review)
 
     def wake_at(self) -> float:
         """When the next round is due, which also checks the quorum."""

@@ -55,17 +55,14 @@ class LogBroken(Exception):
 class Log:
     """Entries after a base, in order, without a gap."""
 
+    last_index: int  # the base's index if there is no entry
+
     def __init__(self, entries: Iterable[Entry] = ()) -> None:
         """Begin with `entries`, the first of which is entry 1."""
-        self.base_index, self.base_epoch, self.base_chain = 0, 0, ""
         self._entries: list[Entry] = []
+        self.reset(0, 0, "")
         for entry in entries:
             self.add(entry)
-
-    @property
-    def last_index(self) -> int:
-        """Index of the last entry; that of the base when there is none."""
-        return self.base_index + len(self._entries)
 
     @property
     def last_epoch(self) -> int:
@@ -102,6 +99,7 @@ class Log:
         chain = chain_hash(self.last_chain, epoch, index, kind, command)
         entry = Entry(epoch, index, kind, command, chain)
         self._entries.append(entry)
+        self.last_index += 1
         return entry
 
     def add(self, entry: Entry) -> None:
@@ -110,10 +108,12 @@ class Log:
         if entry.chain != fits:
             raise LogBroken(f"entry {entry.index} of epoch {entry.epoch} doesn't fit the log")
         self._entries.append(entry)
+        self.last_index += 1
 
     def truncate_from(self, index: int) -> None:
         """Forget every entry from `index` on."""
         del self._entries[index - self.base_index - 1 :]
+        self.last_index = self.base_index + len(self._entries)
 
     def compact_to(self, index: int) -> None:
         """Forget every entry up to `index`, which becomes the base."""
@@ -125,6 +125,7 @@ class Log:
         """Forget all entries: the log goes on after this base."""
         self._entries.clear()
         self.base_index, self.base_epoch, self.base_chain = index, epoch, chain
+        self.last_index = index
 
     def after(self, index: int, entries: int, size: int) -> tuple[Entry, ...]:
         """The entries after `index`, at most `entries` and about `size` bytes of a message, at

@@ -17,6 +17,7 @@ alive, but the new set {0, 1} could never commit the change or undo it.
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 
 from emporium.replication import effects as fx
@@ -83,6 +84,15 @@ class Membership:
                 self.outbox.report("replace_proposed", f"replica {peer}: {progress.incarnation}")
                 return None
         return None
+
+    def idle_until(self) -> float:
+        """The present while a change is requested, uncommitted or needed; otherwise infinity."""
+        replica = self.replica
+        replaceable = any(
+            replica.voters.incarnation(peer.id) not in ("", peer.incarnation)
+            for peer in replica.peers.values()
+        )
+        return replica.now if self._unconfirmed or replaceable or self._changing() else math.inf
 
     def _may_join(self, progress: Progress) -> bool:
         """Whether a learner is within one batch, has all that was committed when it appeared, and a

@@ -140,6 +140,7 @@ class Reads:
             if isinstance(read, LeaderRead):
                 self.outbox.answer(read.correlation_id, fx.NOT_LEADER)
         if self.replica.leading:
+            self._ask_again = math.inf
             while self._at_backup:
                 self.outbox.answer(self._at_backup.popleft().correlation_id, fx.UNAVAILABLE)
         self._asked_up_to = 0

@@ -6,7 +6,6 @@ Appends are pipelined: `Progress.next` runs ahead of `match`, and is set back wh
 from __future__ import annotations
 
 import math
-from operator import attrgetter
 
 from emporium.replication import effects as fx
 from emporium.replication import events as ev
@@ -16,7 +15,7 @@ from emporium.replication.outbox import Outbox
 from emporium.replication.rounds import Rounds
 from emporium.replication.state import PeerState, ReplicaState
 from emporium.replication.states import State
-from emporium.replication.tracker import Progress, Tracker
+from emporium.replication.tracker import MATCH, Progress, Tracker
 
 IN_FLIGHT = 8
 """At most so many unanswered appends with entries per peer."""
@@ -30,7 +29,8 @@ class Replicator:
     ) -> None:
         """`tracker` has what is known of each peer."""
         self.replica, self.outbox, self.tracker, self.rounds = replica, outbox, tracker, rounds
-        self._batch_due = math.inf
+        self._batch_due = self._retry_due = math.inf
+        self._resend_ms = 2 * replica.settings.heartbeat_interval_ms
 
     def flush(self) -> bool:
         """Send each peer what it lacks: entries, a round, a commit index. Returns whether a new
@@ -39,15 +39,23 @@ class Replicator:
         new_round = self.rounds.send(replica.now, replica.settings.heartbeat_interval_ms)
         if new_round:
             self.tracker.confirm_rounds()  # a lone voter is the majority
-        self._batch_due = math.inf
+        self._batch_due = self._retry_due = math.inf
         for peer in replica.peers:
             progress = self.tracker.progress(peer)
             due = progress.sent + replica.settings.spare_batch_ms
             if replica.now < due and not new_round and self._may_defer(progress):
                 self._batch_due = min(self._batch_due, due)
-            else:
-                self._flush_peer(peer, progress, new_round=new_round)
+                continue
+            self._flush_peer(peer, progress, new_round=new_round)
+            if progress.next <= replica.log.last_index:
+                self._retry_due = replica.now
+            elif progress.in_flight:
+                self._retry_due = min(self._retry_due, progress.sent + self._resend_ms)
         return new_round
+
+    def idle_until(self) -> float:
+        """The earliest time at which another `flush` of the same state can send something."""
+        return min(self._batch_due, self._retry_due)
 
     def wake_at(self) -> float:
         """When a spare follower's batch is due."""
@@ -73,10 +81,9 @@ class Replicator:
                 deleted = m.EntriesDeleted(self.replica.epoch, base, self.rounds.sent)
                 self.outbox.send(peer, deleted)
             return
-        while progress.next <= self._sendable(peer) and len(progress.in_flight) < (
-            1 if progress.refused else IN_FLIGHT
-        ):
-            self._send_entries(peer, progress)
+        last, window = self._sendable(peer), 1 if progress.refused else IN_FLIGHT
+        while progress.next <= last and len(progress.in_flight) < window:
+            self._send_entries(peer, progress, last)
             sent = True
         if not sent and (new_round or self._has_news(progress)):
             self._send_append(peer, progress, ())
@@ -110,7 +117,7 @@ class Replicator:
     def _resend_if_silent(self, progress: Progress) -> bool:
         """Whether the answer to what was sent is late; entries are then sent again."""
         replica = self.replica
-        waited = replica.now - progress.sent > 2 * replica.settings.heartbeat_interval_ms
+        waited = replica.now - progress.sent > self._resend_ms
         if waited and progress.in_flight:
             progress.next = max(progress.match + 1, progress.unanswered)
             progress.in_flight.clear()
@@ -118,9 +125,9 @@ class Replicator:
 
     # --- messages ---
 
-    def _send_entries(self, peer: int, progress: Progress) -> None:
+    def _send_entries(self, peer: int, progress: Progress, last: int) -> None:
         replica, settings = self.replica, self.replica.settings
-        most = min(settings.batch_entries, self._sendable(peer) - progress.next + 1)
+        most = min(settings.batch_entries, last - progress.next + 1)
         entries = replica.log.after(progress.next - 1, most, settings.batch_bytes)
         self._send_append(peer, progress, entries)
         if not progress.in_flight:
@@ -155,9 +162,8 @@ class Replicator:
     # --- answers ---
 
     def awaits(self, event: object) -> bool:
-        """Whether somebody waits for a step with this event. At a leader nobody does for a lease
-        holder's answer before its entry is applied, nor for a voter's answer that says only that it
-        has the whole log, which is committed, and echoes a confirmed round."""
+        """Whether the event needs a step of its own. At a leader, a lease holder's acknowledgement
+        can wait until its entry is applied, and a redundant one from a voter can always wait."""
         replica = self.replica
         if isinstance(event, fx.Reported):
             return False  # it carries its time of arrival
@@ -165,18 +171,21 @@ class Replicator:
             return event.heartbeat.leading
         if replica.state is not State.LEADER:
             return True
-        match event:
-            case fx.FromLeaseHolder(message=m.Invalidated() as answer):
-                return answer.index <= replica.applied
-            case fx.Received(envelope=m.Envelope(message=m.Appended() as appended) as envelope):
-                return not (
-                    appended.accepted
-                    and appended.epoch == replica.epoch
-                    and appended.match == replica.commit == replica.log.last_index
-                    and appended.round <= self.rounds.confirmed
-                    and replica.counts(envelope.sender, envelope.incarnation)
-                )
-        return True
+        if isinstance(event, fx.FromLeaseHolder) and isinstance(event.message, m.Invalidated):
+            return event.message.index <= replica.applied
+        return not (isinstance(event, fx.Received) and self._is_redundant(event.envelope))
+
+    def _is_redundant(self, envelope: m.Envelope) -> bool:
+        """Whether a voter only acknowledges a fully committed log and a confirmed round."""
+        replica, message = self.replica, envelope.message
+        return (
+            isinstance(message, m.Appended)
+            and message.accepted
+            and message.match == replica.commit == replica.log.last_index
+            and message.round <= self.rounds.confirmed
+            and message.epoch == replica.epoch
+            and replica.counts(envelope.sender, envelope.incarnation)
+        )
 
     def on_appended(self, peer: PeerState, answer: m.Appended) -> ev.Happened:
         """A peer's log matches up to an index, or it names where to try."""
@@ -199,9 +208,7 @@ class Replicator:
             self._doubt(peer, answer.match)
         else:
             if answer.match > progress.match:
-                progress.spare = (
-                    self.tracker.reached(attrgetter("match"), answer.match) >= answer.match
-                )
+                progress.spare = self.tracker.reached(MATCH, answer.match) >= answer.match
                 progress.match = answer.match
             progress.next = max(progress.next, progress.match + 1)
             while progress.in_flight and progress.in_flight[0] <= progress.match:

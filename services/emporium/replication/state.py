@@ -40,6 +40,7 @@ class ReplicaState:
     """One replica of one group."""
 
     settings: CoreSettings
+    id: int = field(init=False)  # in its group
     incarnation: str
     now: float  # time of the present step
     started: float
@@ -91,10 +92,9 @@ class ReplicaState:
     level: int = 1  # of the applied state
     fence: int = 1  # the highest that was ever in the log; older releases are locked out
 
-    @property
-    def id(self) -> int:
-        """The replica's id in its group."""
-        return self.settings.replica
+    def __post_init__(self) -> None:
+        """Copy the id from the settings."""
+        self.id = self.settings.replica
 
     @property
     def epoch(self) -> int:
@@ -153,7 +153,7 @@ class ReplicaState:
     @property
     def voter(self) -> bool:
         """Whether this replica's own vote counts, by its own log."""
-        return self.counts(self.id, self.incarnation)
+        return self.voters.counts(self.id, self.incarnation, self.commit)
 
     @property
     def removed(self) -> bool:

@@ -7,10 +7,14 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from operator import attrgetter
+from typing import Final
 
 from emporium.replication.rounds import Rounds
 from emporium.replication.state import ReplicaState
 from emporium.replication.voters import reached_by_majority
+
+MATCH: Final = attrgetter("match")
+_ROUND: Final = attrgetter("round")
 
 
 @dataclass(slots=True)
@@ -70,19 +74,20 @@ class Tracker:
         """The greatest number that a majority of the voters has reached; `own` is this replica's.
         0 when too few voters are known."""
         replica = self.replica
+        voters = replica.voters.counting(replica.commit)
         numbers = [
             number_of(progress)
             for peer, progress in self._progress.items()
-            if replica.counts(peer, progress.incarnation)
+            if voters.get(peer) == progress.incarnation
         ]
-        if replica.voter:
+        if voters.get(replica.id) == replica.incarnation:
             numbers.append(own)
         return reached_by_majority(numbers, replica.voters.majority)
 
     def confirm_rounds(self) -> None:
         """Confirm the rounds that a majority has echoed."""
         if self.rounds.unconfirmed:
-            self.rounds.confirm(self.reached(attrgetter("round"), self.rounds.sent))
+            self.rounds.confirm(self.reached(_ROUND, self.rounds.sent))
 
     def within_batch(self, replica: int) -> bool:
         """Whether a peer is a voter that has answered this leader and lacks at most one batch."""

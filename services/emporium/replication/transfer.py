@@ -69,6 +69,13 @@ class LeadershipTransfer:
             return None if target is None else ev.TransferDue(target.id)
         return self.go_on() if replica.transferring else None
 
+    def idle_until(self) -> float:
+        """The present while this leader has a reason to hand over; otherwise infinity."""
+        replica = self.replica
+        leaving = replica.transferring or replica.shutting_down or replica.removed
+        outranked = replica.id in replica.impaired or self._failback_targets()
+        return replica.now if leaving or outranked else math.inf
+
     def wake_at(self) -> float:
         """When to look again."""
         replica = self.replica
@@ -86,12 +93,13 @@ class LeadershipTransfer:
             return next(iter(self._able(tuple(replica.peers))), None)
         if replica.id in replica.impaired:
             return self._faster()
-        preference = self.policy.preference
+        return next(filter(self._steady, self._able(self._failback_targets())), None)
+
+    def _failback_targets(self) -> list[int]:
+        """The peers that the mode prefers to this leader, unless an operator has chosen it."""
+        replica, preference = self.replica, self.policy.preference
         own = preference(replica.id)
-        better = [peer for peer in replica.peers if preference(peer) < own]
-        if replica.chosen or not better:
-            return None
-        return next((peer for peer in self._able(better) if self._steady(peer)), None)
+        return [] if replica.chosen else [peer for peer in replica.peers if preference(peer) < own]
 
     def _faster(self) -> PeerState | None:
         """The replica that an impaired leader hands over to. A leader that cannot sell at all has

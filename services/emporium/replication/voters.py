@@ -26,7 +26,7 @@ has two of the three unchanged voters, so the old and new majorities meet in one
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from emporium.replication.entry_kinds import check_entry
@@ -76,11 +76,21 @@ class VoterChange:
 class Voters:
     """The voter set at the end of a log, and the changes that may still be truncated."""
 
+    ids: tuple[int, ...]  # sorted
+    majority: int  # the number of votes that it takes
+
     def __init__(self, base: VoterList = ()) -> None:
         """`base` is the set at the log's base or in its bootstrap entry."""
         self._base = dict(base)
         self._changes: list[VoterChange] = []
-        self._newest = dict(base)  # the set after the last change
+        self._update()
+
+    def _update(self) -> None:
+        """Derive the newest set from the base and the changes."""
+        self._newest = dict(self._base)
+        for change in self._changes:
+            _follow(self._newest, change)
+        self.ids, self.majority = tuple(sorted(self._newest)), majority(len(self._newest))
 
     def add(self, entry: Entry) -> None:
         """An entry was appended: keep it if it changes the set. Raises Unsupported."""
@@ -91,12 +101,12 @@ class Voters:
                 entry.index, entry.kind, command["replica"], command.get("new", "")
             )
             self._changes.append(change)
-            _follow(self._newest, change)
+            self._update()
 
     def truncate_from(self, index: int) -> None:
         """Entries from `index` on are gone."""
         self._changes = [change for change in self._changes if change.index < index]
-        self._newest = dict(self.at(index))
+        self._update()
 
     def settle(self, index: int) -> None:
         """The entries up to `index` are committed: their changes become part of the base, but for
@@ -106,19 +116,10 @@ class Voters:
 
     def rebase(self, base: VoterList, entries: Iterable[Entry] = ()) -> None:
         """Begin anew with the set of a snapshot or bootstrap entry, and the entries after it."""
-        self._base, self._newest, self._changes = dict(base), dict(base), []
+        self._base, self._changes = dict(base), []
+        self._update()
         for entry in entries:
             self.add(entry)
-
-    @property
-    def ids(self) -> tuple[int, ...]:
-        """The voters' ids, sorted."""
-        return tuple(sorted(self._newest))
-
-    @property
-    def majority(self) -> int:
-        """How many votes make a majority."""
-        return majority(len(self._newest))
 
     def at(self, index: int) -> VoterList:
         """The set after the entry at `index`, sorted."""
@@ -128,15 +129,17 @@ class Voters:
                 _follow(voters, change)
         return tuple(sorted(voters.items()))
 
+    def counting(self, commit: int) -> Mapping[int, str]:
+        """The incarnations whose votes and acknowledgements count, by id, if the log is committed
+        up to `commit`. Only the last change can be pending, because each waits for the previous."""
+        if self._changes and self.replacing(commit) and len(self._newest) % 2:
+            replaced = self._changes[-1].replica
+            return {voter: name for voter, name in self._newest.items() if voter != replaced}
+        return self._newest
+
     def counts(self, replica: int, incarnation: str, commit: int) -> bool:
-        """Whether votes and acknowledgements of this incarnation count, if the log is committed up
-        to `commit`. Only the last change can be pending: each is appended when those before it are
-        committed."""
-        if self._changes:
-            last = self._changes[-1]
-            if last.replica == replica and last.kind == REPLACE and last.index > commit:
-                return len(self._newest) % 2 == 0 and last.incarnation == incarnation
-        return self._newest.get(replica) == incarnation
+        """Whether this incarnation is in `counting`."""
+        return self.counting(commit).get(replica) == incarnation
 
     def incarnation(self, replica: int) -> str:
         """The newest incarnation of a voter's id, committed or not; empty for another id."""
@@ -156,7 +159,10 @@ class Voters:
 
     def changed_at(self, commit: int) -> int:
         """The index of the newest committed change; 0 when there is none since the base."""
-        return max((change.index for change in self._changes if change.index <= commit), default=0)
+        for change in reversed(self._changes):
+            if change.index <= commit:
+                return change.index
+        return 0
 
 
 def _follow(voters: dict[int, str], change: VoterChange) -> None:

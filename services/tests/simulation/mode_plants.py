@@ -48,7 +48,7 @@ def _truncated_and_failed(original: Any) -> Any:
     """Seed 003. The message that tells a follower to truncate as well may be lost, so none is sent
     here."""
 
-    def tick(self: Any) -> Any:
+    def commit_majority(self: Any) -> Any:
         replica = self.replica
         since = getattr(self, "_waits_since", (-1, 0.0))
         if since[0] != replica.commit or replica.log.last_index == replica.commit:
@@ -61,7 +61,7 @@ def _truncated_and_failed(original: Any) -> Any:
             self.tracker.clear()
         return original(self)
 
-    return tick
+    return commit_majority
 
 
 def _without_terms(_original: Any) -> Any:
@@ -139,7 +139,7 @@ MODE_PLANTS = (
         "what no majority acknowledges is truncated and called failed",
         "1.1",
         Leadership,
-        "tick",
+        "commit_majority",
         _truncated_and_failed,
         193,
         "raft",

@@ -128,14 +128,15 @@ VOTER_SCRIPTS = {
 }
 
 
-def _of_the_smaller_set(_original: Any) -> Any:
+def _of_the_smaller_set(original: Any) -> Any:
     """The majority of the odd number that the group will end at."""
 
-    def needed(self: Any) -> int:
+    def update(self: Any) -> None:
+        original(self)
         size = len(self.ids)
-        return majority(size - 1 + size % 2)
+        self.majority = majority(size - 1 + size % 2)
 
-    return property(needed)
+    return update
 
 
 def _never(_original: Any) -> Any:
@@ -147,7 +148,7 @@ VOTER_PLANTS: tuple[tuple[str, type, str, Callable[[Any], Any], str], ...] = (
     (
         "majority of the new set before its entry",
         Voters,
-        "majority",
+        "_update",
         _of_the_smaller_set,
         "four, cut in two",
     ),
