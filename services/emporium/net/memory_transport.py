@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import cast
 
+from emporium.net._audience import needs_heartbeat
 from emporium.net.connection_manager import Done
 from emporium.net.faults import FaultTable
 from emporium.net.frames import Peer
@@ -105,11 +106,11 @@ class MemoryTransport:
         self._deliver(Probed(replica, refused=not cut and to not in self._network.members))
 
     def broadcast(self, heartbeat: Heartbeat) -> None:
-        """Send to the group in envelopes, to other roles as it is."""
+        """Send to the group in envelopes, and as it is to the other members that need it."""
         for replica in self._group:
             self.send(replica, heartbeat)
         for peer in tuple(self._network.members):
-            if peer.role != self._own.role:
+            if needs_heartbeat(peer.role, heartbeat):
                 self._network.carry(self._own, peer, lambda queue: queue(Seen(heartbeat)))
 
     def publish(self, vitals: Vitals) -> None:

@@ -24,6 +24,7 @@ from typing import Protocol, TypeVar, runtime_checkable
 from emporium.contracts.failures import OutcomeUnknown, Overloaded
 from emporium.contracts.fault_requests import ChangeFaults, SlowDisk
 from emporium.net import frames
+from emporium.net._audience import needs_heartbeat
 from emporium.net.connection_manager import ConnectionManager, Done, supported_levels
 from emporium.net.connector import probe
 from emporium.net.fault_control import FaultControl
@@ -57,7 +58,7 @@ from emporium.replication.messages import (
     Renew,
     ReturnLease,
 )
-from emporium.replication.vital_signs import VITALS_VERSION, Vitals
+from emporium.replication.vital_signs import VITALS_VERSION, Name, Vitals
 
 _log = logs.logger("transport")
 
@@ -66,7 +67,7 @@ MOST_UNLISTED = 8
 GROUPS = ("catalog", "order")
 _OWN_REQUESTS = (ChangeFaults, SlowDisk, CopyRows)  # served by the transport, for some roles
 
-Key = TypeVar("Key", int, str, Peer)
+Key = TypeVar("Key", int, str, Name)
 Deliver = Callable[[object], bool]
 """Queues an event for the node; False when the queue is full."""
 
@@ -81,7 +82,7 @@ class Transport(Protocol):
         """Make a fresh connect; `Probed` is delivered."""
 
     def broadcast(self, heartbeat: Heartbeat) -> None:
-        """Send to the group and over every stream that another process has opened."""
+        """Send to the group and to the other processes that need it."""
 
     def notify(self, holder: str, message: object) -> None:
         """Send to a lease holder."""
@@ -166,7 +167,7 @@ class StreamTransport:
         self._copy_rows = copy_rows
         self._holders: dict[str, Stream] = {}
         self._unlisted: dict[int, Stream] = {}
-        self._pushing: dict[Peer, Stream] = {}  # replicas of another group that have connected
+        self._pushing: dict[Name, Stream] = {}  # replicas of another group that have connected
         self._probing: set[int] = set()
         self._fault_control = FaultControl(identity.own, connections.faults)
         self._lock = threading.Lock()
@@ -231,18 +232,19 @@ class StreamTransport:
             self._probed(replica, refused=False)
 
     def broadcast(self, heartbeat: Heartbeat) -> None:
-        """Send to the group in envelopes, to other roles as it is."""
+        """Send to the group in envelopes, and as it is to the other processes that need it."""
         for replica in (*self._group, *tuple(self._unlisted)):
             self.send(replica, heartbeat)
-        for stream in self.server.streams():
-            if stream.peer.role != self._role:
+        streams = self.server.streams()
+        for stream in streams:
+            if needs_heartbeat(stream.peer.role, heartbeat):
                 stream.send(heartbeat)
-        self._fault_control.report(self.server.streams())
+        self._fault_control.report(streams)
 
     def publish(self, vitals: Vitals) -> None:
         """Send over the streams that carry each peer's other messages, if the peer knows vitals."""
         ignored = (self._role, "cache")
-        incoming = (each for each in self.server.streams() if each.peer.role not in ignored)
+        incoming = [each for each in self.server.streams() if each.peer.role not in ignored]
         for stream in (*self.connections.streams(), *tuple(self._unlisted.values()), *incoming):
             if stream.version >= VITALS_VERSION:
                 stream.send(vitals)
@@ -259,7 +261,7 @@ class StreamTransport:
 
     def push(self, role: str, replica: int, messages: tuple[object, ...]) -> None:
         """Send to a replica of another group: over the stream to it, or over its own."""
-        stream = self._pushing.get(Peer(role, replica))
+        stream = self._pushing.get((role, replica))
         for push in frames.split_push(messages):
             if stream is None:
                 self.connections.send(role, replica, push)
@@ -269,36 +271,41 @@ class StreamTransport:
     # --- in ---
 
     def _received(self, stream: Stream, record: object) -> None:
-        """A record came over a stream that another process has opened."""
+        """Dispatch a record from a stream that another process has opened."""
+        sender = role, replica = stream.peer.role, stream.peer.replica
         match record:
-            case Ask() if not isinstance(record.payload, _OWN_REQUESTS):
-                self._request(stream, record)
-            case Envelope() if stream.peer == Peer(self._role, record.sender):
-                if record.sender not in self._group:
-                    self._remember(self._unlisted, record.sender, stream, MOST_UNLISTED)
+            case Envelope() if sender == (self._role, record.sender):
+                if replica not in self._group:
+                    self._remember(self._unlisted, replica, stream, MOST_UNLISTED)
                 self._deliver(Received(record))
-            case Ask(payload=ChangeFaults() | SlowDisk() as wanted) if (
-                stream.peer.role == "frontend"
-            ):
-                self._fault_control.change(stream, record, wanted)
-            case Ask(payload=CopyRows() as wanted) if stream.peer.role == self._role:
-                asked = StreamCorrelationId(stream, record, self._clock.now_ms(), self._clock)
-                stream.rows_requested_at = asked.started_ms
-                self._copy_rows(wanted, partial(asked.answer, timings=()))
+            case Ask() if isinstance(record.payload, _OWN_REQUESTS):
+                self._own_request(stream, record)
             case Ask():
                 self._request(stream, record)
-            case Renew() | Invalidated() | ReturnLease():
+            case Push() if role in GROUPS:
+                self._remember(self._pushing, sender, stream, MOST_UNLISTED)
+                self._deliver(Pushed(role, replica, record.messages))
+            case Vitals() if sender == record.name:
+                self._deliver(Reported(record, self._clock.now_ms()))
+            case Invalidated() | Renew() | ReturnLease():
                 self._remember(self._holders, record.holder, stream, MOST_HOLDERS)
                 self._deliver(FromLeaseHolder(record))
-            case Push() if stream.peer.role in GROUPS:
-                self._remember(self._pushing, stream.peer, stream, MOST_UNLISTED)
-                self._deliver(Pushed(stream.peer.role, stream.peer.replica, record.messages))
-            case Vitals() if stream.peer == Peer(record.role, record.replica):
-                self._deliver(Reported(record, self._clock.now_ms()))
-            case Nominate() if stream.peer.role == "frontend":
+            case Nominate() if role == "frontend":
                 self._deliver(Nominated(record.replica, record.epoch))
             case _:
                 self.misplaced += 1
+
+    def _own_request(self, stream: Stream, ask: Ask) -> None:
+        """Serve a request for the transport. The service rejects it if another role has sent it."""
+        match ask.payload:
+            case ChangeFaults() | SlowDisk() as wanted if stream.peer.role == "frontend":
+                self._fault_control.change(stream, ask, wanted)
+            case CopyRows() as wanted if stream.peer.role == self._role:
+                asked = StreamCorrelationId(stream, ask, self._clock.now_ms(), self._clock)
+                stream.rows_requested_at = asked.started_ms
+                self._copy_rows(wanted, partial(asked.answer, timings=()))
+            case _:
+                self._request(stream, ask)
 
     def _request(self, stream: Stream, ask: Ask) -> None:
         now, payload = self._clock.now_ms(), ask.payload

@@ -1,0 +1,39 @@
+"""Which of the connected roles get a replica's heartbeats."""
+
+from types import SimpleNamespace
+
+import pytest
+from msgspec.structs import replace
+
+from emporium.net.connection_manager import ConnectionManager
+from emporium.net.faults import FaultTable
+from emporium.net.frames import Peer
+from emporium.net.streams import credentials_of
+from emporium.net.transport import Identity, StreamTransport
+from emporium.ops.clock import SYSTEM
+from emporium.replication.messages import Heartbeat
+
+HEARTBEAT = Heartbeat("", 0, "i0", 1, 1, 1, *[False] * 6, 0, 0, "g")
+
+
+@pytest.mark.parametrize(
+    ("role", "leading", "receivers"),
+    [
+        ("catalog", True, ["frontend", "cache", "order"]),
+        ("catalog", False, ["frontend"]),
+        ("order", True, ["frontend"]),
+        ("order", False, ["frontend"]),
+    ],
+)
+def test_only_frontends_hear_more_than_the_catalogs_leader(monkeypatch, role, leading, receivers):
+    """Caches and order replicas would wake up only to discard the other heartbeats."""
+    own, heard = Peer(role, 0), []
+    connections = ConnectionManager(own, {role: {}}, credentials_of([]), FaultTable(""), 250.0)
+    transport = StreamTransport(Identity(own, "i0", str), ("", 0), connections, SYSTEM, bool)
+    streams = [
+        SimpleNamespace(peer=Peer(each, 1), send=lambda _, each=each: heard.append(each))
+        for each in ("frontend", "cache", "order")
+    ]
+    monkeypatch.setattr(transport.server, "streams", lambda: streams)
+    transport.broadcast(replace(HEARTBEAT, role=role, leading=leading))
+    assert heard == receivers
