@@ -14,7 +14,9 @@ CAPACITY_VERSION: Final = 10
 CONDITION_VERSION: Final = 11
 """The same for `ReplicaCondition`."""
 PERIOD_MS: Final = 250.0
-"""Short, because the store's health depends on the gauges of a new leader."""
+"""Between two checks for changes. The store's health depends on the gauges of a new leader."""
+REFRESH_MS: Final = 1_000.0
+"""Between two reports while nothing changes. A frontend forgets a report after a few of these."""
 COPYING_LEDGER: Final = "the order group is still copying the ledger"
 
 
@@ -77,6 +79,11 @@ class ReplicaCondition(Record, frozen=True):
     copying_peers: tuple[Int64, ...] = ()
 
 
+_ARCHIVE_FIELDS: Final = [
+    name for name in VerifiedArchiveGauges.__struct_fields__ if name.startswith("archive_")
+]
+
+
 def condition_fields(status: Mapping[str, Any]) -> dict[str, Any]:
     """The fields of `ReplicaCondition` that a status has."""
     names = ReplicaCondition.__struct_fields__
@@ -85,8 +92,7 @@ def condition_fields(status: Mapping[str, Any]) -> dict[str, Any]:
 
 def archive_fields(status: Mapping[str, Any]) -> dict[str, Any] | None:
     """The archive's gauges in a replica's status, if it has them."""
-    names = (name for name in VerifiedArchiveGauges.__struct_fields__ if name in status)
-    return {name: status[name] for name in names if name.startswith("archive_")} or None
+    return {name: status[name] for name in _ARCHIVE_FIELDS if name in status} or None
 
 
 def catalog_fields(status: Mapping[str, Any]) -> dict[str, Any]:

@@ -22,11 +22,13 @@ from emporium.contracts._replica_gauges import (
     archive_fields,
     condition_fields,
 )
+from emporium.net.gathering import all_gathered
 from emporium.net.streams import Stream
 from emporium.node.row_copying import PATIENCE_MS
 from emporium.ops import _watched_files
 from emporium.ops.clock import SYSTEM
 from emporium.ops.files import JOURNAL
+from emporium.replication.wire import NEWEST_MESSAGE_VERSION, Record
 
 
 def disk_space(directory: str) -> dict[str, int]:
@@ -44,25 +46,49 @@ def disk_space(directory: str) -> dict[str, int]:
     return found
 
 
+class Reporter:
+    """Reports a replica's gauges when they have changed."""
+
+    def __init__(self) -> None:
+        self._reported: object = None
+
+    def update(
+        self, status: Mapping[str, Any], streams: Sequence[Stream], *, refresh: bool
+    ) -> None:
+        """Report after a change, also of the streams. Values that drift wait for a `refresh`."""
+        offset = round(status.get("clock_offset_seconds", 0))
+        steady = {**status, "commit": 0, "disk_free_bytes": 0, "clock_offset_seconds": offset}
+        state = (streams, _records(steady, streams, NEWEST_MESSAGE_VERSION))
+        if refresh or state != self._reported:
+            self._reported = state
+            report(status, streams)
+
+
 def report(status: Mapping[str, Any], streams: Sequence[Stream]) -> None:
-    """Send the gauges of `status` to the frontends that know the record."""
+    """Send the gauges of `status` in one frame to each frontend that knows them."""
+    with all_gathered():
+        for stream in streams:
+            if stream.peer.role == "frontend" and stream.version >= GAUGES_VERSION:
+                for record in _records(status, streams, stream.version):
+                    stream.send(record)
+
+
+def _records(status: Mapping[str, Any], streams: Sequence[Stream], version: int) -> list[Record]:
     if status.get("up") is False and not status.get("halted"):
-        return  # the driver is busy, and the previous report remains valid
-    # A restored catalog is `starting` even before the order group learns that it is behind.
-    copy = LedgerCopy(bool(status.get("starting") or status.get("copying_ledger")))
-    for stream in streams:
-        if stream.peer.role == "frontend" and stream.version >= GAUGES_VERSION:
-            archive = VerifiedArchiveGauges if stream.version >= CAPACITY_VERSION else ArchiveGauges
-            record = archive if archive_fields(status) else ReplicaGauges
-            stream.send(record(*(status.get(name, 0) for name in record.__struct_fields__)))
-            if stream.version >= CAPACITY_VERSION:
-                stream.send(copy)
-                if "overfull_items" in status:
-                    stream.send(CapacityGauges(status["overfull_items"]))
-                if "voters" in status:
-                    stream.send(_configuration(status, streams))
-            if stream.version >= CONDITION_VERSION:
-                stream.send(_condition(status, streams))
+        return []  # the driver is busy, and the previous report remains valid
+    archive = VerifiedArchiveGauges if version >= CAPACITY_VERSION else ArchiveGauges
+    gauges = archive if archive_fields(status) else ReplicaGauges
+    records: list[Record] = [gauges(*[status.get(name, 0) for name in gauges.__struct_fields__])]
+    if version >= CAPACITY_VERSION:
+        # A restored catalog is `starting` even before the order group learns that it is behind.
+        records.append(LedgerCopy(bool(status.get("starting") or status.get("copying_ledger"))))
+        if "overfull_items" in status:
+            records.append(CapacityGauges(status["overfull_items"]))
+        if "voters" in status:
+            records.append(_configuration(status, streams))
+    if version >= CONDITION_VERSION:
+        records.append(_condition(status, streams))
+    return records
 
 
 def _condition(status: Mapping[str, Any], streams: Sequence[Stream]) -> ReplicaCondition:

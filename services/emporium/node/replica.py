@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import gc
 import logging
+import math
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass, replace
@@ -17,7 +18,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
-from emporium.contracts._replica_gauges import PERIOD_MS
+from emporium.contracts._replica_gauges import PERIOD_MS, REFRESH_MS
 from emporium.contracts.edition import Edition
 from emporium.http._overload.request_queue import RequestPermits
 from emporium.http._process.health import Health, HealthServer
@@ -127,6 +128,7 @@ class ReplicaHandle:
         self._changing = threading.Lock()
         self._waiters: set[Waiter] = set()
         self._disk_space: dict[str, int] = {}
+        self._gauges, self._refresh_due = _gauges.Reporter(), -math.inf
         self.gauge_ticker = Ticker("gauges", self._update_gauges, clock)
         self.marker_ticker = Ticker("marker", self._sync_marker, clock)
         self._permits = RequestPermits(
@@ -231,9 +233,12 @@ class ReplicaHandle:
         return found | self._disk_space
 
     def _update_gauges(self) -> float:
-        self._disk_space = _gauges.disk_space(self.settings.data_dir)
+        now = self._clock.now_ms()
+        if refresh := now >= self._refresh_due:
+            self._refresh_due = now + REFRESH_MS
+            self._disk_space = _gauges.disk_space(self.settings.data_dir)
         if (replica := self._running or self._halted) is not None:
-            _gauges.report(self.status(), replica.transport.server.streams())
+            self._gauges.update(self.status(), replica.transport.server.streams(), refresh=refresh)
         return PERIOD_MS
 
     def _sync_marker(self) -> float:

@@ -3,6 +3,7 @@
 import shutil
 from itertools import product
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
@@ -92,3 +93,35 @@ def test_nothing_sells_while_the_order_group_copies_the_ledger(role, copying):
         for record, told in product(sent(status, version=10), shop.connections.message):
             told(role, replica, record)
         assert shop.client.get("/v1/cluster").json["health"]["selling"] is selling
+
+
+@pytest.mark.parametrize(
+    ("change", "at_once"),
+    [
+        ({}, False),
+        ({"commit": 8, "disk_free_bytes": 4, "clock_offset_seconds": 1.6}, False),
+        ({"clock_offset_seconds": 60.0}, True),
+        ({"leading": True}, True),
+        ({"stalled": True}, True),
+        ({"overfull_items": 1}, True),
+        ({"voters": [(1, "i")]}, True),
+    ],
+    ids=str,
+)
+def test_changes_are_reported_at_once_and_the_rest_is_refreshed(change, at_once):
+    """A new frontend does not wait for the refresh either."""
+    status = STATUS | {"role": "order", "commit": 7, "voters": [], "caught_up": True}
+    status["can_commit"] = True
+    old, new = (Mock(peer=Peer("frontend", n), version=11, rows_requested_at=0) for n in (0, 1))
+    reporter = _gauges.Reporter()
+
+    def reaches(*streams, refresh=False):
+        streams[-1].reset_mock()
+        reporter.update(status, streams, refresh=refresh)
+        return streams[-1].send.called
+
+    assert reaches(old)
+    status |= change
+    assert [reaches(old), reaches(old)] == [at_once, False]
+    assert reaches(old, refresh=True)
+    assert reaches(old, new)
