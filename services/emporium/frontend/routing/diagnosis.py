@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from itertools import combinations, pairwise
+from itertools import pairwise
 from typing import Final
 
 from emporium.replication.vital_signs import SLOW_TIMEOUTS, UNREACHABLE, Name, Vitals
@@ -96,22 +96,28 @@ def _problems(reports: Mapping[Name, Vitals], slow_ms: float) -> Iterator[Proble
         name: {(link.role, link.replica): link.round_trip_ms for link in vitals.links}
         for name, vitals in reports.items()
     }
-    reached = (peer for row in times_ms.values() for peer, ms in row.items() if ms < UNREACHABLE)
+    reached = [peer for row in times_ms.values() for peer, ms in row.items() if ms < UNREACHABLE]
     running = {*reports, *reached}
     slow_disks = {name for name, vitals in reports.items() if vitals.sync_ms > slow_ms}
     # A replica that waits for its disk reads its streams late, which looks like a faulty link.
     reliable = reports.keys() - slow_disks
     for name in sorted(slow_disks):
         yield Problem(SLOW_DISK, (_text(name),), round(reports[name].sync_ms))
-    for one, other in combinations(sorted(running), 2):
+    suspects = {
+        (min(one, other), max(one, other))
+        for one in reliable
+        for other in running
+        if one != other and times_ms[one].get(other, UNREACHABLE) > slow_ms
+    }
+    for one, other in sorted(suspects):
         if one[0] == other[0] == FRONTEND:
             continue
         ends = [(a, b) for a, b in ((one, other), (other, one)) if a in reliable]
         measured = [times_ms[a].get(b, UNREACHABLE) for a, b in ends]
         names = (_text(one), _text(other))
-        if max(measured, default=0.0) >= UNREACHABLE:
+        if max(measured) >= UNREACHABLE:
             yield Problem(LINK_DOWN, names)
-        elif min(measured, default=0.0) > slow_ms and not {one, other} & slow_disks:
+        elif min(measured) > slow_ms and not {one, other} & slow_disks:
             yield Problem(SLOW_LINK, names, round(min(measured)))
 
 

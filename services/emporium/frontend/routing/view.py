@@ -20,6 +20,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
+from operator import attrgetter
 
 from emporium.contracts.leaders import NO_REPLICA, newest_leader
 from emporium.contracts.revision import store_delay_of
@@ -29,6 +30,9 @@ from emporium.replication.messages import Heartbeat, Nominate
 from emporium.replication.vital_signs import Name, Vitals
 
 REMEMBERED_CHANGES = 256
+_PROGRESS = ("commit", "last_index", "clock", "stamp", "runs")
+_standing = attrgetter(*(name for name in Heartbeat.__struct_fields__ if name not in _PROGRESS))
+"""The fields of a heartbeat that can change the view."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,6 +113,9 @@ class ClusterView:
         if key in self._one_way:
             return []
         self._replicas[key] = _Replica(heartbeat, now)
+        same = before and before.healthy and _standing(before.heartbeat) == _standing(heartbeat)
+        if same and self._direct(heartbeat.role):
+            return []
         if before is None or before.heartbeat.revision != heartbeat.revision:
             self.store_delay_ms = max(
                 store_delay_of(each.heartbeat.revision) for each in self._replicas.values()
@@ -142,13 +149,21 @@ class ClusterView:
                 replica.healthy = False
                 changes.append(self._change("silent", replica.heartbeat))
         for role in self._leaders:
-            changes += self._settle(role)
+            if changes or not self._direct(role):
+                changes += self._settle(role)
         return changes
+
+    def _direct(self, role: str) -> bool:
+        """Whether the role's leader needs no relay, so that heartbeats alone decide the view."""
+        leader = self._leaders[role]
+        if leader is None:
+            return False
+        return leader.via == NO_REPLICA and leader.replica not in self._routes.avoided(role)
 
     def calm_ms(self, now: float) -> float:
         """For how long time alone changes nothing, at most a quarter of the failure timeout. It is
         0 while any replica is unhealthy or any leader is not reached directly."""
-        direct = all(each and each.route == each.replica for each in self._leaders.values())
+        direct = all(map(self._direct, self._leaders))
         if self._one_way or not direct or not all(each.healthy for each in self._replicas.values()):
             return 0.0
         heard = min((each.observed_at for each in self._replicas.values()), default=now)
