@@ -194,8 +194,7 @@ class ConnectionManager:
 
     def streams(self) -> tuple[Stream, ...]:
         """The streams that are up."""
-        streams = [connector.stream for connector in self._connectors.values()]
-        return tuple(stream for stream in streams if stream is not None)
+        return tuple(filter(None, [connector.stream for connector in self._connectors.values()]))
 
     def dropped(self) -> int:
         """How many frames the full queues of the present streams have dropped."""

@@ -46,6 +46,7 @@ PUSH_BYTES = 64 * 1024  # the receiver handles a whole push in one step
 CODE_BYTES = 32
 NONCE_BYTES = 16
 _LENGTH = struct.Struct(">I")
+_HEADER = struct.Struct(f">I{CODE_BYTES}s")  # the length of the body, and its code
 _NUMBER = struct.Struct(">cQ")
 Handshake = TypeVar("Handshake")
 
@@ -164,8 +165,10 @@ def pack(record: object) -> bytes:
 
 def split_push(messages: tuple[object, ...]) -> list[Push]:
     """The messages in order, in pushes of about `PUSH_BYTES` at most, or of a single message."""
+    if len(messages) == 1:
+        return [Push(messages)]
     with contextlib.suppress(ValueError):
-        if len(messages) == 1 or len(msgspec.json.encode(messages)) <= PUSH_BYTES:
+        if len(msgspec.json.encode(messages)) <= PUSH_BYTES:
             return [Push(messages)]
     pushes, first, total = [], 0, 0
     for position, message in enumerate(messages):
@@ -206,9 +209,9 @@ def plain_record(body: bytes, kind: type[Handshake], own: Versions) -> Handshake
     return record
 
 
-def body_length(prefix: bytes, bound: int = MAXIMUM_BODY_BYTES) -> int:
-    """The length that a 4-byte prefix says. Raises FrameError above the bound."""
-    length: int = _LENGTH.unpack(prefix)[0]
+def body_length(prefix: bytes | bytearray, bound: int = MAXIMUM_BODY_BYTES) -> int:
+    """The length in the first 4 bytes of a frame. Raises FrameError above the bound."""
+    length: int = _LENGTH.unpack_from(prefix)[0]
     if length > bound:
         raise FrameError(f"a frame of {length} bytes exceeds the limit of {bound}")
     return length
@@ -327,7 +330,7 @@ class MessageAuthenticator:
 
     def close(self, body: bytes) -> bytes:
         """The next frame with this body."""
-        return _LENGTH.pack(len(body)) + self._code(body) + body
+        return _HEADER.pack(len(body), self._code(body)) + body
 
     def check(self, code: bytes, body: bytes) -> None:
         """Raise FrameError unless this is the very next frame of the direction, unaltered."""
@@ -354,26 +357,21 @@ class FrameReader:
         self._authenticator = authenticator
         self._bound = bound
         self._buffer = bytearray()
-        self._start = 0
 
     def feed(self, data: bytes) -> None:
         """Add received bytes."""
-        if self._start:
-            del self._buffer[: self._start]
-            self._start = 0
         self._buffer += data
 
     def next_body(self) -> bytes | None:
         """The next whole body, None when more bytes are needed. Raises FrameError."""
-        buffer, start = self._buffer, self._start
-        head = start + _LENGTH.size
-        if len(buffer) < head:
+        buffer = self._buffer
+        if len(buffer) < _LENGTH.size:
             return None
-        length = body_length(bytes(buffer[start:head]), self._bound)
-        end = head + CODE_BYTES + length
+        end = _HEADER.size + body_length(buffer, self._bound)
         if len(buffer) < end:
             return None
-        body = bytes(buffer[head + CODE_BYTES : end])
-        self._authenticator.check(bytes(buffer[head : head + CODE_BYTES]), body)
-        self._start = end
+        _, code = _HEADER.unpack_from(buffer)
+        body = bytes(buffer[_HEADER.size : end])
+        self._authenticator.check(code, body)
+        del buffer[:end]  # a bytearray drops a prefix without moving the rest
         return body

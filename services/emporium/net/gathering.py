@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager
 from typing import Final
 
 BATCH_VERSION: Final = 7
@@ -39,26 +39,32 @@ def gather(send: Send, body: bytes) -> bool:
     return True
 
 
-@contextmanager
-def gathered() -> Iterator[None]:
+class _Block:
+    """A block that gathers. A generator would cost several times as much, in most steps."""
+
+    def __init__(self, *, everything: bool) -> None:
+        self._everything = everything
+
+    def __enter__(self) -> None:
+        self._outer = _thread.bodies, _thread.everything
+        _thread.bodies = {}
+        _thread.everything |= self._everything
+
+    def __exit__(self, *_: object) -> None:
+        try:
+            _flush()
+        finally:
+            _thread.bodies, _thread.everything = self._outer
+
+
+def gathered() -> AbstractContextManager[None]:
     """Gather until the end of the block."""
-    outer, _thread.bodies = _thread.bodies, {}
-    try:
-        yield
-    finally:
-        _flush()
-        _thread.bodies = outer
+    return _Block(everything=False)
 
 
-@contextmanager
-def all_gathered() -> Iterator[None]:
+def all_gathered() -> AbstractContextManager[None]:
     """Like `gathered`, for records of every kind."""
-    _thread.everything = True
-    try:
-        with gathered():
-            yield
-    finally:
-        _thread.everything = False
+    return _Block(everything=True)
 
 
 def gathers_all() -> bool:

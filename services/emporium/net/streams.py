@@ -99,7 +99,8 @@ class FrameSocket:
             self._polled_ms = self.awake_ms()
             try:
                 if self._tls_lock is None:
-                    self._readable.poll(1_000)
+                    if not self._readable.poll(1_000):
+                        continue
                     return self._socket.recv(RECEIVE_BYTES)
                 with self._tls_lock:
                     return self._socket.recv(RECEIVE_BYTES)
@@ -195,7 +196,8 @@ class Stream:
         return self._send(body)
 
     def _send_all(self, bodies: Sequence[bytes]) -> None:
-        for body in gathering.joined(bodies) if self.version >= gathering.BATCH_VERSION else bodies:
+        share_frames = len(bodies) > 1 and self.version >= gathering.BATCH_VERSION
+        for body in gathering.joined(bodies) if share_frames else bodies:
             self._send(body)
 
     def _fenced(self) -> bool:

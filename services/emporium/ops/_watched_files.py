@@ -23,7 +23,7 @@ class WatchedFiles(Generic[T]):
         self, what: str, paths: Sequence[str], load: Callable[[], T], fallback: T | None = None
     ) -> None:
         """`load` raises OSError or ValueError. So does the constructor, without a `fallback`."""
-        self._what, self._paths, self._load = what, paths, load
+        self._what, self._paths, self._load = what, [Path(each) for each in paths], load
         self._lock = threading.Lock()
         self.problem = ""
         self._seen = self._identities() if fallback is None else None
@@ -57,9 +57,9 @@ def problems() -> dict[str, str]:
     return {what: each.problem for what, each in _watched.items()}
 
 
-def _identity(path: str) -> tuple[int, ...]:
+def _identity(path: Path) -> tuple[int, ...]:
     try:
-        stat = Path(path).stat()
+        stat = path.stat()
     except OSError:
         return ()
     return stat.st_ino, stat.st_size, stat.st_ctime_ns

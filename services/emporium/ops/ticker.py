@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import threading
 from collections.abc import Callable
 
@@ -16,7 +17,8 @@ class Ticker:
         """The first call follows `start`."""
         self._action = action
         self._clock = clock
-        self._wake = threading.Event()
+        self._asleep = threading.Lock()  # released to wake the thread; cheaper than an Event
+        self._asleep.acquire()
         self._stopped = False
         self._last = clock.now_ms()
         self._thread = threading.Thread(target=self._run, name=name, daemon=True)
@@ -27,12 +29,13 @@ class Ticker:
 
     def wake(self) -> None:
         """Call `action` now rather than later."""
-        self._wake.set()
+        with contextlib.suppress(RuntimeError):  # it has been woken already
+            self._asleep.release()
 
     def stop(self) -> None:
         """Make no further call; a call in progress goes on."""
         self._stopped = True
-        self._wake.set()
+        self.wake()
 
     def join(self, timeout_s: float) -> bool:
         """Wait for the thread's end; False when the time is over."""
@@ -47,5 +50,4 @@ class Ticker:
         while not self._stopped:
             self._last = self._clock.now_ms()
             wait_ms = self._action()
-            self._wake.wait(max(wait_ms, 0.0) / 1000)
-            self._wake.clear()
+            self._asleep.acquire(timeout=max(wait_ms, 0.0) / 1000)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from msgspec.structs import asdict
+from msgspec.structs import astuple
 
 from emporium.replication import levels
 from emporium.replication import messages as m
@@ -37,7 +37,8 @@ def heartbeat(replica: ReplicaState, stamp: int) -> m.Heartbeat:
     )
     if replica.level == levels.BASE:
         return plain
-    return m.LevelHeartbeat(**asdict(plain), level=replica.level)
+    fields = (*astuple(plain), replica.level)
+    return m.LevelHeartbeat(*fields)
 
 
 def status(replica: ReplicaState) -> dict[str, object]:
