@@ -8,7 +8,9 @@ never suspends, and `run_blocking` drives it without a loop.
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import functools
+import math
 import threading
 from collections import deque
 from collections.abc import Callable, Coroutine
@@ -18,11 +20,41 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 
+class _Timeouts:
+    """Most waits end long before their deadline, so they share a timer for the earliest deadline.
+    Only the waits that are left when it fires get timers of their own."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._loop = loop
+        self._deadlines: dict[asyncio.Future[bool], float] = {}  # in the loop's time
+        self._timers: dict[asyncio.Future[bool], asyncio.TimerHandle] = {}
+        self._shared: asyncio.TimerHandle | None = None
+        self._shared_at = math.inf
+
+    def add(self, future: asyncio.Future[bool], timeout_ms: float) -> None:
+        deadline = self._deadlines[future] = self._loop.time() + timeout_ms / 1000
+        if deadline < self._shared_at:
+            if self._shared is not None:
+                self._shared.cancel()
+            self._shared_at = deadline
+            self._shared = self._loop.call_at(deadline, self._fire, context=contextvars.Context())
+
+    def remove(self, future: asyncio.Future[bool]) -> None:
+        if self._deadlines.pop(future, None) is None:
+            self._timers.pop(future).cancel()
+
+    def _fire(self) -> None:
+        self._shared, self._shared_at = None, math.inf
+        for future, deadline in self._deadlines.items():
+            self._timers[future] = self._loop.call_at(deadline, _resolve, future)
+        self._deadlines.clear()
+
+
 class _Dispatcher:
     """Resolves futures for other threads, and wakes the loop once for all that are ready."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
-        self.loop = loop
+        self.loop, self.timeouts = loop, _Timeouts(loop)
         self._ready: deque[asyncio.Future[bool]] = deque()
         self._scheduled = False
 
@@ -78,11 +110,11 @@ class Wakeup:
         """Whether the signal came in time."""
         if timeout_ms is None:
             return await self._future
-        timer = self._dispatcher.loop.call_later(max(timeout_ms, 0) / 1000, _resolve, self._future)
+        self._dispatcher.timeouts.add(self._future, timeout_ms)
         try:
             return await self._future
         finally:
-            timer.cancel()
+            self._dispatcher.timeouts.remove(self._future)
 
 
 def _resolve(future: asyncio.Future[bool], *, result: bool = False) -> None:
