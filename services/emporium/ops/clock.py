@@ -37,7 +37,7 @@ class SystemClock:
 
     def now_ms(self) -> float:
         """Milliseconds since the machine started, sleep included."""
-        return time.clock_gettime_ns(_THROUGH_SLEEP) / NANOSECONDS_PER_MS
+        return time.clock_gettime(_THROUGH_SLEEP) * 1000.0
 
     def stamp_ms(self) -> int:
         """Milliseconds since 1970 by the wall clock."""

@@ -175,9 +175,9 @@ class Traced:
         key = key or environ.get("HTTP_IDEMPOTENCY_KEY", "")[:LONGEST_ID]
         matters = key or method != "GET" or status >= HTTPStatus.INTERNAL_SERVER_ERROR
         level = logging.INFO if matters else logging.DEBUG
-        if logs.wanted(request_log.log, level, request_log.MESSAGE):
-            told = {"method": method, "route": route, "status": status, "ms": round(took_ms, 1)}
-            request_log.add(level, {**told, "purchase": logged_keys.loggable(environ, key, status)})
+        if request_log.log.isEnabledFor(level):
+            public = logged_keys.is_public(environ, status)
+            request_log.add(level, request_log.Answer(method, route, status, took_ms, key, public))
 
     def identify(self, environ: WSGIEnvironment) -> tuple[str, str]:
         """The trace id of a request, and the context of what is done for it: its `traceparent`, or

@@ -24,8 +24,11 @@ def mark_public(environ: WSGIEnvironment, limits: Limits) -> None:
     environ[_PUBLIC] = not limits.keys_private
 
 
+def is_public(environ: WSGIEnvironment, status: int) -> bool:
+    """Whether the key may be logged. A key that the request did not settle may belong to a cart."""
+    return status in _SETTLING and bool(environ.get(_PUBLIC))
+
+
 def loggable(environ: WSGIEnvironment, key: str, status: int) -> str:
-    """The key, or its digest. A key that the request did not settle may belong to a cart."""
-    if not key or (environ.get(_PUBLIC) and status in _SETTLING):
-        return key
-    return key_digest(key)
+    """The key, or its digest."""
+    return key if is_public(environ, status) else key_digest(key)

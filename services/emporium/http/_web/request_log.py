@@ -10,33 +10,65 @@ import contextvars
 import logging
 from typing import Final
 
+from msgspec import Struct
+
 from emporium.ops.clock import SYSTEM
 from emporium.ops.coroutines import on_loop
 from emporium.ops.telemetry import logs
+from emporium.ops.telemetry._key_digests import key_digest
 
 MESSAGE: Final = "answered"
 DELAY_MS: Final = 50.0
 
 log = logs.logger("web")
-_waiting: list[tuple[int, int, str, dict[str, object]]] = []  # level, time, trace, fields
 
 
-def add(level: int, fields: dict[str, object]) -> None:
+class Answer(Struct, gc=False):
+    """What a line tells about a request."""
+
+    method: str
+    route: str
+    status: int
+    took_ms: float
+    key: str
+    key_is_public: bool
+
+    def fields(self) -> dict[str, object]:
+        """The fields of the line."""
+        return {
+            "method": self.method,
+            "route": self.route,
+            "status": self.status,
+            "ms": round(self.took_ms, 1),
+            "purchase": self.key if self.key_is_public else key_digest(self.key),
+        }
+
+
+_waiting: list[tuple[int, int, str, Answer]] = []  # after its level, time and trace
+
+
+def add(level: int, answer: Answer) -> None:
     """Log the current request: in a thread at once, and on the event loop soon."""
     if not on_loop():
-        log.log(level, MESSAGE, extra=logs.fields(**fields))
+        if logs.wanted(log, level, MESSAGE):
+            log.log(level, MESSAGE, extra=logs.fields(**answer.fields()))
         return
     if not _waiting:
         asyncio.get_running_loop().call_later(DELAY_MS / 1000, flush, context=contextvars.Context())
-    _waiting.append((level, SYSTEM.stamp_ms(), logs.trace_id(), fields))
+    _waiting.append((level, SYSTEM.stamp_ms(), logs.trace_id(), answer))
 
 
 def flush() -> None:
     """Write the waiting lines. For the thread of the event loop."""
     lines, _waiting[:] = list(_waiting), []
+    levels = [line[0] for line in lines]
+    wanted = [each for each in set(levels) if logs.wanted(log, each, MESSAGE, levels.count(each))]
+    if not wanted:
+        return
     with logs.traced(""), logs.one_write():
-        for level, stamp_ms, trace, fields in lines:
-            record = logging.LogRecord(log.name, level, "", 0, MESSAGE, (), None)
-            record.created, record.fields = stamp_ms / 1000, fields
-            logs.bind_trace(trace)
-            log.handle(record)
+        for level, stamp_ms, trace, answer in lines:
+            if level in wanted:
+                record = logging.LogRecord(log.name, level, "", 0, MESSAGE, (), None)
+                record.created, record.fields = stamp_ms / 1000, answer.fields()
+                logs.bind_trace(trace)
+                log.handle(record)

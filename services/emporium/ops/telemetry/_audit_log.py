@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-import logging
+import os
 import re
 import sys
 import threading
@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Final
 
+from emporium.ops.clock import SYSTEM
 from emporium.ops.config._named_tokens import ARCHIVER
 from emporium.ops.telemetry import logs
 
@@ -26,6 +27,7 @@ MAX_SUMS: Final = 32
 """For each message and name. Further events share a sum that has only the name."""
 BULK_RECORDS: Final = 1_000
 """Does not apply to archivers, which read every row."""
+_APPEND: Final = os.O_RDWR | os.O_APPEND | os.O_CREAT
 _Fields = tuple[tuple[str, object], ...]
 _log = logs.logger("web")
 
@@ -36,7 +38,7 @@ class AuditLog:
     def __init__(self, role: str, replica: int, output_dir: str) -> None:
         """Lines go to a file in `output_dir`, or without one to standard error."""
         self.path = Path(output_dir, DIRECTORY, f"{role}-{replica}.log") if output_dir else None
-        self._format = logs.LineFormatter(role, replica).format
+        self._format = logs.LineFormatter(role, replica).line
         self._lock = threading.RLock()
         self._sums: dict[tuple[str, object], dict[_Fields, Counter[str]]] = {}
 
@@ -74,10 +76,9 @@ class AuditLog:
 
     def write(self, message: str, lines: Iterable[Mapping[str, object]]) -> bool:
         """Hand the lines to the operating system, and return whether it took them."""
-        record = {"name": "audit", "levelname": "info", "msg": message}
-        with logs.traced(""):  # a caller may use its key as the trace id
-            records = (logging.makeLogRecord({**record, "fields": each}) for each in lines)
-            text = "".join(f"{self._format(each)}\n" for each in records)
+        now, source = SYSTEM.stamp_ms(), ("audit", "info")
+        trace = ""  # a caller may use its key as the trace id
+        text = "".join(f"{self._format(now, source, trace, message, each)}\n" for each in lines)
         with self._lock:
             if self.path:
                 try:
@@ -95,12 +96,19 @@ class AuditLog:
 
 def _append(path: Path, text: str) -> None:
     """Opens the file each time, so that it can be rotated by renaming it."""
-    if not path.exists():
+    try:
+        file = os.open(path, _APPEND, 0o666)
+    except FileNotFoundError:
         path.parent.mkdir(mode=0o750, parents=True, exist_ok=True)
-    with path.open("a+b") as file:
-        file.seek(max(file.tell() - 1, 0))
-        torn = file.read(1) not in b"\n"  # by a full disk or a power cut
-        file.write(b"\n" * torn + text.encode(errors="backslashreplace"))
+        file = os.open(path, _APPEND, 0o666)
+    try:
+        last = os.pread(file, 1, max(os.lseek(file, 0, os.SEEK_END) - 1, 0))
+        torn = last not in b"\n"  # by a full disk or a power cut
+        data = b"\n" * torn + text.encode(errors="backslashreplace")
+        while data:
+            data = data[os.write(file, data) :]
+    finally:
+        os.close(file)
 
 
 def unfinished(lines: Iterable[str]) -> set[str]:

@@ -7,6 +7,7 @@ longer in the CPU's caches, and costs several times as much as in a loop.
 from __future__ import annotations
 
 import contextlib
+import threading
 from collections import deque
 from collections.abc import Callable, Iterable
 from typing import Final
@@ -17,14 +18,38 @@ from prometheus_client.registry import Collector
 MAX_DEFERRED: Final = 512
 
 
+class _Batch:
+    def __init__(self, apply: Callable[[list[float]], None]) -> None:
+        self._apply, self._lock = apply, threading.Lock()
+        self._values: list[float] = []
+
+    def add(self, value: float) -> None:
+        self._values.append(value)
+        if len(self._values) >= MAX_DEFERRED:
+            self.flush()
+
+    def flush(self) -> None:
+        with self._lock:
+            values = self._values.copy()
+            del self._values[: len(values)]  # other threads may have appended more
+            self._apply(values)
+
+
 class DeferredUpdates(Collector):
     """Register it first, so that every scrape sees all updates. Thread-safe."""
 
     def __init__(self) -> None:
         self._updates: deque[tuple[Callable[[float], None], float]] = deque()
+        self._batches: list[_Batch] = []
+
+    def batched(self, apply: Callable[[list[float]], None]) -> Callable[[float], None]:
+        """A function that collects values for `apply`, which is also called with none."""
+        batch = _Batch(apply)
+        self._batches.append(batch)
+        return batch.add
 
     def add(self, *updates: tuple[Callable[[float], None], float]) -> None:
-        """Queue calls such as `(histogram.observe, seconds)`."""
+        """Queue calls such as `(counter.inc, 1)`."""
         self._updates.extend(updates)
         if len(self._updates) >= MAX_DEFERRED:
             self.collect()
@@ -35,4 +60,6 @@ class DeferredUpdates(Collector):
             for _ in range(len(self._updates)):
                 update, value = self._updates.popleft()
                 update(value)
+        for batch in self._batches:
+            batch.flush()
         return ()

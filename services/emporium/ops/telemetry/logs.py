@@ -26,11 +26,11 @@ import re
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from functools import lru_cache
 from typing import Final, TextIO
 
 from emporium.contracts.text import in_a_line
@@ -110,21 +110,39 @@ class LineFormatter(logging.Formatter):
 
     def format(self, record: logging.LogRecord) -> str:
         """The line, without its end."""
-        moment = datetime.fromtimestamp(record.created, UTC)
-        level = record.levelname.lower()
-        parts = [
-            f"time={moment.isoformat(timespec='milliseconds').removesuffix('+00:00')}Z",
-            f"level={_LEVELS.get(level, level)}",
-            self._process,
-            f"trace_id={quoted(id_in(trace_id()) or trace_id() or '-')}",
-            f"logger={quoted(record.name.removeprefix(ROOT + '.'))}",
-            f"message={quoted(record.getMessage())}",
-        ]
-        more = getattr(record, "fields", {})
-        parts.extend(f"{name}={quoted(value)}" for name, value in more.items())
+        values = getattr(record, "fields", {})
         if record.exc_info:
-            parts.append(f"error={quoted(self.formatException(record.exc_info))}")
-        return " ".join(parts)
+            error = f" error={quoted(self.formatException(record.exc_info))}"
+        else:
+            error = ""
+        stamp_ms, source = round(record.created * 1e6) // 1000, (record.name, record.levelname)
+        return self.line(stamp_ms, source, trace_id(), record.getMessage(), values) + error
+
+    def line(
+        self,
+        stamp_ms: int,
+        source: tuple[str, str],
+        trace: str,
+        message: str,
+        values: Mapping[str, object],
+    ) -> str:
+        """Like `format`, without a record. `source` has the names of the logger and the level."""
+        name, level = _source_text(*source)
+        return (
+            f"time={_second_text(stamp_ms // 1000)}.{stamp_ms % 1000:03}Z level={level}"
+            f" {self._process} trace_id={id_in(trace) or quoted(trace or '-')}"
+            f" logger={name} message={quoted(message)}"
+        ) + "".join([f" {key}={quoted(value)}" for key, value in values.items()])
+
+
+@lru_cache(4)
+def _second_text(seconds: int) -> str:
+    return time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(seconds))
+
+
+@lru_cache(64)
+def _source_text(name: str, level: str) -> tuple[str, str]:
+    return quoted(name.removeprefix(f"{ROOT}.")), _LEVELS.get(level.lower(), level.lower())
 
 
 @dataclass(slots=True)
@@ -161,13 +179,13 @@ class RateLimit(logging.Filter):
             self._tell(_summary(kind, window))
         return written
 
-    def suppresses(self, kind: tuple[str, int, str]) -> bool:
-        """Count a line of this kind as suppressed, if such lines already are."""
+    def suppresses(self, kind: tuple[str, int, str], count: int = 1) -> bool:
+        """Count lines of this kind as suppressed, if such lines already are."""
         with self._lock:
             window = self._windows.get(kind)
             if window is None or window.last is None or abs(time.time() - window.began) > WINDOW_S:
                 return False
-            window.count += 1
+            window.count += count
             return True
 
     def _over(self, now: float) -> list[tuple[tuple[str, int, str], _Window]]:
@@ -183,7 +201,7 @@ class RateLimit(logging.Filter):
         kind = (record.name, record.levelno, str(record.msg))
         if kind not in self._windows and len(self._windows) >= MOST_KINDS:
             kind = ("", 0, "")  # texts with their values put in: all of them share one
-        window = self._windows.setdefault(kind, _Window(record.created))
+        window = self._windows.get(kind) or self._windows.setdefault(kind, _Window(record.created))
         window.count += 1
         bound = MORE_LINES.get((record.name, str(record.msg)), LINES_A_WINDOW)
         if window.count <= bound:
@@ -209,13 +227,15 @@ def _summary(kind: tuple[str, int, str], window: _Window) -> logging.LogRecord:
     return logging.makeLogRecord(content)
 
 
-def wanted(log: logging.Logger, level: int, message: str) -> bool:
-    """Whether to make this log call. For frequent lines: a record costs more than the check."""
+def wanted(log: logging.Logger, level: int, message: str, count: int = 1) -> bool:
+    """Whether to make `count` log calls. For frequent lines: a record costs more than the check."""
     if not log.isEnabledFor(level):
         return False
     handlers = logging.root.handlers
     limit = handlers[0].filters[0] if len(handlers) == 1 and handlers[0].filters else None
-    return not (isinstance(limit, RateLimit) and limit.suppresses((log.name, level, message)))
+    return not (
+        isinstance(limit, RateLimit) and limit.suppresses((log.name, level, message), count)
+    )
 
 
 @contextmanager

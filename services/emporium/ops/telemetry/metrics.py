@@ -9,21 +9,17 @@ from __future__ import annotations
 import resource
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import cache
 from typing import Any, Final
 
-from prometheus_client import (
-    CollectorRegistry,
-    Counter,
-    Gauge,
-    Histogram,
-    ProcessCollector,
-)
+from prometheus_client import CollectorRegistry, Counter, Gauge, ProcessCollector
 from prometheus_client.exposition import generate_latest
 from prometheus_client.metrics_core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from emporium.ops import _certificate_files, _watched_files
 from emporium.ops.telemetry import logs
+from emporium.ops.telemetry._histograms import BatchHistogram
 from emporium.ops.telemetry.deferred import DeferredUpdates
 from emporium.ops.telemetry.deprecated_metrics import ExportedMetrics, deprecated_gauges
 from emporium.ops.telemetry.meanings import VERSION, meaning
@@ -160,35 +156,43 @@ class Metrics:
         )
         peak.set_function(lambda: peak_bytes(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss))
         self._labels = {"role": role, "id": str(replica)}
-        self._by_route: dict[tuple[str, int], tuple[Counter, Histogram]] = {}
+        self._by_route = cache(self._route_recorder)
         self._requests = self._counter("requests", "Completed HTTP requests", "route", "status")
         self._seconds = self._histogram(
-            "request_seconds",
-            "Request latency from the first byte to the response",
-            SECONDS,
-            "route",
+            "request_seconds", "Request latency from the first byte to the response", SECONDS
         )
 
     def _counter(self, name: str, text: str, *labels: str) -> Counter:
         names = (*self._labels, *labels)
         return Counter(f"emporium_{name}", text, names, registry=self.registry)
 
-    def _histogram(self, name: str, text: str, buckets: Sequence[float], *labels: str) -> Histogram:
-        names = (*self._labels, *labels)
-        return Histogram(f"emporium_{name}", text, names, buckets=buckets, registry=self.registry)
+    def _histogram(self, name: str, text: str, buckets: Sequence[float]) -> BatchHistogram:
+        histogram = BatchHistogram(f"emporium_{name}", text, buckets)
+        self.registry.register(histogram)
+        return histogram
+
+    def _recorder(
+        self, histogram: BatchHistogram | None, counter: Counter | None = None, **labels: str
+    ) -> Callable[[float], None]:
+        """A function that adds a value to the histogram's series with `labels`, and counts it."""
+
+        def apply(values: list[float]) -> None:
+            if histogram is not None:
+                histogram.observe(self._labels | labels, values)
+            if counter is not None:
+                counter.inc(len(values))
+
+        apply([])  # the series exists from now on
+        return self._deferred.batched(apply)
+
+    def _route_recorder(self, route: str, status: int) -> Callable[[float], None]:
+        counter = self._requests.labels(**self._labels, route=route, status=str(status))
+        return self._recorder(self._seconds, counter, route=route)
 
     def request(self, route: str, status: int, seconds: float) -> None:
         """Count an answered request. `route` is the rule, never the path, whose values have no
         bound."""
-        children = self._by_route.get((route, status))
-        if children is None:  # looking a child up by its labels costs more than counting
-            children = (
-                self._requests.labels(**self._labels, route=route, status=str(status)),
-                self._seconds.labels(**self._labels, route=route),
-            )
-            self._by_route[route, status] = children
-        counter, histogram = children
-        self._deferred.add((counter.inc, 1), (histogram.observe, seconds))
+        self._by_route(route, status)(seconds)
 
     def show(self, status: Callable[[], Status]) -> None:
         """Export the numbers of `status`; call it once."""
@@ -210,10 +214,12 @@ class FrontendMetrics(Metrics):
         self._purchases = self._counter(
             "purchases", "Completed purchase requests, by outcome and reason", "outcome", "reason"
         )
-        self._by_outcome = {each: self._outcome(*each) for each in OUTCOMES}
         self._purchase = self._histogram(
             "purchase_seconds", "Time from the start of a purchase to its outcome", SECONDS
-        ).labels(**self._labels)
+        )
+        self._by_outcome = cache(self._outcome_recorder)
+        for each in OUTCOMES:
+            self._by_outcome(*each)
 
     def watch_replicas(self, diverged: Mapping[str, Callable[[], bool]]) -> None:
         """Export whether each named replica has diverged at the time of a scrape. Call it once."""
@@ -226,16 +232,13 @@ class FrontendMetrics(Metrics):
         for name, function in diverged.items():
             gauge.labels(**self._labels, member=name).set_function(function)
 
-    def _outcome(self, outcome: str, reason: str) -> Counter:
-        return self._purchases.labels(**self._labels, outcome=outcome, reason=reason)
+    def _outcome_recorder(self, outcome: str, reason: str) -> Callable[[float], None]:
+        counter = self._purchases.labels(**self._labels, outcome=outcome, reason=reason)
+        return self._recorder(None if outcome in {FAILED, UNKNOWN} else self._purchase, counter)
 
     def purchase(self, outcome: str, reason: str, seconds: float) -> None:
         """Count an answered purchase, and time it if it was decided."""
-        counter = self._by_outcome.get((outcome, reason)) or self._outcome(outcome, reason)
-        if outcome in {FAILED, UNKNOWN}:
-            counter.inc()
-        else:
-            self._deferred.add((counter.inc, 1), (self._purchase.observe, seconds))
+        self._by_outcome(outcome, reason)(seconds)
 
 
 class ReplicaMetrics(Metrics):
@@ -258,18 +261,20 @@ class ReplicaMetrics(Metrics):
             "leadership_changes",
             "Times this replica became the leader and committed its first entry",
         ).labels(**self._labels)
-        self._step = self._histogram(
-            "step_seconds", "Duration of a driver step, including its effects", SECONDS
-        ).labels(**self._labels)
-        self._processor = self._histogram(
-            "step_processor_seconds", "CPU time of a driver step", SECONDS
-        ).labels(**self._labels)
-        self._step_events = self._histogram(
-            "step_events", "Events processed per driver step", SIZES
-        ).labels(**self._labels)
-        self._sync = self._histogram(
-            "journal_sync_seconds", "Duration of a durable journal write", SECONDS
-        ).labels(**self._labels)
+        self._step = self._recorder(
+            self._histogram(
+                "step_seconds", "Duration of a driver step, including its effects", SECONDS
+            )
+        )
+        self._processor = self._recorder(
+            self._histogram("step_processor_seconds", "CPU time of a driver step", SECONDS)
+        )
+        self._step_events = self._recorder(
+            self._histogram("step_events", "Events processed per driver step", SIZES)
+        )
+        self._sync = self._recorder(
+            self._histogram("journal_sync_seconds", "Duration of a durable journal write", SECONDS)
+        )
 
     def report(self, event: str, count: int = 1) -> None:
         """Count an event; it has one of a few fixed names."""
@@ -280,12 +285,10 @@ class ReplicaMetrics(Metrics):
 
     def step(self, seconds: float, processor_seconds: float, events: int) -> None:
         """Time one step of the driver."""
-        self._deferred.add(
-            (self._step.observe, seconds),
-            (self._processor.observe, processor_seconds),
-            (self._step_events.observe, events),
-        )
+        self._step(seconds)
+        self._processor(processor_seconds)
+        self._step_events(events)
 
     def sync(self, seconds: float) -> None:
         """Time one durable write."""
-        self._deferred.add((self._sync.observe, seconds))
+        self._sync(seconds)

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import pytest
+from prometheus_client import Histogram
 
 from emporium.ops.telemetry.deferred import MAX_DEFERRED, DeferredUpdates
-from emporium.ops.telemetry.metrics import Metrics, ReplicaMetrics
+from emporium.ops.telemetry.metrics import SECONDS, Metrics, ReplicaMetrics
 
 
 def histogram_counts(metrics: Metrics) -> list[float]:
@@ -31,3 +32,30 @@ def test_the_queue_is_bounded_without_scrapes() -> None:
     for value in range(MAX_DEFERRED):
         deferred.add((applied.append, value))
     assert applied == list(range(MAX_DEFERRED))
+
+
+def test_a_batched_histogram_has_the_samples_of_the_library() -> None:
+    """Also for values on a bucket's bound and above the last bound."""
+    metrics = Metrics("cache", 0)
+    labels = ("role", "id", "route")
+    reference = Histogram("emporium_request_seconds", "", labels, buckets=SECONDS, registry=None)
+    for count, seconds in enumerate([0, *SECONDS, 0.3, 99] * MAX_DEFERRED):
+        route = f"/{count % 2}"
+        metrics.request(route, 200 + count % 3, seconds)
+        reference.labels("cache", "0", route).observe(seconds)
+    (expected,) = reference.collect()
+    (found,) = (each for each in metrics.registry.collect() if each.name == expected.name)
+    assert [each[:2] for each in found.samples] == [each[:2] for each in expected.samples]
+    values = [each.value for each in expected.samples]
+    assert [each.value for each in found.samples] == pytest.approx(values)
+
+
+def test_a_batch_is_bounded_without_scrapes() -> None:
+    """A full batch is applied, and a scrape applies the rest."""
+    deferred, applied = DeferredUpdates(), list[float]()
+    record = deferred.batched(applied.extend)
+    for value in range(MAX_DEFERRED + 1):
+        record(value)
+    assert len(applied) == MAX_DEFERRED
+    deferred.collect()
+    assert applied == list(range(MAX_DEFERRED + 1))
