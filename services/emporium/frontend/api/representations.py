@@ -33,7 +33,7 @@ def lines_of(lines: Iterable[Line]) -> list[responses.OrderLine]:
 
 def total_of(lines: Iterable[Line]) -> int:
     """An order's `total` in cents."""
-    return sum(line.quantity * line.price for line in lines)
+    return sum([line.quantity * line.price for line in lines])
 
 
 def item_of(view: ItemView) -> responses.Item:

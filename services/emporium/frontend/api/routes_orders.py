@@ -213,15 +213,10 @@ def place(
 async def _place(
     dependencies: FrontendDependencies, purchase: Purchase | PlaceOrder, started: float
 ) -> tuple[Sale, bool, dict[str, str]]:
-    writer = dependencies.writer
     order: Sale
     await next_pass()
     async with single_permit():
-        outcome, timings = await (
-            writer.place_async(purchase)
-            if isinstance(purchase, PlaceOrder)
-            else writer.purchase_async(purchase)
-        )
+        outcome, timings = await dependencies.writer.order_async(purchase)
         await next_pass()
         match outcome:
             case OrderResult():

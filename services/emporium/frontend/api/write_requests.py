@@ -31,12 +31,8 @@ from emporium.ops import errors
 
 Document = dict[str, Any]
 R = TypeVar("R", PlaceOrder, CreateItems, EditItems)
-CART_FIELDS: Final = (
-    "lines",
-    "customer",
-    "hold_seconds",
-    *(each.name for each in LATER_CART_ATTRIBUTES),
-)
+_LATER_FIELDS: Final = tuple(each.name for each in LATER_CART_ATTRIBUTES)
+CART_FIELDS: Final = ("lines", "customer", "hold_seconds", *_LATER_FIELDS)
 """Any of these makes an order a cart."""
 
 
@@ -67,8 +63,8 @@ def cart(key: str, document: Document) -> PlaceOrder:
         body = validation.convert(document, fields.SingleItemCart)
         lines = (CartLine(body.item, body.quantity),)
     request = PlaceOrder(key, lines, body.customer or "", body.hold_seconds or 0)
-    if values := json_values(body, LATER_CART_ATTRIBUTES):
-        request = with_order_values(request, values)
+    if not document.keys().isdisjoint(_LATER_FIELDS):
+        request = with_order_values(request, json_values(body, LATER_CART_ATTRIBUTES))
     return _within_limits(request)
 
 

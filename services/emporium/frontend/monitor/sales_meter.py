@@ -12,7 +12,6 @@ import threading
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from functools import partial
 from typing import Final, Self
 
 from emporium.contracts.frontend_reports import SalesSecond
@@ -54,12 +53,15 @@ class _Second:
 class PurchaseTimer:
     """One purchase under way. `refused`, the reason, and `repeated` are set by its decision."""
 
-    __slots__ = ("_end", "refused", "repeated", "started")
+    __slots__ = ("_end", "arrived", "refused", "repeated", "started")
 
-    def __init__(self, started: int, end: Callable[..., None] = lambda *_: None) -> None:
-        """It began at `started`, ms since 1970. `end` gets the timer and the error, if any."""
+    def __init__(
+        self, started: int, end: Callable[..., None] = lambda *_: None, arrived: float = 0.0
+    ) -> None:
+        """`started` is in ms since 1970, and `arrived` is the request's monotonic time. `end` gets
+        the timer and the error, if any."""
         self._end = end
-        self.started = started
+        self.started, self.arrived = started, arrived
         self.refused = ""
         self.repeated = False  # the order existed before, and was counted then
 
@@ -93,18 +95,19 @@ class SalesMeter:
     def purchase(self) -> PurchaseTimer:
         """A context that times one purchase. After a ServiceError the customer doesn't know its
         outcome; any other exception says nothing about the store."""
-        timer = PurchaseTimer(self._clock.stamp_ms(), partial(self._end, arrival_ms(self._clock)))
+        timer = PurchaseTimer(self._clock.stamp_ms(), self._end, arrival_ms(self._clock))
         with self._lock:
-            self._forget_failures()
+            if self._failed_since:
+                self._forget_failures()
             self._under_way[timer] = None
         return timer
 
     def count_rejection(self, error: ServiceError) -> None:
         """Count a purchase that has failed before it was routed."""
-        self._end(self._clock.now_ms(), PurchaseTimer(self._clock.stamp_ms()), error)
+        self._end(PurchaseTimer(self._clock.stamp_ms(), arrived=self._clock.now_ms()), error)
 
-    def _end(self, began: float, timer: PurchaseTimer, error: BaseException | None) -> None:
-        took_ms = self._clock.now_ms() - began
+    def _end(self, timer: PurchaseTimer, error: BaseException | None) -> None:
+        took_ms = self._clock.now_ms() - timer.arrived
         if error is None:
             outcome = REFUSED if timer.refused else REPEATED if timer.repeated else RECORDED
             self._count(outcome, timer.refused, took_ms / 1000)
@@ -160,13 +163,13 @@ class SalesMeter:
         return self._seconds[at]
 
     def _forget_failures(self) -> None:
-        """Nobody has tried again for a while: the store may be well."""
+        """Old failures do not show an outage unless a client has retried since."""
         if not self._under_way and self._clock.stamp_ms() - self._failed_at > FAILED_MS:
             self._failed_since = 0
 
     def _waiting_since(self) -> int:
-        self._forget_failures()
         if not self._under_way:
+            self._forget_failures()
             return self._failed_since
         oldest = next(iter(self._under_way)).started
         return min(oldest, self._failed_since or oldest)

@@ -9,8 +9,9 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Protocol
+
+from msgspec import Struct
 
 from emporium.contracts._stopped_groups import StoppedGroups
 from emporium.frontend.routing.diagnosis import Problem
@@ -67,8 +68,7 @@ class Caller(Protocol):
         """Report the replica to which a stream has ended."""
 
 
-@dataclass(slots=True)
-class _InFlightCall:
+class _InFlightCall(Struct, gc=False):
     """A call in flight. `leader` is None for a call that a newer leader doesn't end."""
 
     role: str
@@ -160,7 +160,7 @@ class ClusterClient:
             raise errors.Unreachable("the deadline expired before the request was sent", sent=False)
         within_leadership = within_leadership or role in self._view.leader_only
         leader = self._view.leader(role) if within_leadership else None
-        if self._bypassed(role, replica, leader):
+        if leader is not None and self._bypassed(role, replica, leader):
             raise errors.Unreachable(f"{role}-{replica} is unreachable", sent=False)
         ended = Wakeup() if on_loop() else None
         if ended is None:
@@ -169,7 +169,7 @@ class ClusterClient:
             pending = self._caller.call(role, replica, payload, timeout_ms, ended.set)
         self._in_flight[pending] = _InFlightCall(role, replica, leader)
         try:
-            if self._replaced(role, leader) or self._bypassed(role, replica, leader):
+            if leader is not None and self._rerouted(role, replica, leader):
                 pending.abandon()  # the route changed before this call was registered
             if ended is not None and not await ended.wait(timeout_ms):
                 pending.abandon()
@@ -298,14 +298,14 @@ class ClusterClient:
         with self._changed:
             return self._view.why_not_selling()
 
-    def _bypassed(self, role: str, replica: int, leader: ObservedLeader | None) -> bool:
+    def _bypassed(self, role: str, replica: int, leader: ObservedLeader) -> bool:
         """Whether `replica` is silent, while its group's leader is reached through a follower."""
-        now = None if leader is None else self._view.leader(role)
-        return now is not None and now.route != now.replica and replica not in self.healthy(role)
+        return leader.route != leader.replica and replica not in self.healthy(role)
 
-    def _replaced(self, role: str, leader: ObservedLeader | None) -> bool:
+    def _rerouted(self, role: str, replica: int, leader: ObservedLeader) -> bool:
+        """Whether `leader` has been replaced, or `replica` is bypassed by now."""
         now = self._view.leader(role)
-        return now is not None and leader is not None and now.after(leader)
+        return now is not None and (now.after(leader) or self._bypassed(role, replica, now))
 
     # --- heartbeats and time ---
 

@@ -40,10 +40,20 @@ class Queued(BaseException):
     """The request has to wait for a permit. Not an Exception: no handler may answer it."""
 
 
-class QueuedRequest:
+class HeldPermit:
+    """The one permit that covers all calls of a request."""
+
+    __slots__ = ("since",)
+
+    def __init__(self, since: float | None) -> None:
+        self.since = since  # when the wait for it began; None until it is taken
+
+
+class QueuedRequest(HeldPermit):
     """A request that can be restarted. Its fields are guarded by the lock of the permits."""
 
-    __slots__ = ("_wake", "begun", "granted", "line", "since", "spent", "until")
+    __slots__ = ("_wake", "begun", "granted", "line", "spent", "until")
+    since: float
 
     def __init__(self, wake: Callable[[QueuedRequest], object]) -> None:
         """`wake` is called once, when there is a permit, by the thread that gave it back."""
@@ -78,15 +88,6 @@ class QueuedRequest:
         """The request is over: a permit that it didn't use is given back."""
         if self.line is not None:
             self.line.give_up(self)
-
-
-class HeldPermit:
-    """The one permit that covers all calls of a request."""
-
-    __slots__ = ("since",)
-
-    def __init__(self, since: float | None) -> None:
-        self.since = since  # when the wait for it began; None until it is taken
 
 
 HELD_PERMIT: Final[ContextVar[HeldPermit | None]] = ContextVar("permit", default=None)

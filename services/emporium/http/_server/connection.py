@@ -70,29 +70,38 @@ class Dispatching(Protocol):
 class ClientConnection(asyncio.Protocol):
     """One client connection. `environ` is its request, from the end of the headers."""
 
+    # Python's fast attribute access covers only 30 attributes outside of slots.
+    __slots__ = (
+        *("client", "environ", "interrupted", "retry_at", "stalls", "status", "url"),
+        *("_dispatcher", "_limits", "_output", "_parser", "_server", "_table", "_transport"),
+        *("_body", "_discarded", "_drained", "_headers", "_held", "_on_interrupt", "_unread"),
+        *("_closed", "_eof", "_keep_alive", "_last", "_reading_paused", "_writing_paused"),
+        *("_receiving", "_responded", "_serving", "_upgrade", "_yielded"),
+    )
     environ: WSGIEnvironment
-    client: tuple[str, int] | None = None
     secure = False
-    url = b""
-    interrupted = False  # the client has left, or has sent another request
-    status = 0  # of the last response
-    retry_at = -math.inf  # an earlier request ignores the `Retry-After` of a queue
-    _receiving = True
-    _serving = False  # the dispatcher has the request
-    _responded = False  # the response is complete, but the client has not taken it
-    _yielded = False  # parsing continues in the next iteration of the loop
-    _upgrade = _eof = _closed = _reading_paused = _writing_paused = _keep_alive = _last = False
-    _discarded = _held = 0
-    _on_interrupt: Callable[[], object] | None = None
-    _drained: Wakeup | None = None
 
     def __init__(self, dispatcher: Dispatching) -> None:
+        self.client: tuple[str, int] | None = None
+        self.url = b""
+        self.interrupted = False  # the client has left, or has sent another request
+        self.status = 0  # of the last response
+        self.retry_at = -math.inf  # an earlier request ignores the `Retry-After` of a queue
         self.stalls = dispatcher.stalls  # before this connection was accepted
         self._dispatcher, self._table = dispatcher, dispatcher.table
         self._output = self._table.output
         self._limits = RequestLimits(dispatcher.max_body_bytes)
         self._unread, self._body = bytearray(), bytearray()
         self._headers: list[tuple[bytes, bytes]] | None = []  # None: trailers are ignored
+        self._receiving = True
+        self._serving = False  # the dispatcher has the request
+        self._responded = False  # the response is complete, but the client has not taken it
+        self._yielded = False  # parsing continues in the next iteration of the loop
+        self._upgrade = self._eof = self._closed = self._keep_alive = self._last = False
+        self._reading_paused = self._writing_paused = False
+        self._discarded = self._held = 0
+        self._on_interrupt: Callable[[], object] | None = None
+        self._drained: Wakeup | None = None
         self._parser = self._new_parser()
 
     def _new_parser(self) -> httptools.HttpRequestParser:

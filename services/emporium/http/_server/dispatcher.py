@@ -17,7 +17,7 @@ from emporium.contracts.limits import MAX_STALL_MS
 from emporium.http._overload.admission import Admission
 from emporium.http._overload.lanes import Lane
 from emporium.http._overload.passes import IN_PASSES, MIN_ORDERS, next_pass
-from emporium.http._overload.request_queue import HELD_PERMIT, HeldPermit, Line, QueuedRequest
+from emporium.http._overload.request_queue import HELD_PERMIT, Line, QueuedRequest
 from emporium.http._server.connection import STREAM_BUFFER_BYTES, ClientConnection
 from emporium.http._server.connection_table import ConnectionTable
 from emporium.http._server.input_budget import InputBudget
@@ -176,7 +176,7 @@ class Dispatcher:
     ) -> None:
         environ, connection.status = connection.environ, 0
         if permit is not None:
-            HELD_PERMIT.set(HeldPermit(permit.since))
+            HELD_PERMIT.set(permit)
             IN_PASSES.set(self.orders >= MIN_ORDERS)
         try:
             try:

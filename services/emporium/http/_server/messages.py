@@ -50,7 +50,7 @@ def environ(
 ) -> WSGIEnvironment:
     """A request without its body. No header changes its address or path. Raises ValueError or
     httptools' error for an invalid target."""
-    found: WSGIEnvironment = {**_CONSTANTS, **_start(method, target, version, server)}
+    found: WSGIEnvironment = _start(method, target, version, server).copy()
     found["REMOTE_ADDR"] = client[0] if client else ""
     for name, value in headers:
         if key := _environ_key(name):
@@ -69,18 +69,19 @@ def check_host(host: str) -> None:
 
 def add_body(request: WSGIEnvironment, body: bytes | bytearray) -> int:
     """Complete a request, and return the size of its body."""
-    request["wsgi.input"] = io.BytesIO(bytes(body))
+    request["wsgi.input"] = io.BytesIO(body)
     return len(body)
 
 
 @lru_cache(256)
 def _start(
     method: str, target: bytes, version: str, server: tuple[str, int] | None
-) -> dict[str, str]:
+) -> WSGIEnvironment:
     url = httptools.parse_url(target)
     path, query = url.path.decode("ascii"), (url.query or b"").decode("latin-1")
     host, port = server or ("", 0)
     return {
+        **_CONSTANTS,
         "REQUEST_METHOD": method,
         "PATH_INFO": unquote_to_bytes(path).decode("latin-1") if "%" in path else path,
         "QUERY_STRING": query,

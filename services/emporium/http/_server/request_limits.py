@@ -83,8 +83,8 @@ class RequestLimits:
             self._check_line(piece)
         del data[: len(piece)]
         self.received += len(piece)
-        if self.received > self._usual_limit or self._limit is None:
-            self._check_total()
+        if self.received > (HEAD_BYTES if self._limit is None else MOST_FRAMING * self._limit):
+            raise self._too_large()
         return piece
 
     def headers_complete(
@@ -125,7 +125,7 @@ class RequestLimits:
         self._remaining = size
         self._body += size
         if self._body > (self._limit or 0):
-            raise RequestRefused(413, f"the body exceeds {self._limit} bytes")
+            raise self._too_large()
 
     def _check_line(self, piece: bytes) -> None:
         self._line = piece if self._line.endswith(b"\n") else self._line + piece
@@ -156,10 +156,7 @@ class RequestLimits:
         if headers > HEADER_FIELDS:
             raise RequestRefused(431, f"the request has more than {HEADER_FIELDS} headers")
 
-    def _check_total(self) -> None:
+    def _too_large(self) -> RequestRefused:
         if self._limit is None:
-            if self.received > HEAD_BYTES:
-                raise RequestRefused(431, f"the request line and headers exceed {HEAD_BYTES} bytes")
-            return
-        if self.received > MOST_FRAMING * self._limit:
-            raise RequestRefused(413, f"the body exceeds {self._limit} bytes")
+            return RequestRefused(431, f"the request line and headers exceed {HEAD_BYTES} bytes")
+        return RequestRefused(413, f"the body exceeds {self._limit} bytes")

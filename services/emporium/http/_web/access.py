@@ -76,7 +76,7 @@ def _bearer(authorization: str | None) -> str:
 
 
 def _holder_of(limits: Limits, authorization: str | None) -> Holder:
-    if token := _bearer(authorization):
+    if authorization and (token := _bearer(authorization)):
         given = token.encode()
         for role, expected in (
             ("read", limits.read_token),

@@ -45,11 +45,11 @@ def foreign_page(environ: Mapping[str, Any]) -> str:
         return "" if site.strip() in OWN else "Sec-Fetch-Site"
     if "HTTP_EMPORIUM_SAME_ORIGIN" in environ:
         return ""
-    own = str(environ.get("HTTP_HOST", "")).strip().lower()
     for header, name in (("HTTP_ORIGIN", "Origin"), ("HTTP_REFERER", "Referer")):
-        value = environ.get(header)
-        if value is not None and _authority(str(value)) != (own or None):
-            return name
+        if (value := environ.get(header)) is not None:
+            own = str(environ.get("HTTP_HOST", "")).strip().lower()
+            if _authority(str(value)) != (own or None):
+                return name
     return ""
 
 

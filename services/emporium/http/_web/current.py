@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextvars import ContextVar
-from functools import cache
+from functools import cache, cached_property
 from typing import TYPE_CHECKING, Any, Final
 
 import flask
@@ -17,16 +17,22 @@ if TYPE_CHECKING:
 class LoopRequest(Request):
     """A request outside Flask. The worker has already buffered its body and checked its size."""
 
+    content_length: int | None = None  # type: ignore[assignment]  # werkzeug's property is slow
+
     def __init__(self, environ: WSGIEnvironment, max_content_length: int) -> None:
         """Sets only the attributes that routes use; werkzeug's constructor takes much longer."""
         self.environ = environ
         self.method = environ["REQUEST_METHOD"]
         self.query_string = environ["QUERY_STRING"].encode("latin-1")
         self.remote_addr = environ.get("REMOTE_ADDR")
-        self.headers = EnvironHeaders(environ)
         self.max_content_length = max_content_length
         length = environ.get("CONTENT_LENGTH")
         self.content_length = None if length is None else int(length)
+
+    @cached_property
+    def headers(self) -> EnvironHeaders:  # type: ignore[override]
+        """Created on demand, because most routes use `header`."""
+        return EnvironHeaders(self.environ)
 
     def get_data(self, *_: Any, **__: Any) -> Any:
         """The body, as bytes."""
