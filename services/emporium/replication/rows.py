@@ -31,8 +31,8 @@ INDEXED: Final = ""
 """The key of a row that the index has already."""
 _ABSENT_KEYS: Final = 10_000
 """So many keys are known to be in no row of the table."""
-_CACHED_HASHES: Final = 1_024
-"""A new key is hashed when it is looked up, and again when its row is written."""
+_CACHED_HASHES: Final = 8_192
+"""A key's hash is needed for its lookup, and up to 4,096 rows later when its row is written."""
 _IN_NUMBERS: Final = b"0123456789abcdefABCDEFxX_+ \t\n\v\f\r"  # all that `int` accepts
 _hash = hashlib.blake2b(digest_size=8).copy  # several times as fast as a new one
 
@@ -260,8 +260,8 @@ class Rows:
                 raise LookupError(f"rows are missing after row {first - 1}")
             return limit_size(texts, max_characters)
         recent = range(max(first, self._on_disk + 1), last + 1)
-        found = chain(texts, (self._recent[each].text for each in recent)) if recent else texts
-        return list(found) if max_characters is None else limit_size(found, max_characters)
+        found = [*texts, *[self._recent[each].text for each in recent]]
+        return found if max_characters is None else limit_size(found, max_characters)
 
     def texts(self) -> Iterator[str]:
         """The texts of all rows, read page by page."""
@@ -274,18 +274,18 @@ class Rows:
 
     def append(self, key: str, text: str) -> None:
         """Add the next row."""
-        self.length += 1
+        self.length = number = self.length + 1
         self.appended_characters += len(text)
         self.waiting_characters += len(text)
-        self._recent[self.length] = _new_row(Row, (self.length, key, text))
+        self._recent[number] = _new_row(Row, (number, key, text))
         if "\n" not in key:
-            self._numbers[key] = self.length
+            self._numbers[key] = number
             return
         primary, *secondary = key.split("\n")
-        self._numbers[primary] = self.length
+        self._numbers[primary] = number
         self.waiting_keys += len(secondary)
         for each in set(secondary):
-            self._secondary.setdefault(each, []).append(self.length)
+            self._secondary.setdefault(each, []).append(number)
 
     @property
     def on_disk(self) -> int:

@@ -339,15 +339,16 @@ class Journal:
         # inside a read transaction.
         connection.rollback()
         connection.execute("BEGIN IMMEDIATE")
-        state = self._state
+        state = rows.JournalState(*self._state.values())  # a copy, since the attempt may fail
+        state.counter += 1
         if persist.fence is not None:
             rows.write_version(connection, persist.fence)
         if persist.voted_for is not None:
-            state = _vote(state, persist.voted_for)
+            _vote(state, persist.voted_for)
         if persist.bootstrap is not None:
-            state = _put_bootstrap(connection, state, persist.bootstrap)
+            _put_bootstrap(connection, state, persist.bootstrap)
         if persist.truncate_from is not None:
-            state = _truncate(connection, state, persist)
+            _truncate(connection, state, persist)
         if persist.keys or persist.rows:
             pages = row_table.put_rows(
                 connection, persist.keys, persist.rows, persist.secondary_counts
@@ -357,17 +358,15 @@ class Journal:
             connection.execute(_INSERT_SECTION, (name, text, rows.checksum(name, text)))
             self._since_checkpoint += len(text) // _PAGE_CHARACTERS
         if persist.snapshot is not None:
-            state = _put_snapshot(connection, state, persist.snapshot)
+            _put_snapshot(connection, state, persist.snapshot)
             _prune_sections(connection, persist.snapshot)
             self._since_checkpoint += len(persist.snapshot.head) // _PAGE_CHARACTERS
         if persist.compact_to is not None:
-            state = _compact(connection, state, persist.compact_to)
-        index, chain = state.last_index, state.last_chain
+            _compact(connection, state, persist.compact_to)
         if persist.entries:
-            index, chain = _append(connection, state, persist.entries)
-            size = sum(len(entry.command) + 64 for entry in persist.entries)
+            _append(connection, state, persist.entries)
+            size = sum([len(entry.command) + 64 for entry in persist.entries])
             self._since_checkpoint += size // _PAGE_CHARACTERS
-        state = replace(state, counter=state.counter + 1, last_index=index, last_chain=chain)
         values = state.values()
         connection.execute(rows.UPDATE_STATE, (*values, rows.checksum(*values)))
         connection.execute("COMMIT")
@@ -400,44 +399,42 @@ def create_tables(connection: sqlite3.Connection, state: rows.JournalState) -> N
     connection.execute("COMMIT")
 
 
-# --- the parts of a transaction, each from one state to the next ---
+# --- the parts of a transaction, each of which updates `state` ---
 
 
-def _vote(state: rows.JournalState, voted_for: VotedFor) -> rows.JournalState:
+def _vote(state: rows.JournalState, voted_for: VotedFor) -> None:
     if voted_for.epoch < state.voted_epoch:
         raise JournalError(
             f"cannot vote in epoch {voted_for.epoch} after voting in epoch {state.voted_epoch}"
         )
-    return replace(state, voted_epoch=voted_for.epoch, candidate=voted_for.candidate)
+    state.voted_epoch, state.candidate = voted_for.epoch, voted_for.candidate
 
 
 def _put_bootstrap(
     connection: sqlite3.Connection, state: rows.JournalState, bootstrap: Entry
-) -> rows.JournalState:
+) -> None:
     if state.bootstrap not in ("", bootstrap.chain):
         raise JournalError("the journal belongs to another group")
     connection.execute(_INSERT_DOCUMENT, rows.document_row(rows.BOOTSTRAP, bootstrap))
-    return replace(state, bootstrap=bootstrap.chain)
+    state.bootstrap = bootstrap.chain
 
 
-def _truncate(
-    connection: sqlite3.Connection, state: rows.JournalState, persist: Persist
-) -> rows.JournalState:
+def _truncate(connection: sqlite3.Connection, state: rows.JournalState, persist: Persist) -> None:
     """Delete every entry from `truncate_from` on. Entries that a snapshot covers are committed:
     they are deleted only together with a newer snapshot that replaces it."""
     index = persist.truncate_from or 0
     if index <= max(state.base_index, state.snapshot_index) and persist.snapshot is None:
         raise JournalError(f"cannot truncate entry {index}: it is covered by the snapshot")
     if index > state.last_index:
-        return state
+        return
     connection.execute('DELETE FROM entries WHERE "index" >= ?', (index,))
     last = max(index - 1, state.base_index)
-    return replace(state, last_index=last, last_chain=_chain_at(connection, state, last))
+    state.last_index, state.last_chain = last, _chain_at(connection, state, last)
 
 
 def _put_snapshot(
     connection: sqlite3.Connection, state: rows.JournalState, snapshot: Snapshot
-) -> rows.JournalState:
+) -> None:
     """Replace the snapshot. A snapshot that isn't on this log's chain replaces the log too: it came
     from the leader, and the local entries are older or were never committed."""
     index, chain = snapshot.index, snapshot.chain
@@ -446,10 +443,9 @@ def _put_snapshot(
     connection.execute(_INSERT_DOCUMENT, rows.document_row(rows.SNAPSHOT, snapshot))
     if index > state.last_index or _chain_at(connection, state, index) != chain:
         connection.execute("DELETE FROM entries")
-        state = replace(
-            state, base_index=index, base_chain=chain, last_index=index, last_chain=chain
-        )
-    return replace(state, snapshot_index=index)
+        state.base_index = state.last_index = index
+        state.base_chain = state.last_chain = chain
+    state.snapshot_index = index
 
 
 def _prune_sections(connection: sqlite3.Connection, snapshot: Snapshot) -> None:
@@ -461,28 +457,23 @@ def _prune_sections(connection: sqlite3.Connection, snapshot: Snapshot) -> None:
     connection.executemany("DELETE FROM sections WHERE name = ?", old)
 
 
-def _compact(
-    connection: sqlite3.Connection, state: rows.JournalState, index: int
-) -> rows.JournalState:
+def _compact(connection: sqlite3.Connection, state: rows.JournalState, index: int) -> None:
     """Delete every entry up to `index`, which becomes the base of the chain."""
     if index <= state.base_index:
-        return state
+        return
     if index > state.snapshot_index:
         raise JournalError(f"cannot compact entry {index}: it is not covered by the snapshot")
     chain = _chain_at(connection, state, index)
     connection.execute('DELETE FROM entries WHERE "index" <= ?', (index,))
-    return replace(state, base_index=index, base_chain=chain)
+    state.base_index, state.base_chain = index, chain
 
 
-def _append(
-    connection: sqlite3.Connection, state: rows.JournalState, entries: list[Entry]
-) -> tuple[int, str]:
-    """Returns the index and the chain hash of the last entry."""
+def _append(connection: sqlite3.Connection, state: rows.JournalState, entries: list[Entry]) -> None:
     # A snapshot in the same transaction that is ahead of the log covers those up to its index.
     entries = [entry for entry in entries if entry.index > state.base_index]
     index, chain = rows.check_follows(entries, state.last_index, state.last_chain)
-    connection.executemany(_INSERT_ENTRY, [rows.entry_row(entry) for entry in entries])
-    return index, chain
+    connection.executemany(_INSERT_ENTRY, map(rows.entry_row, entries))
+    state.last_index, state.last_chain = index, chain
 
 
 def _chain_at(connection: sqlite3.Connection, state: rows.JournalState, index: int) -> str:

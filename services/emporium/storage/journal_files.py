@@ -6,6 +6,7 @@ uses `stat` only: closing a second descriptor of the database would drop SQLite'
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 from emporium.ops.errors import JournalError
@@ -20,8 +21,9 @@ class JournalFiles:
 
     def __init__(self, path: Path) -> None:
         """Record the files that SQLite has open. Raises OSError."""
-        self._path = path
-        self._opened = {each: each.stat() for each in (path, Path(f"{path.resolve()}-wal"))}
+        self._path = str(path)  # `Path` would double the cost of the check after each commit
+        paths = (path, Path(f"{path.resolve()}-wal"))
+        self._opened = {str(each): each.stat() for each in paths}
 
     def modified(self) -> bool:
         """Whether the database file was written in place since the last call. Raises JournalLost
@@ -29,7 +31,7 @@ class JournalFiles:
         before = self._opened[self._path].st_mtime_ns
         for path, opened in self._opened.items():
             try:
-                found = path.stat()
+                found = os.stat(path)  # noqa: PTH116
             except (FileNotFoundError, NotADirectoryError):
                 raise JournalLost(f"{path} was deleted or moved while in use") from None
             if (found.st_dev, found.st_ino) != (opened.st_dev, opened.st_ino):

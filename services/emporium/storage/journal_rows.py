@@ -80,7 +80,7 @@ class UnsupportedFormat(JournalError):
         self.version = version
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class JournalState:
     """The state row. The log goes from after `base_index` to `last_index`."""
 
@@ -145,8 +145,7 @@ class Contents:
 
 def checksum(*values: object) -> str:
     """16 hex digits over the values and their lengths."""
-    texts = [str(value) for value in values]
-    joined = "".join([f"{len(text)}:{text}" for text in texts])
+    joined = "".join([f"{len(text)}:{text}" for text in map(str, values)])
     return hashlib.blake2b(joined.encode(), digest_size=8).hexdigest()
 
 

@@ -138,9 +138,12 @@ def put_rows(
 def _put(connection: sqlite3.Connection, table: str, rows: Sequence[tuple[object, ...]]) -> None:
     for first in range(0, len(rows), _A_STATEMENT):
         some = rows[first : first + _A_STATEMENT]
-        row = f"({', '.join('?' * len(some[0]))})"
-        statement = f"INSERT OR REPLACE INTO {table} VALUES {', '.join([row] * len(some))}"  # noqa: S608
-        connection.execute(statement, list(chain.from_iterable(some)))
+        connection.execute(_insert_statement(table, len(some)), list(chain.from_iterable(some)))
+
+
+@cache
+def _insert_statement(table: str, count: int) -> str:
+    return f"INSERT OR REPLACE INTO {table} VALUES {', '.join(['(?, ?, ?)'] * count)}"  # noqa: S608
 
 
 def _checked(found: Sequence[tuple[int, str, int]], after: int) -> list[str]:
@@ -169,6 +172,11 @@ def _fetch(cursor: sqlite3.Cursor, max_characters: int | None) -> list[Any]:
             if max_characters < 0:
                 break
     return found
+
+
+@cache
+def _maybe_present_query(count: int) -> str:
+    return _MAYBE_PRESENT.format(",".join(["(?)"] * count))
 
 
 @cache
@@ -208,16 +216,17 @@ class SqliteRows(BulkLookups):
 
     def absent(self, keys: Sequence[str]) -> list[str]:
         """Those of the keys for which `find` would return nothing and raise nothing."""
-        hashes, doubtful = tuple(map(key_hash, keys)), set[int]()
+        hashes = tuple(map(key_hash, keys))
+        doubtful: set[int] = set()
         for first in range(0, len(hashes), _A_LOOKUP):
             some = hashes[first : first + _A_LOOKUP]
-            query = _MAYBE_PRESENT.format(",".join(["(?)"] * len(some)))
-            doubtful.update(value for (value,) in self._read(query, some))
+            doubtful.update(*self._read(_maybe_present_query(len(some)), some))
         return [key for key, hashed in zip(keys, hashes, strict=True) if hashed not in doubtful]
 
     def newest(self, keys: Sequence[str], last: int) -> list[int]:
         """`_NEWEST` of secondary keys, up to row `last`."""
-        hashes, found = tuple(map(secondary_hash, keys)), dict[int, int]()
+        hashes = tuple(map(secondary_hash, keys))
+        found: dict[int, int] = {}
         for first in range(0, len(hashes), _A_LOOKUP):
             some = hashes[first : first + _A_LOOKUP]
             found.update(self._read(_newest_query(len(some)), (last, *some)))
