@@ -50,4 +50,4 @@ class Overflow:
         """The table that has a rejection of this key."""
         if self._kept.find(key):
             return self._kept
-        return self.brief if self.brief.find(key) else None
+        return self.brief if self.limits is not None and self.brief.find(key) else None

@@ -76,11 +76,13 @@ class Predecessor:
 class Basket(Struct, gc=False):
     """The units of a cart by item. `needed` has the ordered items first, and includes `uses`."""
 
+    stamp: int  # cluster time
     customer: str
     ordered: dict[str, int]
     needed: dict[str, int]
     uses: Sequence[Use]
-    old: Predecessor | None
+    replaces: int
+    old: Predecessor | None  # the order with that number
 
 
 class SaleRule:
@@ -95,7 +97,8 @@ class SaleRule:
     def basket(self, cart: PlaceOrder, stamp: int) -> Basket:
         """What the cart would take at `stamp`."""
         ordered = needed = shop_limits.summed(cart.lines)
-        old = None if type(cart) is PlaceOrder else self._predecessor(cart, stamp)
+        replaces = 0 if type(cart) is PlaceOrder else later_of(cart).replaces
+        old = self._predecessor(replaces, stamp) if replaces else None
         uses = _NO_USES
         if old or self._inventory.use_counts:
             uses = [
@@ -107,7 +110,7 @@ class SaleRule:
             for _, used, units in uses:
                 needed[used] = needed.get(used, 0) + units
         customer = cart.customer or (old.order.customer if old else "")
-        return Basket(customer, ordered, needed, uses, old)
+        return Basket(stamp, customer, ordered, needed, uses, replaces, old)
 
     def _uses(self, name: str, quantity: int, old: Predecessor | None) -> Iterable[tuple[str, int]]:
         """A line that does not grow keeps its `uses`, unless its hold has run out. Items with
@@ -122,18 +125,18 @@ class SaleRule:
     def _has_capacity(self, name: str) -> bool:
         return attributes_of(self._inventory.get(name)).capacity is not None
 
-    def _predecessor(self, cart: PlaceOrder, stamp: int) -> Predecessor | None:
-        placed = self._book.placement(later_of(cart).replaces)
+    def _predecessor(self, number: int, stamp: int) -> Predecessor | None:
+        placed = self._book.placement(number)
         if not placed:
             return None
         return Predecessor(placed, self._book.current(placed), stamp, self._inventory)
 
     def rejection(
-        self, cart: PlaceOrder, basket: Basket, side: str, stamp: int, *, sells_within_stock: bool
+        self, cart: PlaceOrder, basket: Basket, side: str, *, sells_within_stock: bool
     ) -> Rejection | None:
-        """Why the cart would be rejected at `stamp`, naming its first offending line."""
+        """Why the cart would be rejected, naming its first offending line."""
         inventory, old = self._inventory, basket.old
-        if later_of(cart).replaces and (found := _irreplaceable(cart, old)):
+        if basket.replaces and (found := _irreplaceable(cart, old)):
             return self.explained(found, cart)
         if len(basket.ordered) + len(basket.uses) > shop_limits.MAX_LINES:
             return Rejection(LINE_LIMIT, value=shop_limits.MAX_LINES)
@@ -142,7 +145,7 @@ class SaleRule:
             item = inventory.get(line.item)
             if item is None:
                 return Rejection(UNKNOWN_ITEM, position)
-            found = _unoffered(item, position, cart, basket, stamp)
+            found = _unoffered(item, position, cart, basket, basket.stamp)
             if found := found or _short(item, position, basket, owned, side):
                 return self.explained(found, cart)
             if side == SELL and sells_within_stock and basket.ordered[item.item] > item.stock:
@@ -155,10 +158,12 @@ class SaleRule:
                     return Rejection(shop.NOT_ON_SALE, position)
                 if found := _short(other, position, basket, owned, side):
                     return self.explained(found, cart, used)
-        open_holds = len(self._holds) - bool(old and old.order.state == HELD)
-        if cart.hold_seconds and open_holds >= shop_limits.MAX_OPEN_HOLDS:
+        if cart.hold_seconds and self._other_holds(old) >= shop_limits.MAX_OPEN_HOLDS:
             return Rejection(shop.HOLD_LIMIT, value=shop_limits.MAX_OPEN_HOLDS)
         return None
+
+    def _other_holds(self, old: Predecessor | None) -> int:
+        return len(self._holds) - bool(old and old.order.state == HELD)
 
     def _owned(self, basket: Basket) -> dict[str, int]:
         """The customer's units of the limited items. The ledger's totals do not follow seats that
@@ -166,6 +171,8 @@ class SaleRule:
         inventory = self._inventory
         items = map(inventory.get, basket.needed)
         limited = [item.item for item in items if item is not None and item.limit_per_customer]
+        if not limited:
+            return {}
         owned = self._book.customer_units(basket.customer, limited)
         rooms = [name for name in limited if name in inventory.moved and self._has_capacity(name)]
         if rooms:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from functools import lru_cache
 
 from emporium.catalog.inventory import Item
 from emporium.contracts.cache_requests import LISTS, item_key, topic_key
@@ -16,8 +17,13 @@ def list_keys(items: Sequence[Item]) -> tuple[str, ...]:
 def cache_keys(items: Sequence[Item]) -> tuple[str, ...]:
     """The keys of the items and of their lists."""
     if len(items) == 1:  # most orders
-        return (item_key(items[0].item), topic_key(items[0].topic), LISTS)
+        return _keys_of(items[0].item, items[0].topic)
     return (*[item_key(item.item) for item in items], *list_keys(items))
+
+
+@lru_cache(1_024)
+def _keys_of(item: str, topic: str) -> tuple[str, ...]:
+    return item_key(item), topic_key(topic), LISTS
 
 
 def merged(keys: Iterable[str]) -> tuple[str, ...]:
@@ -27,6 +33,8 @@ def merged(keys: Iterable[str]) -> tuple[str, ...]:
     lists: dict[str, None] = {}
     prefix = item_key("")
     for key in keys:
+        if key in lists:
+            continue
         if key.startswith(prefix):
             items.append(key)
         else:

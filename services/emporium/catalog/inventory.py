@@ -47,7 +47,7 @@ _ATTRIBUTES = "attributes"  # a further column, while any item has some
 _BYTES_AROUND = 120  # per item in addition to its texts, whose characters may be escaped
 _ITEM_FIELDS = 9  # see `Item.row`
 _DIGEST_BYTES = 16
-_MAX_UNHASHED = 256
+_MAX_STALE = 256
 _MODULUS = 1 << (8 * _DIGEST_BYTES)
 
 
@@ -71,8 +71,9 @@ class Inventory:
 
     def __init__(self) -> None:
         self._digest = 0
-        self._unhashed: dict[int, Item] = {}  # changed since `_digest` was computed, by place
-        self.totals_digest = 0  # see `ledger.totals_digest`
+        self._totals_digest = 0
+        # The items whose changes the digests and `_low` lack, by place, with their former totals.
+        self._stale: dict[int, tuple[int, int, int]] = {}
         self._items: dict[str, Item] = {}
         self._all: list[Item] = []
         self._topics: dict[str, list[Item]] = {}
@@ -93,16 +94,27 @@ class Inventory:
 
     @property
     def digest(self) -> int:
-        """The sum of the items' hashes. An item that many orders change is hashed once."""
-        self._hash_changed()
+        """The sum of the items' hashes."""
+        self._refresh()
         return self._digest
 
-    def _hash_changed(self) -> None:
-        for item in self._unhashed.values():
+    @property
+    def totals_digest(self) -> int:
+        """See `ledger.totals_digest`."""
+        self._refresh()
+        return self._totals_digest
+
+    def _refresh(self) -> None:
+        """Update what derives from the changed items, once for all orders of an item."""
+        for place, (bought, sold_back, held) in self._stale.items():
+            item = self._all[place]
             new = text_hash(dump(item.row()))
             self._digest = add_hash(self._digest, new - item.hash)
             item.hash = new
-        self._unhashed.clear()
+            added = item.bought - bought, item.sold_back - sold_back, item.held - held
+            self._totals_digest = add_totals(self._totals_digest, item.item, *added)
+            self._low[place] = self._is_low(item)
+        self._stale.clear()
 
     def load(self, rows: Iterable[list[Any]]) -> None:
         """Load the rows of a snapshot. Raises BrokenInventory for an impossible or repeated
@@ -146,7 +158,7 @@ class Inventory:
         self.current_sales.changed(item)
         if item.attributes is not NO_ITEM_ATTRIBUTES:
             self._set_attributes(item, item.attributes, NO_ITEM_ATTRIBUTES)
-        self._count(item, item.bought, item.sold_back, item.held)
+        self._changed(item, item.bought, item.sold_back, item.held)
 
     def edit(self, item: Item, edit: ItemEdit) -> None:
         """Apply the values that `edit` sets."""
@@ -216,7 +228,7 @@ class Inventory:
             item.bought += bought
             item.stock -= bought
             self.columns.changed(item.place, "bought", "stock")
-        self._count(item, bought, 0, held)
+        self._changed(item, bought, 0, held)
 
     def __getitem__(self, item: str) -> Item:
         """An item that is known to exist."""
@@ -293,6 +305,7 @@ class Inventory:
 
     def below(self, stock: int) -> list[Item]:
         """The first items, up to `MOST_RESTOCKED`, on sale with fewer than `stock` unsold units."""
+        self._refresh()
         if stock != self._threshold:
             self._threshold = stock
             self._low = bytearray(map(self._is_low, self._all))
@@ -315,7 +328,7 @@ class Inventory:
         item.sold_back += quantity
         item.stock += quantity
         self.columns.changed(item.place, "sold_back", "stock")
-        self._count(item, 0, quantity, 0)
+        self._changed(item, 0, quantity, 0)
 
     def change(self, item: Item, price: int | None, restock: int | None) -> None:
         """Set the price, and add `restock` pieces; a negative number takes them away."""
@@ -336,20 +349,18 @@ class Inventory:
         """The pieces and the price of every item as JSON text, for `StateDigest`."""
         return dump({b.item: {n: getattr(b, n) for n in COUNTS} for b in self.all()})
 
-    def _count(self, item: Item, bought: int, sold_back: int, held: int) -> None:
-        self.totals_digest = add_totals(self.totals_digest, item.item, bought, sold_back, held)
-        self._changed(item)
-
-    def _changed(self, item: Item) -> None:
+    def _changed(self, item: Item, bought: int = 0, sold_back: int = 0, held: int = 0) -> None:
+        """Check and note a change, which has added these units to the item's totals."""
         expected = item.initial + item.restocked + item.sold_back - item.bought
         if item.stock != expected or item.stock < 0 or not 0 <= item.held <= item.bought:
             raise BrokenInventory(
                 f"item {item.item}: stock {item.stock}, by its history {expected}"
             )
-        self._unhashed[item.place] = item
-        if len(self._unhashed) > _MAX_UNHASHED:
-            self._hash_changed()
-        self._low[item.place] = self._is_low(item)
+        if item.place not in self._stale:
+            former = item.bought - bought, item.sold_back - sold_back, item.held - held
+            self._stale[item.place] = former
+            if len(self._stale) > _MAX_STALE:
+                self._refresh()
         if item.attributes.uncounted_units > item.stock:
             self.overfull.add(item.item)
         elif self.overfull:

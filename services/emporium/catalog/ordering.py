@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hmac
 from collections.abc import Callable, Iterable
+from functools import lru_cache
 from typing import Final, Literal, cast
 
 from msgspec.structs import replace
@@ -61,6 +62,7 @@ _BATCHED_LINES: Final = 16  # a larger hold expires in a row of its own
 _FEW_LINES: Final = 4  # for more, one lookup of the customer is cheaper than one for each line
 
 _Append = Callable[[int, int, OrderChange, str, str], LedgerRecord]
+_item_updated = lru_cache(1_024)(ItemUpdated)  # most sales of an item log the same fact
 
 
 class Ordering:
@@ -79,7 +81,7 @@ class Ordering:
     ) -> Rejection | None:
         """Why the order would be rejected at `stamp`, naming its first offending line."""
         basket = self.rule.basket(cart, stamp)
-        return self.rule.rejection(cart, basket, side, stamp, sells_within_stock=sells_within_stock)
+        return self.rule.rejection(cart, basket, side, sells_within_stock=sells_within_stock)
 
     def place(
         self,
@@ -279,7 +281,9 @@ class Ordering:
             return ()
         if added > 0 or later_of(change).replaces:  # any other order has the current `uses`
             self._capacity.order_changed(change, -added)
-        return tuple([ItemUpdated(line.item, None, added * line.quantity) for line in change.lines])
+        return tuple(
+            [_item_updated(line.item, None, added * line.quantity) for line in change.lines]
+        )
 
 
 def _result(order: Order, latest: LedgerRecord, *, repeated: bool) -> OrderResult:

@@ -298,9 +298,7 @@ class CatalogService:
         state, under_way = self.state, self._under_way
         rule, stamp = state.ordering.rule, command.stamp + state.clock_shift
         basket = rule.basket(cart, stamp)
-        rejected = rule.rejection(
-            cart, basket, side, stamp, sells_within_stock=state.sells_within_stock
-        )
+        rejected = rule.rejection(cart, basket, side, sells_within_stock=state.sells_within_stock)
         self._early |= rejected is not None and _overflow.is_early(rejected)
         used_lines = 0 if rejected else len(basket.uses)
         if self._used_lines + used_lines > _MAX_USED_LINES:

@@ -311,12 +311,11 @@ class CatalogState:
         return as_refusal(self._rejection(cart, basket, request.side))
 
     def _rejection(self, cart: shop.PlaceOrder, basket: Basket, side: str) -> shop.Rejection | None:
-        within, time = self.sells_within_stock, self.cluster_time
-        found = self._rule.rejection(cart, basket, side, time, sells_within_stock=within)
+        found = self._rule.rejection(cart, basket, side, sells_within_stock=self.sells_within_stock)
         return None if found is None or self._earlier.waives(found.reason) else found
 
     def copies_of(self, name: str) -> tuple[str, ...]:
-        """The keys of the copies that an order or a change of this item makes old."""
+        """The cache entries that an order or a change of this item invalidates."""
         return cache_keys([self.inventory[each] for each in self.inventory.with_used(name)])
 
     def _apply_level(self, index: int, command: SetLevel) -> Outcome:
@@ -420,7 +419,7 @@ class CatalogState:
         outcomes = [self._handle(index, each) for each in batch.commands]
         return Outcome(
             tuple([outcome.fact for outcome in outcomes]),
-            merged(key for outcome in outcomes for key in outcome.keys),
+            merged([key for outcome in outcomes for key in outcome.keys]),
             tuple([fact for outcome in outcomes for fact in outcome.activity]),
         )
 

@@ -13,10 +13,10 @@ Section = tuple[str, str]
 so that a large table isn't written with each head."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)  # a frozen one takes four times as long to create
 class Outcome:
-    """What `apply` decided: a fact (any record), the cache keys whose copies it made old, and the
-    facts for the activity log. A refusal is an outcome, never an exception."""
+    """What `apply` decided: a fact (any record), the cache keys to invalidate, and the facts for
+    the activity log. A rejection is an outcome, never an exception."""
 
     fact: object
     keys: tuple[str, ...] = ()
