@@ -9,8 +9,10 @@ from __future__ import annotations
 import math
 from collections import deque
 from collections.abc import Callable, Generator, Sequence
-from typing import Any, Final, NamedTuple
+from itertools import chain
+from typing import Any, Final
 
+from emporium.catalog._queued_order import QueuedOrder
 from emporium.contracts.catalog_requests import Take
 from emporium.contracts.failures import Malformed, Unavailable
 from emporium.contracts.shop_requests import OrderBatch, OrderCommand
@@ -31,39 +33,55 @@ Propose = Callable[[object, Sequence[str]], Generator[Need, Any, fx.Answer]]
 """Commits a command, and invalidates the cache entries of the given items meanwhile."""
 
 
-class _Waiting(NamedTuple):
-    command: Take | OrderCommand
-    lines: int
-    items: Sequence[str]
-    waiters: list[CorrelationId]
-
-
 class OrderBatcher:
     """The commands that wait at a leader."""
 
     def __init__(self, pending: PendingRequests, propose: Propose) -> None:
         self._pending, self._propose = pending, propose
-        self._waiting: deque[_Waiting] = deque()
+        self._waiting: deque[QueuedOrder] = deque()
         self.open = 0  # commands without an answer
         self._lines = 0
         self._uncommitted = 0  # entries
+        self._awaited: dict[QueuedOrder, None] = {}  # open, and not past their deadline
+        self._deadline = math.inf  # a lower bound of theirs
+
+    def add(self, order: QueuedOrder) -> None:
+        """Queue an order for the next entry."""
+        self._open(order)
+        self._waiting.append(order)
+        self._lines += order.lines
+
+    def propose_alone(self, context: Context, order: QueuedOrder) -> None:
+        """Propose an order at once, at a feature level without batches."""
+        self._open(order)
+        self._pending.run(context, self._commit(context, [order]), math.inf)
+
+    def _open(self, order: QueuedOrder) -> None:
+        self._pending.changed = True
+        self.open += 1
+        self._awaited[order] = None
+        self._deadline = min(self._deadline, order.deadline)
 
     def commit(
         self, command: Take | OrderCommand, lines: int, items: Sequence[str]
     ) -> Generator[Need, Any, fx.Answer]:
-        """The answer to a command of so many order lines. `items` are those that it is expected to
-        change; empty if that is unknown."""
-        waiting = _Waiting(command, lines, items, [])
-        self._pending.changed = True
-        self._waiting.append(waiting)
-        self._lines += lines
-        self.open += 1
-        answer: fx.Answer | None = yield JoinWaiters(waiting.waiters)
+        """`add` for a request handler, which waits for the answer."""
+        waiters: list[CorrelationId] = []
+
+        def resume(context: Context, answer: fx.Answer, fact: object) -> None:
+            for waiter in waiters:  # none after its deadline
+                own = fx.Answer(waiter, answer.status, answer.index, fact)
+                self._pending.resume(context, waiter, own)
+
+        self.add(QueuedOrder(command, lines, items, math.inf, resume))
+        answer: fx.Answer | None = yield JoinWaiters(waiters)
         return answer or fx.Answer(None, fx.UNKNOWN)
 
     def tick(self, context: Context) -> None:
         """Propose what is due. Without the leadership, that rejects the commands."""
-        while self._due() or (self._waiting and not context.leading):
+        if self._deadline <= context.now:
+            self._time_out(context)
+        while self._waiting and (self._due() or not context.leading):
             batch = [self._waiting.popleft()]
             room = MAX_BATCH_LINES - batch[0].lines
             while self._waiting and self._waiting[0].lines <= room:
@@ -76,16 +94,23 @@ class OrderBatcher:
                 self._answer(context, batch, fx.Answer(None, fx.NOT_LEADER))
 
     def wake_at(self) -> float:
-        """At once if a commit after this step's `tick` has made a batch due."""
-        return -math.inf if self._due() else math.inf
+        """The next deadline, or at once if a commit after this step's `tick` made a batch due."""
+        return -math.inf if self._waiting and self._due() else self._deadline
 
     def _due(self) -> bool:
-        return bool(self._waiting) and (not self._uncommitted or self._lines >= MAX_BATCH_LINES)
+        return not self._uncommitted or self._lines >= MAX_BATCH_LINES
 
-    def _commit(self, context: Context, batch: list[_Waiting]) -> Background:
+    def _time_out(self, context: Context) -> None:
+        now = context.now
+        for order in [each for each in self._awaited if each.deadline <= now]:
+            del self._awaited[order]
+            order.done(context, fx.Answer(None, fx.UNKNOWN), None)
+        self._deadline = min([each.deadline for each in self._awaited], default=math.inf)
+
+    def _commit(self, context: Context, batch: list[QueuedOrder]) -> Background:
         commands = tuple([each.command for each in batch])
-        expected = all(each.items for each in batch)
-        items = [item for each in batch for item in each.items] if expected else []
+        expected = [each.items for each in batch]
+        items = list(chain.from_iterable(expected)) if all(expected) else []
         self._uncommitted += 1
         try:
             command = OrderBatch(commands) if batch[1:] else commands[0]
@@ -101,10 +126,12 @@ class OrderBatcher:
         else:
             self._answer(context, batch, answer)
 
-    def _answer(self, context: Context, batch: list[_Waiting], answer: fx.Answer) -> None:
+    def _answer(self, context: Context, batch: list[QueuedOrder], answer: fx.Answer) -> None:
         self.open -= len(batch)
         facts = answer.fact if isinstance(answer.fact, tuple) else (answer.fact,) * len(batch)
-        for each, fact in zip(batch, facts, strict=True):
-            for waiter in each.waiters:  # none after its deadline
-                own = fx.Answer(waiter, answer.status, answer.index, fact)
-                self._pending.resume(context, waiter, own)
+        for order, fact in zip(batch, facts, strict=True):
+            if order in self._awaited:
+                del self._awaited[order]
+                order.done(context, answer, fact)
+        if not self._awaited:
+            self._deadline = math.inf

@@ -12,13 +12,17 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Callable, Generator, Sequence
-from functools import partial
+from functools import lru_cache, partial
+from itertools import chain
 from typing import Any
+
+from msgspec import Struct
 
 from emporium.catalog import _overflow, audit_queries
 from emporium.catalog._archive_feed import ArchiveFeed
 from emporium.catalog._clock_reset import reset_clock
 from emporium.catalog._figures import figures_of
+from emporium.catalog._queued_order import QueuedOrder
 from emporium.catalog.cache_keys import merged
 from emporium.catalog.expirer import Expirer
 from emporium.catalog.fingerprints import KeyedRequest
@@ -97,6 +101,19 @@ _MAX_USED_LINES = 4_096  # in undecided orders; the order group cannot count the
 ItemWrite = shop.CreateItems | shop.EditItems
 PushedWrite = RequestTake | shop.SubmitOrder
 Query = QueryItem | QueryTopic | shop.SearchItems | FindOutcome | AskLedgerLength | ReadFigures
+_stock_checked = lru_cache(1_024)(StockChecked)
+
+
+class _Attempt(Struct):
+    """An order replica's attempt to place or settle an order."""
+
+    pushed: Pushed
+    message: Any  # a PushedWrite
+    deadline: float
+
+    @property
+    def request_id(self) -> str:
+        return _asked(self.message).request_id
 
 
 class CatalogService:
@@ -165,11 +182,6 @@ class CatalogService:
         self._archive = None if archived is None else ArchiveFeed(state, archived)
         if self._archive is not None:
             self._handlers[ReadRows] = self._archive.serve
-        self._push_handlers: dict[type, Callable[[Context, Pushed, Any], None]] = {
-            FollowLedger: self._follow,
-            RequestTake: self._requested_take,
-            shop.SubmitOrder: self._requested_take,
-        }
 
     # --- node.node.Service ---
 
@@ -186,37 +198,39 @@ class CatalogService:
         self._pending.resume(context, reply.correlation_id, reply.payload)
 
     def pushed(self, context: Context, pushed: Pushed) -> None:
-        """Begin to work on what a replica of the orders wants."""
+        """Handle the messages of an order replica."""
         self._push_clock = context.clock
-        writes = [each for each in pushed.messages if isinstance(each, PushedWrite)]
-        prefetch_safely(self.state.prefetch, [_asked(each) for each in writes])
+        asked = [_asked(each) for each in pushed.messages if isinstance(each, PushedWrite)]
+        prefetch_safely(self.state.prefetch, asked)
         for message in pushed.messages:
-            handler = self._push_handlers.get(type(message))
-            if handler is not None:
-                handler(context, pushed, message)
+            if isinstance(message, PushedWrite):
+                self._requested_take(context, pushed, message)
+            elif isinstance(message, FollowLedger) and context.leading:
+                self._feed.follow(context, (pushed.role, pushed.replica), message)
         self._push_clock = 0
 
     def seen(self, context: Context, seen: Seen) -> None:
         """Ignore other groups: the catalog calls none."""
 
     def tick(self, context: Context) -> None:
-        """Send the new sales to those who follow the ledger, and answer the requests that have
-        waited too long. Restock when it is time."""
+        """Propose what is due, time out requests, and stream the newly visible ledger rows."""
+        state, leading = self.state, context.leading
         if self._restocker is not None:
             self._restocker.tick(context)
-        self._expirer.tick(context)
+        if state.holds.earliest < math.inf or self._expirer.due < math.inf:
+            self._expirer.tick(context)
         if self._archive is not None:
             self._archive.tick(context)
-        if self._orders_seen != self.state.orders_seen:
-            self._orders_seen = self.state.orders_seen
+        if self._orders_seen != state.orders_seen:
+            self._orders_seen = state.orders_seen
             self._shares.selling(context)
         self._pending.tick(context)
-        if context.leading and self._needs_limits():  # before the orders that could exceed them
-            self._pending.run(context, self._limit_rejections(), math.inf)
-        self._batcher.tick(context)
-        if context.leading:
-            state, length = self.state, self._visible_length(context)
-            as_text = state.level >= ROWS_LEVEL
+        if self._batcher.open:
+            if leading and self._needs_limits():  # before the orders that could exceed them
+                self._pending.run(context, self._limit_rejections(), math.inf)
+            self._batcher.tick(context)
+        if leading:
+            length, as_text = self._visible_length(context), state.level >= ROWS_LEVEL
             self._feed.send(context, state.ledger, length, state.stamp, as_text=as_text)
         else:
             self._feed.stop()
@@ -259,40 +273,66 @@ class CatalogService:
 
     # --- orders, changes, registrations ---
 
-    def _take(self, context: Context, take: TakeStock) -> HeldReply | Steps:
+    def _take(self, context: Context, attempt: _Attempt) -> HeldReply | None:
         """Commit a plain purchase. Its retry needs no read, because it reports no state."""
+        take: TakeStock = attempt.message.take
         if problem := limits.purchase_problem(take, self._sides):
             return HeldReply(problem)
         return self._known(context, take) or self._place(
-            context, Take(take, self._stamp(context)), as_cart(take), take.side
+            context, attempt, Take(take, self._stamp(context)), as_cart(take), take.side
         )
 
-    def _order(self, context: Context, submitted: shop.SubmitOrder) -> Steps:
+    def _order(self, context: Context, attempt: _Attempt) -> HeldReply | None:
         """Commit a cart, confirmation or cancellation. One that changes nothing is a read."""
+        submitted: shop.SubmitOrder = attempt.message
         request = submitted.request
         if problem := shop_limits.problem(request):
             return HeldReply(problem)
         if context.leading and self._unchanged(request):
-            answer: Answer = yield ReadState(LINEARIZABLE)
-            if answer.status != fx.READY:
-                return unread(context, answer)
-            if outcome := self._unchanged(request):
-                return HeldReply(outcome, self._repeat_index(context))
+            self._pending.run(context, self._read_order(context, attempt), attempt.deadline)
+            return None
+        return self._submit(context, attempt)
+
+    def _read_order(self, context: Context, attempt: _Attempt) -> Background:
+        answer: Answer = yield ReadState(LINEARIZABLE)
+        if answer.status == fx.READY:
+            self._serve(context, attempt, self._repeat_or_submit)
+        else:
+            self._decide(context, attempt, unread(context, answer))
+
+    def _repeat_or_submit(self, context: Context, attempt: _Attempt) -> HeldReply | None:
+        if outcome := self._unchanged(attempt.message.request):
+            return HeldReply(outcome, self._repeat_index(context))
+        return self._submit(context, attempt)
+
+    def _submit(self, context: Context, attempt: _Attempt) -> HeldReply | None:
+        submitted: shop.SubmitOrder = attempt.message
+        request = submitted.request
         if not context.leading or self.state.level < request.min_level:
             return not_leader(context)
         command = shop.OrderCommand(submitted, self._stamp(context))
         if isinstance(request, shop.PlaceOrder):
-            return (yield from self._place(context, command, request, BUY))
+            return self._place(context, attempt, command, request, BUY)
         lines = self.state.ordering.line_count(request.number)
-        answer = yield from self._commit_order(command, lines, ())
-        reply = self._reply(context, answer, request.request_id)
-        if isinstance(reply.payload, shop.OrderResult) and not reply.payload.repeated:
-            self._settled[reply.payload.order.state] += 1
-        return reply
+        done = partial(self._settlement_done, attempt)
+        self._commit_order(context, QueuedOrder(command, lines, (), attempt.deadline, done))
+        return None
+
+    def _settlement_done(
+        self, attempt: _Attempt, context: Context, answer: Answer, fact: object
+    ) -> None:
+        if isinstance(fact, shop.OrderResult) and not fact.repeated:
+            self._settled[fact.order.state] += 1
+        self._send_outcome(context, attempt, answer, fact)
 
     def _place(
-        self, context: Context, command: Take | shop.OrderCommand, cart: shop.PlaceOrder, side: str
-    ) -> Steps:
+        self,
+        context: Context,
+        attempt: _Attempt,
+        command: Take | shop.OrderCommand,
+        cart: shop.PlaceOrder,
+        side: str,
+    ) -> HeldReply | None:
         """Commit a new order. Cache entries are invalidated early only if the stock suffices for
         all orders in flight, since a rejection invalidates nothing."""
         state, under_way = self.state, self._under_way
@@ -309,7 +349,7 @@ class CatalogService:
             # delayed attempt arrives.
             return HeldReply(Overloaded(max(wait_ms, RETRY_AFTER_MS)))
         if side == BUY and isinstance(command, Take):
-            context.log_activity(StockChecked(command.request.item))
+            context.log_activity(_stock_checked(command.request.item))
         quantities, sure = basket.needed, not rejected and not basket.old
         lines = len(cart.lines) + len(basket.uses) + (len(basket.old.returned) if basket.old else 0)
         self._pending.changed = True
@@ -317,16 +357,26 @@ class CatalogService:
         for item, quantity in quantities.items():
             under_way[item] = under_way.get(item, 0) + quantity
             sure = sure and (side != BUY or under_way[item] <= state.inventory[item].stock)
-        try:
-            items = list(basket.ordered) if sure else ()
-            answer = yield from self._commit_order(command, lines, items)
-            return self._reply(context, answer, cart.request_id)
-        finally:
-            self._used_lines -= used_lines
-            for item, quantity in quantities.items():
-                under_way[item] -= quantity
-                if not under_way[item]:
-                    del under_way[item]
+        items = tuple(basket.ordered) if sure else ()
+        done = partial(self._placement_done, attempt, quantities, used_lines)
+        self._commit_order(context, QueuedOrder(command, lines, items, attempt.deadline, done))
+        return None
+
+    def _placement_done(
+        self,
+        attempt: _Attempt,
+        quantities: dict[str, int],
+        used_lines: int,
+        context: Context,
+        answer: Answer,
+        fact: object,
+    ) -> None:
+        self._used_lines -= used_lines
+        for item, quantity in quantities.items():
+            if remaining := self._under_way.pop(item) - quantity:
+                self._under_way[item] = remaining
+        if not isinstance(fact, StockTaken):  # the ledger stream reports a plain sale
+            self._send_outcome(context, attempt, answer, fact)
 
     def _unchanged(self, request: shop.PlaceOrder | shop.SettleOrder) -> object | None:
         if isinstance(request, shop.PlaceOrder):
@@ -431,12 +481,11 @@ class CatalogService:
         """Commit a command and reply with what `apply` decided. `items`: see `_propose`."""
         return self._reply(context, (yield from self._propose(command, items)), request_id)
 
-    def _commit_order(
-        self, command: Take | shop.OrderCommand, lines: int, items: Sequence[str]
-    ) -> Generator[Need, Any, Answer]:
+    def _commit_order(self, context: Context, order: QueuedOrder) -> None:
         if self.state.level < shop.BATCH_LEVEL:
-            return self._propose(command, items)
-        return self._batcher.commit(command, lines, items)
+            self._batcher.propose_alone(context, order)
+        else:
+            self._batcher.add(order)
 
     def _propose(self, command: object, items: Sequence[str]) -> Generator[Need, Any, Answer]:
         """Commit a command, and meanwhile invalidate the cache entries of `items`."""
@@ -448,7 +497,7 @@ class CatalogService:
         self._proposed = serial = self._proposed + 1
         # Behind an unapplied change of `topic` or `uses`, only apply knows the keys (PROTOCOL 6.6).
         known = items if self._applied >= self._keys_changed else ()
-        early = merged(key for item in known for key in self.state.copies_of(item))
+        early = merged(chain.from_iterable(map(self.state.copies_of, known)))
         answer: Answer = yield CommitCommand(text, early)
         if answer.status == fx.DONE:
             self._applied = serial
@@ -483,49 +532,52 @@ class CatalogService:
 
     # --- what order replicas push ---
 
-    def _follow(self, context: Context, pushed: Pushed, request: FollowLedger) -> None:
-        if context.leading:
-            self._feed.follow(context, (pushed.role, pushed.replica), request)
-
     def _requested_take(self, context: Context, pushed: Pushed, request: PushedWrite) -> None:
-        """Take the stock. A new sale comes to the replica with the ledger, all else by itself.
+        """Start an attempt, unless the network has duplicated it.
 
-        The order replica repeats a take under a higher number. So a number that isn't higher is a
-        copy that the network made, and is dropped: one of the two might find room for it and the
-        other none, and then the customer would hear "surely not done" of a sale."""
+        A retry has a higher number. If both duplicates were served, one could be rejected as
+        overloaded while the other sells, and the client would get a definite failure for a sale."""
         take = request.take if isinstance(request, RequestTake) else request
         sender = (take.order_group, pushed.replica)
         if request.number <= self._newest_take.get(sender, 0):
             return
         self._newest_take[sender] = request.number
         remaining_ms = min(take.deadline_stamp - self._stamp(context), TAKE_LIFE_MS)
-        # A take that comes too late is decided, too: it is fenced, and told the newest stamp.
+        # An expired attempt is committed too, so that it is fenced and learns the newest stamp.
         deadline = context.now + max(remaining_ms, LEAST_WAIT_MS)
+        attempt = _Attempt(pushed, request, deadline)
         if self._pending.full or self._batcher.open >= self._max_batched:
-            self._decide(context, pushed, request, HeldReply(Overloaded()))
+            self._decide(context, attempt, HeldReply(Overloaded()))
         else:
-            self._pending.run(context, self._serve_pushed(context, pushed, request), deadline)
+            self._serve(context, attempt, self._order if take is request else self._take)
 
-    def _serve_pushed(self, context: Context, pushed: Pushed, request: PushedWrite) -> Background:
+    def _serve(
+        self,
+        context: Context,
+        attempt: _Attempt,
+        handler: Callable[[Context, _Attempt], HeldReply | None],
+    ) -> None:
+        """Send the handler's reply; None means that it replies later. As in `PendingRequests`, a
+        bug fails only this attempt unless the handler has changed something."""
+        self._pending.changed = False
         try:
-            if isinstance(request, RequestTake):
-                reply = self._take(context, request.take)
-            else:
-                reply = self._order(context, request)
-            if not isinstance(reply, HeldReply):
-                reply = yield from reply
-                if isinstance(reply.payload, StockTaken):
-                    return
+            reply = handler(context, attempt)
         except Exception as error:  # noqa: BLE001 (reported or raised)
             reply = self._pending.failed(context, error)
-        self._decide(context, pushed, request, reply)
+        self._pending.changed = True
+        if reply is not None:
+            self._decide(context, attempt, reply)
 
-    def _decide(
-        self, context: Context, pushed: Pushed, request: PushedWrite, reply: HeldReply
+    def _send_outcome(
+        self, context: Context, attempt: _Attempt, answer: Answer, fact: object
     ) -> None:
-        key = _asked(request).request_id
-        decided = TakeDecided(request.number, key, self._with_row(reply.payload))
-        context.push(pushed.role, pushed.replica, decided, reply.index)
+        own = Answer(None, answer.status, answer.index, fact)
+        self._decide(context, attempt, self._reply(context, own, attempt.request_id))
+
+    def _decide(self, context: Context, attempt: _Attempt, reply: HeldReply) -> None:
+        outcome = self._with_row(reply.payload)
+        decided = TakeDecided(attempt.message.number, attempt.request_id, outcome)
+        context.push(attempt.pushed.role, attempt.pushed.replica, decided, reply.index)
 
     def _with_row(self, outcome: object) -> object:
         if isinstance(outcome, StockTaken) and self.state.level >= ROWS_LEVEL:

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import json
+import math
 from typing import Any
 
 import pytest
 from msgspec.structs import replace
 
-from emporium.catalog.order_batcher import MAX_BATCH_LINES
+from emporium.catalog.order_batcher import MAX_BATCH_LINES, OrderBatcher
 from emporium.catalog.service import OPEN_LIMIT, CatalogService
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts import shop_requests as shop
@@ -22,10 +23,11 @@ from emporium.contracts.catalog_requests import (
     TakeStock,
 )
 from emporium.contracts.failures import Malformed, NotLeader, OutcomeUnknown, Overloaded
+from emporium.node.pending_requests import PendingRequests
 from emporium.replication import effects as fx
 from emporium.replication import wire
 from tests.support.catalog_data import DATA, FAR, ORDERS, START, open_catalog, take_stock
-from tests.support.fake_context import Replica
+from tests.support.fake_context import FakeContext, Replica
 
 
 def cart(key: str, *items: str, hold_seconds: int = 0) -> shop.PlaceOrder:
@@ -211,6 +213,37 @@ def test_an_order_that_times_out_in_the_queue_is_unknown() -> None:
     leader.submit(take_stock("b"))
     leader.wait(600_000)
     assert leader.outcomes() == {1: OutcomeUnknown("a"), 2: OutcomeUnknown("b")}
+
+
+@pytest.mark.parametrize("level", [3, shop.BATCH_LEVEL])
+def test_each_order_times_out_at_its_own_deadline_and_gets_one_reply(level: int) -> None:
+    """The leader wakes up for the next deadline, and for none after the commit."""
+    leader = Leader(level)
+    leader.submit(*[take_stock(f"k{ms}", "3", deadline_stamp=START + ms) for ms in (5_000, 2_000)])
+    assert leader.service.wake_at() == leader.context.now + 2_000
+    leader.wait(2_000)
+    assert leader.service.wake_at() == leader.context.now + 3_000
+    leader.commit()
+    assert leader.outcomes() == {1: TakeRefused("out_of_stock"), 2: OutcomeUnknown("k2000")}
+    assert leader.service.wake_at() == math.inf
+
+
+def test_a_request_handler_can_wait_for_its_own_fact() -> None:
+    """`commit` resumes each handler with its part of the entry's outcome."""
+    context, pending, facts = FakeContext(), PendingRequests(10), []
+
+    def propose(batch, _items):
+        yield from ()
+        return fx.Answer(None, fx.DONE, 3, tuple(each.stamp for each in batch.commands))
+
+    def handler(stamp):
+        facts.append((yield from batcher.commit(Take(take_stock("a"), stamp), 1, ())).fact)
+
+    batcher = OrderBatcher(pending, propose)
+    for stamp in (7, 8):
+        pending.run(context, handler(stamp), math.inf)
+    batcher.tick(context)
+    assert facts == [7, 8]
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,27 @@
+"""An order command between its arrival at the catalog's leader and its outcome."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import TypeAlias
+
+from msgspec import Struct
+
+from emporium.contracts.catalog_requests import Take
+from emporium.contracts.shop_requests import OrderCommand
+from emporium.node.node import Context
+from emporium.replication.effects import Answer
+
+Done: TypeAlias = Callable[[Context, Answer, object], None]
+"""Receives the answer to the order's log entry, and the order's own fact."""
+
+
+class QueuedOrder(Struct, eq=False):
+    """`done` is called exactly once. At the deadline it gets UNKNOWN, because the command may still
+    be committed."""
+
+    command: Take | OrderCommand
+    lines: int
+    items: Sequence[str]  # that it is expected to change; empty if unknown
+    deadline: float
+    done: Done
