@@ -105,10 +105,10 @@ class Ordering:
             updates = self._transition(index, stamp, old.placed, old.order.state, state, number)[1]
             if later_of(cart).keep_deadline:  # the old hold is open, so some time is left
                 hold_ms = min(hold_ms, old.order.expires_at - stamp)
-        lines = [
-            Line(item, units, price_of(inventory[item], old) if item in basket.ordered else 0)
-            for item, units in basket.needed.items()
-        ]
+        items, lines = [], []
+        for name, units in basket.needed.items():
+            items.append(item := inventory[name])
+            lines.append(Line(name, units, price_of(item, old) if name in basket.ordered else 0))
         change = OrderChange(
             number=number,
             state=HELD if hold_ms else CONFIRMED,
@@ -132,8 +132,9 @@ class Ordering:
         updates += self._allocate(change)
         row = (append or self._ledger.add_event)(index, stamp, change, cart.request_id, fingerprint)
         fact = _result(order_of(row), row, repeated=False) if fingerprint else StockTaken(row)
-        items = basket.needed | old.returned if old else basket.needed
-        return Outcome(fact, cache_keys([inventory[item] for item in items]), updates)
+        if old:
+            items += [inventory[name] for name in old.returned if name not in basket.needed]
+        return Outcome(fact, cache_keys(items), updates)
 
     def current(self, placed: LedgerRecord) -> OrderResult:
         """The response to a request that leaves the order unchanged."""

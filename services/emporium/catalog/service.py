@@ -339,7 +339,8 @@ class CatalogService:
         rule, stamp = state.ordering.rule, command.stamp + state.clock_shift
         basket = rule.basket(cart, stamp)
         rejected = rule.rejection(cart, basket, side, sells_within_stock=state.sells_within_stock)
-        self._early |= rejected is not None and _overflow.is_early(rejected)
+        if rejected and _overflow.is_early(rejected):
+            self._early = True
         used_lines = 0 if rejected else len(basket.uses)
         if self._used_lines + used_lines > _MAX_USED_LINES:
             return HeldReply(Overloaded())
@@ -600,7 +601,7 @@ class CatalogService:
         answer: Answer = yield ReadState(level)
         if answer.status != fx.READY:
             return unread(context, answer)
-        if isinstance(query, QueryItem | QueryTopic):
+        if isinstance(query, (QueryItem, QueryTopic)):
             context.log_activity(query)
         return HeldReply(self._found(query, context.applied), self._read_index(context, level))
 

@@ -426,7 +426,7 @@ class CatalogState:
     def prefetch(self, requests: Sequence[Any]) -> None:
         """Look up the keys and customers of many orders at once."""
         if requests[1:]:
-            new = [each for each in requests if not isinstance(each, shop.SettleOrder)]
+            new = [each for each in requests if isinstance(each, (TakeStock, shop.PlaceOrder))]
             self.rows.prefetch([each.request_id for each in new])
             self.ordering.prefetch(new)
 

@@ -101,6 +101,7 @@ def connect(
         isolation_level=None,
         check_same_thread=False,
         factory=factory,
+        cached_statements=256,  # `row_table` has 192, and the default is 128
     )
 
 
