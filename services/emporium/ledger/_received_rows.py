@@ -22,7 +22,7 @@ def rows_in(
 
     Below feature level 5, only the records are sent. Their layouts are frozen, so encoding them
     restores the stored text."""
-    if isinstance(message, LedgerRows | RecordRows):
+    if isinstance(message, (LedgerRows, RecordRows)):
         return list(zip(decode_rows(message.rows), message.rows, strict=True))
     if isinstance(message, RowTaken):
         return [(decode_row(message.row), message.row)]

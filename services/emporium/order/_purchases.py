@@ -20,8 +20,10 @@ from emporium.replication.settings import DRIFT
 
 def attempt(number: int, purchase: Purchase, group: str, epoch: int, until: int) -> RequestTake:
     """The purchase's form of SubmitOrder."""
-    terms = (purchase.item, purchase.quantity, purchase.side, purchase.request_id)
-    return RequestTake(number, TakeStock(*terms, group, epoch, until))
+    take = TakeStock(
+        purchase.item, purchase.quantity, purchase.side, purchase.request_id, group, epoch, until
+    )
+    return RequestTake(number, take)
 
 
 def response(

@@ -38,8 +38,9 @@ class KnownOrders:
 
     def sale(self, number: int) -> LedgerRecord | None:
         """The row with this sequence number."""
-        sale = self._state.orders.sale(number)
-        return self._sequencer.sale(number) if sale is None and self.sold else sale
+        if number <= self._state.watermark:
+            return self._state.orders.sale(number)
+        return self._sequencer.sale(number) if self.sold else None
 
     def clock_shift(self, row: int) -> int:
         """The clock shift with which a known row was written."""

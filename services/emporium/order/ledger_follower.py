@@ -13,6 +13,7 @@ Purchases do not wait for that check, because each sale is checked against the c
 from __future__ import annotations
 
 from collections.abc import Callable
+from math import inf
 
 from emporium.contracts._ledger_rows import LedgerRows
 from emporium.contracts.catalog_requests import (
@@ -68,7 +69,7 @@ class LedgerFollower:
         self._registered_now = registered_now
         self._sales_observed = sales_observed if with_text else records_only(sales_observed)
         self._running = False
-        self._begin(float("inf"))
+        self._begin(inf)
 
     def _begin(self, now: float) -> None:
         self.registered = False
@@ -128,7 +129,7 @@ class LedgerFollower:
             conflict = self._conflict
             steps = self._recheck(context, conflict) if conflict else self._register(context)
             self._pending.run(context, steps, deadline)
-        if self._may_follow() and context.now >= self._follow_at:
+        if context.now >= self._follow_at and self._may_follow():
             self._asked_at = context.now
             self._follow_at = context.now + RENEW_MS
             self._after, self._received_bytes = self._fetch_after(), 0
@@ -137,15 +138,15 @@ class LedgerFollower:
     def wake_at(self) -> float:
         """Return when the next call is due."""
         if not self._running or self._watch.leader < 0:
-            return float("inf")
-        register = self._register_at if self._may_register() else float("inf")
-        return min(register, self._follow_at if self._may_follow() else float("inf"))
+            return inf
+        register = self._register_at if self._may_register() else inf
+        return min(register, self._follow_at if self._may_follow() else inf)
 
     # --- registration ---
 
     def _may_register(self) -> bool:
-        rebuilt = self._state.watermark >= self._behind
-        return (self._unchecked or not self.registered) and self._call is None and rebuilt
+        needed = self._unchecked or not self.registered
+        return needed and self._call is None and self._state.watermark >= self._behind
 
     def _recheck(self, context: Context, conflict: LedgerRecord) -> Background:
         """Ask whether the catalog still has the contradicting sale. A registration cannot tell,

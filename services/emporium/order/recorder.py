@@ -7,6 +7,7 @@ One entry of the group's log records all sales that are ready. Where nobody wait
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from math import inf
 
 from emporium.contracts._ledger_rows import ROWS_LEVEL, RecordRows
 from emporium.contracts.catalog_requests import LedgerRecord
@@ -51,15 +52,15 @@ class SaleRecorder:
         self._forget()
 
     def start(self) -> None:
-        """Begin a leadership: go on after the newest order in the state."""
-        self._stopped = False
+        """Begin a leadership: continue after the newest order in the state."""
+        self._stopped, self._level = False, self._state.level
         self._forget()
         self.sequencer.restart(self._state.watermark, self._state.chain)
 
     def stop(self) -> None:
         """End the leadership: propose nothing more, and only wait for the answers."""
         self._stopped = True
-        self._again_at = self._propose_at = float("inf")
+        self._again_at = self._propose_at = inf
 
     def flush(self, context: Context) -> None:
         """Propose the sales that are next, or let them wait for others."""
@@ -70,12 +71,12 @@ class SaleRecorder:
             return
         if not self._pause_ms or ready >= BATCH_SALES:
             self._propose(context)
-        elif self._propose_at == float("inf"):
+        elif self._propose_at == inf:
             self._propose_at = context.now + self._pause_ms
 
     def hurry(self, context: Context) -> None:
         """End the pause in this step: a read needs the waiting sales."""
-        if self._propose_at < float("inf"):
+        if self._propose_at < inf:
             self._propose_at = context.now
 
     def tick(self, context: Context) -> None:
@@ -87,7 +88,7 @@ class SaleRecorder:
         if context.now >= self._propose_at:
             self._propose(context)
         if context.now >= self._again_at:
-            self._again_at = float("inf")
+            self._again_at = inf
             self._failed = False
             self.sequencer.rewind()
             self._propose(context)
@@ -98,16 +99,16 @@ class SaleRecorder:
 
     def _forget(self) -> None:
         self._failed = False
-        self._again_at = self._propose_at = float("inf")
+        self._again_at = self._propose_at = inf
         self.proposed: set[str] = set()  # request ids whose order is proposed and not answered
 
     def _propose(self, context: Context) -> None:
         """After a failure, wait until all answers are here: else later sales would be refused again
         and again, because an earlier one is missing."""
-        self._propose_at = float("inf")
+        self._propose_at = inf
         while not self._failed and (sales := self.sequencer.ready(BATCH_SALES, level=self._level)):
-            self.proposed.update(sale.request_id for sale in sales)
-            self._pending.run(context, self._record(context, self.proposed, sales), float("inf"))
+            self.proposed.update([sale.request_id for sale in sales])
+            self._pending.run(context, self._record(context, self.proposed, sales), inf)
 
     def _command(self, sales: Sequence[LedgerRecord]) -> RecordRows | RecordSales:
         if self._level < ROWS_LEVEL:
@@ -121,7 +122,7 @@ class SaleRecorder:
         answer: Answer = yield CommitCommand(wire.encode(self._command(sales)))
         if proposed is not self.proposed:  # of an earlier leadership
             return
-        proposed.difference_update(sale.request_id for sale in sales)
+        proposed.difference_update([sale.request_id for sale in sales])
         if isinstance(answer.fact, SalesRecorded):
             for sale in sales:
                 self._recorded(context, sale, answer.index)

@@ -12,10 +12,12 @@ never more than BUFFER_LIMIT.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from emporium.contracts._clock import ClockShifted
 from emporium.contracts.catalog_requests import LedgerRecord, Sale
 from emporium.contracts.events import EVENTS_LEVEL
-from emporium.ledger._received_rows import required_level
+from emporium.ledger._received_rows import ReceivedRow, required_level
 from emporium.ledger.records import continues
 from emporium.ledger.sales import chain_of, check_side, row_of
 from emporium.replication import levels
@@ -44,18 +46,23 @@ class SaleSequencer:
     def add(self, sale: LedgerRecord, text: str = "") -> bool:
         """Add a sale, with its row if that was received. False: it is known, of another ledger, or
         the buffer has no room."""
-        known = self._buffer.get(self._numbers.get(sale.request_id, sale.number))
-        if known is not None and known != sale:
-            self.reject(sale)
-        if known is not None or sale.number <= self.reach:
-            return False
-        self._buffer[sale.number], self.texts[sale.number] = sale, text or row_of(0, sale)
-        self._numbers[sale.request_id] = sale.number
+        is_new = sale.number not in self._buffer
+        self.extend([(sale, text or row_of(0, sale))])
+        return is_new and sale.number in self._buffer
+
+    def extend(self, rows: Iterable[ReceivedRow]) -> None:
+        """Add the new ones among these rows, and verify those that continue the chain."""
+        for sale, text in rows:
+            known = self._buffer.get(self._numbers.get(sale.request_id, sale.number))
+            if known is None and sale.number > self.reach:
+                self._buffer[sale.number], self.texts[sale.number] = sale, text
+                self._numbers[sale.request_id] = sale.number
+            elif known is not None and known != sale:
+                self.reject(sale)
         if len(self._buffer) > BUFFER_LIMIT:
-            # The lowest numbers are needed first, and the ledger brings the others again.
-            self._drop(max(self._buffer))
+            # The lowest numbers are needed first, and the catalog sends the others again.
+            self._drop(sorted(self._buffer)[BUFFER_LIMIT:])
         self._extend_reach()
-        return sale.number in self._buffer
 
     def reject(self, sale: LedgerRecord) -> None:
         """Note a sale that contradicts the chain or another buffered sale."""
@@ -66,8 +73,7 @@ class SaleSequencer:
         are dropped, because they may come from the same ledger."""
         conflict, self._conflict = self._conflict, None
         if conflict is not None:
-            for number in [number for number in self._buffer if number > self.reach]:
-                self._drop(number)
+            self._drop([number for number in self._buffer if number > self.reach])
         return conflict
 
     def sale(self, number: int) -> LedgerRecord | None:
@@ -76,7 +82,7 @@ class SaleSequencer:
 
     def find(self, request_id: str) -> LedgerRecord | None:
         """The sale under this request id, if it follows the recorded ones without a gap."""
-        return self.sale(self._numbers.get(request_id, 0))
+        return self.sale(self._numbers[request_id]) if request_id in self._numbers else None
 
     def ready(
         self, limit: int = IN_FLIGHT_LIMIT, *, events: bool = True, level: int = levels.NEWEST
@@ -104,9 +110,10 @@ class SaleSequencer:
 
     def record(self, number: int, chain: str) -> None:
         """Note that the state has every order up to `number`, whose chain hash is `chain`."""
-        for before in range(self.recorded, number):
-            self._drop(before + 1)
-        self.recorded = max(self.recorded, number)
+        if number <= self.recorded:
+            return
+        self._drop(range(self.recorded + 1, number + 1))
+        self.recorded = number
         self.proposed = max(self.proposed, number)
         if number > self.reach:
             self.reach, self.reach_chain = number, chain
@@ -122,10 +129,9 @@ class SaleSequencer:
         return self.reach - self.recorded < BUFFER_LIMIT // 2
 
     def _extend_reach(self) -> None:
-        while self.reach + 1 in self._buffer:
-            sale = self._buffer[self.reach + 1]
+        while sale := self._buffer.get(self.reach + 1):
             if not self._fits(sale):
-                self._drop(sale.number)
+                self._drop([sale.number])
                 self.reject(sale)
                 return
             if isinstance(sale, Sale):
@@ -134,11 +140,11 @@ class SaleSequencer:
                 self.clock_shifts.insert(0, (sale.number, sale.change.shift))
             self.reach, self.reach_chain = sale.number, sale.chain
 
-    def _drop(self, number: int) -> None:
-        sale = self._buffer.pop(number, None)
-        if sale is not None:
-            del self.texts[number]
-            self._numbers.pop(sale.request_id, None)
+    def _drop(self, numbers: Iterable[int]) -> None:
+        for number in numbers:
+            if sale := self._buffer.pop(number, None):
+                del self.texts[number]
+                self._numbers.pop(sale.request_id, None)
 
     def _fits(self, sale: LedgerRecord) -> bool:
         """Whether `sale` follows `reach` in the same ledger. Sale 1 fits any base."""

@@ -87,7 +87,7 @@ class OrderService(Prefetching):
         self._recorder = SaleRecorder(
             state,
             self._pending,
-            lambda context, _sale, _index: self._submissions.tick(context),
+            lambda _context, _sale, _index: None,  # `answered` continues a whole entry's requests
             self._interrupted,
             pause_ms=RECORD_PAUSE_MS if sold else 0.0,
         )
@@ -143,9 +143,10 @@ class OrderService(Prefetching):
         self._pending.serve(context, request, self._handlers.get(released_type(request.payload)))
 
     def answered(self, context: Context, answer: Answer) -> None:
-        """Go on with what waits for the log or the state."""
+        """Continue the requests that wait for the log or the state."""
         self._notice_leadership(context)
         self._pending.resume(context, answer.correlation_id, answer)
+        self._submissions.tick(context)
 
     def called(self, context: Context, reply: CallReply) -> None:
         """Go on with what waits for the catalog, or for the leader of this group."""
@@ -173,15 +174,16 @@ class OrderService(Prefetching):
             self._look_again(context)
 
     def tick(self, context: Context) -> None:
-        """Deadlines, retries, the ledger."""
+        """Handle deadlines and retries. Only a leader follows and records the ledger."""
         self._notice_leadership(context)
-        if not context.leading and self._watermark != self.state.watermark:
+        if self._leadership is None and self._watermark != self.state.watermark:
             self._watermark = self.state.watermark
             self._shares.selling(context)
         self._pending.tick(context)
         self._submissions.tick(context)
-        self._recorder.tick(context)
-        self._follower.tick(context)
+        if self._leadership is not None:
+            self._recorder.tick(context)
+            self._follower.tick(context)
 
     def reported(self, context: Context, report: Event) -> None:
         """Log that this replica gets from the leader what it missed while it was away."""
@@ -210,11 +212,11 @@ class OrderService(Prefetching):
         }
 
     def wake_at(self) -> float:
-        """Return the next deadline, repeat, or question to the catalog."""
-        return min(
-            *(self._pending.wake_at(), self._submissions.wake_at()),
-            *(self._recorder.wake_at(), self._follower.wake_at()),
-        )
+        """Return the time of the next deadline, retry, proposal or request to the catalog."""
+        due = min(self._pending.wake_at(), self._submissions.wake_at())
+        if self._leadership is None:
+            return due
+        return min(due, self._recorder.wake_at(), self._follower.wake_at())
 
     # --- leaderships ---
 
@@ -307,27 +309,28 @@ class OrderService(Prefetching):
             return
         self._pending.changed = True
         sequencer = self._recorder.sequencer
-        self.state.rows.prefetch([sale.request_id for sale, _ in rows])
-        added = []
-        for sale, text in rows:
-            if self._contradicts_orders(sale):
-                sequencer.reject(sale)
-                break
-            sequencer.add(sale, text)
-            added.append(sale)
-        self._submissions.rows_seen(context, added)
+        sales = [sale for sale, _ in rows]
+        count = self._consistent_with_orders(sales)
+        sequencer.extend(rows[:count])
+        if count < len(sales):
+            sequencer.reject(sales[count])
+        self._submissions.rows_seen(context, sales[:count])
         self._recorder.flush(context)
         if (conflict := sequencer.take_conflict()) is not None:
             self._follower.contradicted(context, conflict)
             self._end_what_cannot_succeed(context)
-        elif rows and rows[0][0].number > sequencer.reach:
+        elif sales and sales[0].number > sequencer.reach:
             self._follower.fetch_missing(context)
 
-    def _contradicts_orders(self, sale: LedgerRecord) -> bool:
-        """Whether a different recorded order has the sale's number or idempotency key."""
-        if sale.number <= self.state.watermark:
-            return self.state.orders.sale(sale.number) != sale
-        return self.state.orders.find(sale.request_id) is not None
+    def _consistent_with_orders(self, sales: Sequence[LedgerRecord]) -> int:
+        """The number of sales before the first whose number or key has another recorded order."""
+        orders, recorded = self.state.orders, self.state.watermark
+        self.state.rows.prefetch([sale.request_id for sale in sales])
+        for count, sale in enumerate(sales):
+            is_new = sale.number > recorded
+            if orders.find(sale.request_id) if is_new else orders.sale(sale.number) != sale:
+                return count
+        return len(sales)
 
     def _interrupted(self, context: Context, sale: LedgerRecord) -> None:
         if sale.number == self._recorder.sequencer.proposed:  # the last one

@@ -60,7 +60,7 @@ class OrderState:
     @property
     def watermark(self) -> int:
         """The number of recorded ledger rows."""
-        return self.orders.length
+        return self.rows.length
 
     @property
     def chain(self) -> str:
@@ -103,7 +103,7 @@ class OrderState:
                 self.totals = Totals(self.totals.by_id())
             self.level = max(self.level, levels.checked(record.level))
             return Outcome(record)
-        if not isinstance(record, RecordRows | RecordSales) or record.min_level > self.level:
+        if not isinstance(record, (RecordRows, RecordSales)) or record.min_level > self.level:
             raise unsupported.unknown("order command", type(record).__name__)
         rows = rows_in(record)
         if isinstance(record, RecordSales) or self.level < levels.NEWEST:

@@ -13,9 +13,11 @@ A failure is definite only if no attempt can have had an effect. Otherwise it is
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Generator, Iterable
-from dataclasses import dataclass, field
-from typing import Any, Final
+from collections.abc import Callable, Iterable
+from operator import attrgetter
+from typing import Final
+
+from msgspec import Struct, field
 
 from emporium.contracts import shop_limits
 from emporium.contracts._bugs import REQUEST_FAILED
@@ -53,10 +55,8 @@ from emporium.node.pending_requests import (
     CorrelationId,
     HeldReply,
     JoinWaiters,
-    Need,
     PendingRequests,
     Steps,
-    WaitForStep,
 )
 from emporium.order import _purchases
 from emporium.order.catalog_watch import CatalogWatch
@@ -74,22 +74,23 @@ _MAX_QUEUED: Final = 64  # behind one request with the same key
 _Write = Purchase | PlaceOrder | SettleOrder
 
 
-@dataclass(slots=True, eq=False)
-class _Submission:
+class _Submission(Struct, eq=False):
     request: _Write
     deadline: float
     epoch: int
-    lines: int = 0  # 0 for a small order
+    lines: int  # 0 for a small order
+    wait_ms: float  # for a response to the next attempt
     uncertain: bool = False  # an earlier request with its key has an unknown outcome
     numbers: list[int] = field(default_factory=list)  # of its attempts
     sent_at: float = 0.0  # of the first attempt
     sent_stamp: float = math.inf  # the log time then, at the least
     outcome: object = None
+    row: int = 0  # the ledger row behind the outcome, if there is one
+    chain: str = ""  # that row's hash
     decided_at: float = 0.0
     waiters: list[CorrelationId] = field(default_factory=list)  # its own handler
     queued: list[CorrelationId] = field(default_factory=list)
     retry_at: float = math.inf
-    wait_ms: float = RESUBMIT_MS
 
 
 class Submissions:
@@ -115,14 +116,15 @@ class Submissions:
         self._open: dict[_Submission, None] = {}
         self._by_key: dict[str, _Submission] = {}  # new orders
         self._by_number: dict[int, _Submission] = {}
-        self._awaited_rows: dict[_Submission, int] = {}
-        self._checked_row = 0  # the newest row when `_awaited_rows` was last scanned
+        self._unregistered: dict[_Submission, None] = {}  # waiting for this leader to register
+        self._awaiting_row: dict[_Submission, None] = {}
+        self._checked_row = 0  # the newest row when `_awaiting_row` was last scanned
         self._wake_at = math.inf
 
     def submit(self, context: Context, request: _Write, deadline: float, lines: int = 0) -> Steps:
         """Serve a valid request at the leader. `lines` is the size of a large order."""
-        submission, key = _Submission(request, deadline, context.epoch, lines), request.request_id
-        submission.wait_ms += lines
+        submission = _Submission(request, deadline, context.epoch, lines, RESUBMIT_MS + lines)
+        key = request.request_id
         is_new = not isinstance(request, SettleOrder)  # whose key only labels errors
         while is_new and (earlier := self._by_key.get(key)):
             if len(earlier.queued) >= _MAX_QUEUED:
@@ -141,10 +143,14 @@ class Submissions:
         self._open[submission] = None
         if is_new:
             self._by_key[key] = submission
-        response = yield from self._response(context, submission)
+        if self._proceed(context, submission):
+            yield JoinWaiters(submission.waiters)
         del self._open[submission]
+        self._unregistered.pop(submission, None)
+        self._awaiting_row.pop(submission, None)
         for number in submission.numbers:
             del self._by_number[number]
+        response = self._response(submission)
         took = (("catalog", submission.decided_at - submission.sent_at),)
         timings = took if response and submission.numbers else ()
         response = response or self._failure(context, submission)
@@ -152,7 +158,7 @@ class Submissions:
             del self._by_key[key]
             for waiter in submission.queued:
                 self._pending.resume(context, waiter, response)
-        return HeldReply(response, timings=timings)
+        return HeldReply(response, 0, timings)
 
     def decided(self, context: Context, decided: TakeDecided) -> bool:
         """Handle the catalog's response. Returns whether it belongs to a request here."""
@@ -160,7 +166,12 @@ class Submissions:
         if submission is None or submission.outcome is not None:
             return submission is not None
         match outcome:
-            case OrderResult() | Rejection() | OrderMissing() | Malformed():
+            case OrderResult():
+                if len(submission.numbers) > 1 and may_hide_success(submission.request, outcome):
+                    self._decide(context, submission, OutcomeUnknown(submission.request.request_id))
+                else:
+                    self._decide(context, submission, outcome, outcome.sequence, outcome.chain)
+            case Rejection() | OrderMissing() | Malformed():
                 self._decide(context, submission, outcome)
             case TakeRefused():
                 self._decide(context, submission, relayed(outcome))
@@ -183,7 +194,7 @@ class Submissions:
         for row in rows:
             submission = self._by_key.get(row.request_id)
             if submission and submission.outcome is None and type(submission.request) is Purchase:
-                self._decide(context, submission, row)
+                self._decide(context, submission, row, row.number, row.chain)
 
     def retry_all(self, context: Context) -> None:
         """Resubmit or fail every request at the next `tick`, because a leader has changed."""
@@ -191,11 +202,15 @@ class Submissions:
             self._retry(submission, context.now)
 
     def tick(self, context: Context) -> None:
-        """Continue the requests whose row has joined the chain, and those that are due."""
-        if self._awaited_rows and (newest := self._orders.newest) != self._checked_row:
-            self._checked_row, rows = newest, self._awaited_rows
-            joined = [each for each, row in rows.items() if row <= newest]
-            for submission in sorted(joined, key=rows.__getitem__):
+        """Continue the requests whose registration or row has arrived, and those that are due."""
+        if self._unregistered and (self._follower.registered or self._follower.mismatch):
+            unsent, self._unregistered = self._unregistered, {}
+            for submission in unsent:
+                self._resume(context, submission)
+        if self._awaiting_row and (newest := self._orders.newest) != self._checked_row:
+            self._checked_row = newest
+            joined = [each for each in self._awaiting_row if each.row <= newest]
+            for submission in sorted(joined, key=attrgetter("row")):
                 self._resume(context, submission)
         if context.now >= self._wake_at:
             for submission in [each for each in self._open if each.retry_at <= context.now]:
@@ -206,43 +221,55 @@ class Submissions:
         """When `tick` is next needed."""
         return self._wake_at
 
-    def _response(self, context: Context, submission: _Submission) -> Generator[Need, Any, object]:
-        """None without an outcome."""
-        while submission.outcome is None and self._alive(context, submission):
-            if self._follower.registered:
-                self._attempt(context, submission)
-                yield JoinWaiters(submission.waiters)
-            else:
-                yield WaitForStep(submission.deadline)
-        request, outcome = submission.request, submission.outcome
-        if len(submission.numbers) > 1 and may_hide_success(request, outcome):
+    def _proceed(self, context: Context, submission: _Submission) -> bool:
+        """Send an attempt, or note what the request waits for. Returns False once it has ended."""
+        if submission.outcome is not None:
+            return self._orders.newest < submission.row and self._await_row(context, submission)
+        if not self._alive(context, submission):
+            return False
+        if self._follower.registered:
+            self._attempt(context, submission)
+        else:
+            self._unregistered[submission] = None
+        return True
+
+    def _await_row(self, context: Context, submission: _Submission) -> bool:
+        """Returns whether the row can still join the chain. A leader that transfers its leadership
+        still commits what it has proposed."""
+        self._awaiting_row[submission], self._checked_row = None, 0
+        return self._alive(context, submission) or self._committing(submission.row)
+
+    def _response(self, submission: _Submission) -> object:
+        """None without an outcome, or if its row has not joined the chain (PROTOCOL 3.4)."""
+        if not submission.row:
+            return submission.outcome
+        row = self._orders.sale(submission.row)
+        if row is None or row.chain != submission.chain:
             return None
-        if isinstance(request, Purchase) and isinstance(outcome, LedgerRecord):
-            joined = yield from self._joined(context, submission, outcome.number, outcome.chain)
-            sent = submission.sent_stamp + self._orders.clock_shift(outcome.number)
-            return _purchases.response(request, outcome, sent) if joined else None
-        if isinstance(outcome, OrderResult):
-            joined = yield from self._joined(context, submission, outcome.sequence, outcome.chain)
-            return outcome if joined else None
-        return outcome
+        if not isinstance(submission.request, Purchase):
+            return submission.outcome
+        sent = submission.sent_stamp + self._orders.clock_shift(row.number)
+        return _purchases.response(submission.request, row, sent)
 
     def _attempt(self, context: Context, submission: _Submission) -> None:
+        now, epoch = context.now, submission.epoch
         if not submission.numbers:
-            submission.sent_at = context.now
-            submission.sent_stamp = min(submission.sent_stamp, self._cluster_time(context.now))
+            submission.sent_at = now
+            submission.sent_stamp = min(submission.sent_stamp, self._cluster_time(now))
         number = self._next_number(context)
         submission.numbers.append(number)
         self._by_number[number] = submission
-        until = self._watch.stamp + int(min(submission.deadline - context.now, TAKE_LIFE_MS))
+        until = self._watch.stamp + int(min(submission.deadline - now, TAKE_LIFE_MS))
         request = self._resent(submission)
         message: object
         if isinstance(request, Purchase):
-            message = _purchases.attempt(number, request, context.group, context.epoch, until)
+            message = _purchases.attempt(number, request, context.group, epoch, until)
         else:
-            message = SubmitOrder(number, request, context.group, context.epoch, until)
+            message = SubmitOrder(number, request, context.group, epoch, until)
         context.push("catalog", self._watch.leader, message)
-        self._schedule(submission, context.now + submission.wait_ms)
-        submission.wait_ms *= 2 if submission.lines else 1
+        self._schedule(submission, now + submission.wait_ms)
+        if submission.lines:
+            submission.wait_ms *= 2
 
     def _resent(self, submission: _Submission) -> _Write:
         """Always the client's own request: its key is what makes another attempt harmless."""
@@ -259,21 +286,6 @@ class Submissions:
         if outcome.reason == GROUP:
             self._follower.register_again()
         return RETRY_MS if outcome.reason == DEADLINE and submission.numbers[1:] else 0.0
-
-    def _joined(
-        self, context: Context, submission: _Submission, number: int, chain: str
-    ) -> Generator[Need, Any, bool]:
-        """Whether this row joins the chain (PROTOCOL 3.4). A leader that transfers its leadership
-        still commits what it has proposed."""
-        while self._orders.newest < number and (
-            self._alive(context, submission)
-            or (self._committing(number) and context.now < submission.deadline)
-        ):
-            self._awaited_rows[submission], self._checked_row = number, 0
-            yield JoinWaiters(submission.waiters)
-            del self._awaited_rows[submission]
-        row = self._orders.sale(number)
-        return row is not None and row.chain == chain
 
     def _alive(self, context: Context, submission: _Submission) -> bool:
         leads = context.leading and context.epoch == submission.epoch
@@ -294,11 +306,20 @@ class Submissions:
         submission.retry_at = when
         self._wake_at = min(self._wake_at, when)
 
-    def _decide(self, context: Context, submission: _Submission, outcome: object) -> None:
+    def _decide(
+        self,
+        context: Context,
+        submission: _Submission,
+        outcome: object,
+        row: int = 0,
+        chain: str = "",
+    ) -> None:
         submission.outcome, submission.decided_at = outcome, context.now
+        submission.row, submission.chain = row, chain
         self._resume(context, submission)
 
     def _resume(self, context: Context, submission: _Submission) -> None:
+        """The request's handler runs again only at the end, to build the reply."""
         submission.retry_at = math.inf
-        if submission.waiters:
+        if submission.waiters and not self._proceed(context, submission):
             self._pending.resume(context, submission.waiters.pop(), None)
