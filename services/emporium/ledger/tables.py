@@ -6,7 +6,7 @@ An edition names the files and their columns. Equal states give equal bytes.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from functools import partial
+from functools import lru_cache, partial
 from operator import attrgetter
 from typing import Any, Final
 
@@ -17,7 +17,10 @@ from emporium.contracts.audit_requests import ColumnCopy
 from emporium.contracts.catalog_requests import ItemView, Order, Sale
 from emporium.contracts.csv_table import Table, csv_lines
 from emporium.contracts.events import CONFIRMED, OrderChange
+from emporium.contracts.limits import ITEM_ID
 from emporium.contracts.prices import format_price
+
+_CACHED_CELLS: Final = 1_024
 
 
 def for_spreadsheet(text: str) -> str:
@@ -87,14 +90,28 @@ def order_lines(table: Table, orders: Iterable[Sale], decimals: int = 2) -> str:
             sales.append(order)
         elif order.state == CONFIRMED:
             sales += sales_of(order)
-    known = {**ORDER_COLUMNS, "price": lambda sale: format_price(sale.price, decimals)}
-    columns = [map(known[name], sales) for name in table.columns]
-    return csv_lines(zip(*columns, strict=True))
+    cells = {
+        **ORDER_COLUMNS,
+        "name": lambda sale: _text_cell(sale.item),  # no other column can need quotes
+        "price": lambda sale: _price_cell(sale.price, decimals),
+    }
+    columns = [map(cells[name], sales) for name in table.columns]
+    line = ",".join(["%s"] * len(columns)) + "\n"
+    return "".join([line % row for row in zip(*columns, strict=True)])
 
 
-def sales_of(order: Order | OrderChange) -> list[Sale]:
-    """Each line of an order as a sale, with the fields that a table shows."""
+_price_cell: Final = lru_cache(_CACHED_CELLS)(format_price)
+
+
+@lru_cache(_CACHED_CELLS)
+def _text_cell(text: str) -> str:
+    return text if ITEM_ID.fullmatch(text) else csv_lines([[text]]).removesuffix("\n")
+
+
+def sales_of(order: Order | OrderChange, *more: Order | OrderChange) -> list[Sale]:
+    """Each line of the orders as a sale, with the fields that a table shows."""
     return [
-        Sale(order.number, "", line.item, line.quantity, order.side, line.price, 0, "")
-        for line in order.lines
+        Sale(each.number, "", line.item, line.quantity, each.side, line.price, 0, "")
+        for each in (order, *more)
+        for line in each.lines
     ]

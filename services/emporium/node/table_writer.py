@@ -8,9 +8,10 @@ the visible file. Only the newest orders are kept, so that a large store doesn't
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
-from itertools import chain, islice
+from itertools import accumulate, chain
 from pathlib import Path
 from typing import Any, Protocol
 
@@ -81,6 +82,7 @@ class OrdersFile:
 
     def __init__(self, path: Path, table: Table, decimals: int = 2) -> None:
         self._path, self._table, self._decimals = path, table, decimals
+        self._hidden, self._temporary = _hidden(path), path.with_name(f".{path.name}.new")
         self._start(-1)  # the hidden file of an earlier process isn't used
 
     def _start(self, first: int) -> None:
@@ -94,8 +96,7 @@ class OrdersFile:
             page: OrderChanges = ask(ExportOrders(max(self._first, 0), self._row))
             first = max(page.watermark // NEWEST_ORDERS - 1, 0) * NEWEST_ORDERS
             if first != self._first:
-                _hidden(self._path).write_bytes(b"")
-                self._start(first)
+                self._move_start(first)
                 continue
             if page.orders:
                 self._append(page.orders)
@@ -105,25 +106,44 @@ class OrdersFile:
                     self._show()
                 return
 
+    def _move_start(self, first: int) -> None:
+        """Keep the orders above number `first`, or start over if the hidden file has none."""
+        dropped = first - self._first
+        if not 0 < dropped < len(self._offsets) - 1:
+            self._hidden.write_bytes(b"")
+            self._start(first)
+            return
+        with self._hidden.open("rb") as source, self._temporary.open("wb") as target:
+            start = source.seek(self._offsets[dropped])
+            shutil.copyfileobj(source, target)
+        self._temporary.replace(self._hidden)
+        self._offsets = [offset - start for offset in self._offsets[dropped:]]
+        self._unsold = {position - dropped for position in self._unsold if position >= dropped}
+        self._first, self._changed = first, True
+
     def _append(self, changes: Sequence[OrderChange]) -> None:
         self._changed = True
-        sales = [sale for change in changes if not change.previous for sale in sales_of(change)]
-        data = order_lines(self._table, sales, self._decimals).encode()
-        with _hidden(self._path).open("ab") as file:
+        if placed := [change for change in changes if not change.previous]:
+            self._write_lines(placed)
+        for change in changes:
+            if change.state != CONFIRMED:
+                self._unsold.add(change.number - self._first - 1)
+            elif change.previous:
+                self._unsold.discard(change.number - self._first - 1)
+
+    def _write_lines(self, orders: Sequence[OrderChange]) -> None:
+        data = order_lines(self._table, sales_of(*orders), self._decimals).encode()
+        with self._hidden.open("ab") as file:
             if file.tell() != self._offsets[-1]:
                 raise OSError(f"{file.name} was modified")
             file.write(data)
         sizes = map(len, data.splitlines(keepends=True))  # no cell has a line break
-        for change in changes:
-            if not change.previous:
-                self._offsets.append(self._offsets[-1] + sum(islice(sizes, len(change.lines))))
-            mark = self._unsold.discard if change.state == CONFIRMED else self._unsold.add
-            mark(change.number - self._first - 1)
+        ends = list(accumulate(sizes, initial=self._offsets[-1]))
+        self._offsets += [ends[line] for line in accumulate([len(each.lines) for each in orders])]
 
     def _show(self) -> None:
-        hidden, offsets = _hidden(self._path), self._offsets
-        copy = hidden.with_name(f"{hidden.name}.new")
-        with hidden.open("rb") as source, copy.open("wb") as target:
+        offsets = self._offsets
+        with self._hidden.open("rb") as source, self._temporary.open("wb") as target:
             target.write(self._table.header.encode())
             start = 0
             for end in (*sorted(self._unsold), len(offsets) - 1):
@@ -131,7 +151,7 @@ class OrdersFile:
                     source.seek(offset)
                     target.write(source.read(min(COPY_BYTES, offsets[end] - offset)))
                 start = end + 1
-        copy.replace(self._path)
+        self._temporary.replace(self._path)
         self._changed = False
 
 

@@ -41,7 +41,5 @@ def _changes(ledger: Ledger, first: int, row: int) -> audit.OrderChanges:
         row = ledger.length if placed is None else placed.number - 1
     changes = [change_of(record) for record in ledger.after(row, ledger.length, PAGE_ROWS)]
     row += len(changes)
-    orders = tuple(
-        as_ordered(c) for c in changes if isinstance(c, OrderChange) and c.number > first
-    )
-    return audit.OrderChanges(orders, row, row < ledger.length, ledger.orders)
+    orders = [as_ordered(c) for c in changes if isinstance(c, OrderChange) and c.number > first]
+    return audit.OrderChanges(tuple(orders), row, row < ledger.length, ledger.orders)

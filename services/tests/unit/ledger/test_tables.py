@@ -136,6 +136,25 @@ def test_of_very_many_orders_the_file_has_the_newest(
         assert [file.read_text() for file in files] == [expected] * 2
 
 
+def test_dropping_old_orders_reads_no_row_again(tmp_path, monkeypatch):
+    """Holds on both sides of the cut are confirmed with it and after it."""
+    monkeypatch.setattr(table_writer, "NEWEST_ORDERS", 4)
+    orders = Orders(0, level=3)
+    writer = TableWriter(orders, "order", 0, edition(), tmp_path)
+    for _ in range(7):
+        orders.place("0", "1", hold_seconds=9)
+    writer.tick()
+    for confirmed, listed in (((4, 6), "668"), ((1, 5), "556689")):
+        read, orders.asked = orders.order.watermark, []
+        for number in confirmed:
+            orders.settle(number, "confirmed")
+        orders.place("2")
+        writer.tick()
+        lines = (tmp_path / "order0" / "orders.csv").read_text().splitlines()
+        assert [line.split(",")[0] for line in lines[1:]] == list(listed)
+        assert min(orders.asked) == read
+
+
 def test_a_write_that_fails_is_made_good(tmp_path: Path) -> None:
     """No order is missing or there twice."""
     orders = Orders(3)
